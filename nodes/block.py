@@ -16,7 +16,7 @@ from consensus.lazy import lazy
 from consensus.messages import Batch
 from consensus.messages.common import C
 from consensus.types import Digest, Sequence
-from nodes.ledger.receipts import BlockOutcome, Receipt
+from nodes.ledger.values.receipts import BlockOutcome, Receipt
 
 
 class Header(msgspec.Struct, frozen=True, dict=True):

@@ -31,7 +31,7 @@ from nodes.chain_spec import ChainSpec, padding
 from nodes.client_log import ClientLog
 from nodes.client_retries import RETRANSMIT, Outstanding, RetrySchedule
 from nodes.effects import RequestFinal, RequestSigned, SubmissionRefused
-from nodes.ledger.replies import PASSED
+from nodes.ledger.values.replies import PASSED
 
 QUEUE_LIMIT: Final = DEFAULT_LIMITS.client_queue
 MAX_UNANSWERED: Final = 4

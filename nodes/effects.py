@@ -6,8 +6,8 @@ from consensus.effects import Effect
 from consensus.messages import Request
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block, Header
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import Balance
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import Balance
 
 
 class BlockExecuted(Effect, frozen=True):

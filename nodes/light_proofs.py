@@ -19,9 +19,9 @@ from consensus.messages import BalanceProof, ReceiptEvidence
 from consensus.types import Digest, Sequence
 from nodes import merkle, state_tree
 from nodes.block import HEADERS, Block, Header
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import NO_BALANCE, Balance
-from nodes.ledger.state import key_bytes
+from nodes.ledger.store.state import key_bytes
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import NO_BALANCE, Balance
 from nodes.wal import decoded
 
 _RECEIPTS: Final = msgspec.msgpack.Decoder(Receipt)

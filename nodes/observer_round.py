@@ -17,8 +17,8 @@ import msgspec
 from consensus.messages import BalanceProof, CertifiedState, Headers, ReceiptProof
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Header
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import PARTITIONS, Balance
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import PARTITIONS, Balance
 from nodes.light_proofs import balance_under, chained, concerns, receipt_under
 from nodes.proof_server import MAX_HEADERS
 from nodes.state_tree import EMPTY_ROOT

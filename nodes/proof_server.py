@@ -28,7 +28,7 @@ from consensus.messages import (
 from consensus.parameters import DEFAULT_LIMITS, Limits
 from consensus.types import NodeId, Sequence
 from nodes.block import Block
-from nodes.ledger.state import key_bytes
+from nodes.ledger.store.state import key_bytes
 from nodes.light_proofs import evidence_of
 from nodes.state_tree import StateTree
 

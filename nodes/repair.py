@@ -13,7 +13,7 @@ from typing import Any, Final
 from consensus.messages import Checkpoint
 from consensus.records import CheckpointRecord, ExecutedBlock, MutedRecord
 from nodes.block import Block
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.receipts import Receipt
 
 
 class ReplayDiffers(Exception):

@@ -19,8 +19,8 @@ from nodes.block import Block
 from nodes.chain_spec import padding
 from nodes.entry import Customers
 from nodes.ledger.execution import Ledger
-from nodes.ledger.kinds import PARTY
-from nodes.ledger.replies import PASSED
+from nodes.ledger.store.kinds import PARTY
+from nodes.ledger.values.replies import PASSED
 from nodes.proof_server import QUESTIONS, ProofServer
 
 M = TypeVar("M", bound=Message)

@@ -40,9 +40,9 @@ from nodes.chain_spec import ChainSpec
 from nodes.effects import BlockExecuted, StateInstalled
 from nodes.entry import Customers, EntryRequest
 from nodes.ledger.execution import Ledger
-from nodes.ledger.kinds import PARTY
 from nodes.ledger.memo import Memo
-from nodes.ledger.receipts import BlockOutcome
+from nodes.ledger.store.kinds import PARTY
+from nodes.ledger.values.receipts import BlockOutcome
 from nodes.mempool import Mempool
 from nodes.repair import Repair, ReplayDiffers
 from nodes.responder import Responder

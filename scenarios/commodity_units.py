@@ -6,7 +6,7 @@ import re
 from fractions import Fraction
 from typing import Final
 
-from nodes.ledger.currencies import OUNCES, UNIT_PLURALS, UnitName
+from nodes.ledger.conventions.currencies import OUNCES, UNIT_PLURALS, UnitName
 
 _OTHER_WORDS: Final[dict[UnitName, tuple[str, ...]]] = {
     "ounce": ("oz", "ozt", "ounces", "fine ounce", "troy ounce", "troy ounces"),

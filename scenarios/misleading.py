@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
-from nodes.ledger.currencies import COMMODITY_UNITS
+from nodes.ledger.conventions.currencies import COMMODITY_UNITS
 from scenarios.errors import ScenarioError
 from scenarios.files.quantities.quotes import PRICE_FIELDS, price_doubt
 from scenarios.market.raw_genesis import Raw, RawGenesis, tables

@@ -7,7 +7,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from nodes.ledger.calendar import is_business_day
+from nodes.ledger.conventions.calendar import is_business_day
 from scenarios.calendar.timetable import timetable_of
 from scenarios.faults import FAULTS, Fault
 from scenarios.plan.selectors import with_owners_resolved

@@ -18,11 +18,11 @@ from typing import Any, Final
 
 from msgspec import inspect
 
-from nodes.ledger.calendar import is_business_day
-from nodes.ledger.codes import OK
-from nodes.ledger.currencies import COMMODITY_UNITS
+from nodes.ledger.conventions.calendar import is_business_day
+from nodes.ledger.conventions.currencies import COMMODITY_UNITS
 from nodes.ledger.instruments.validation import LATEST_YEAR
 from nodes.ledger.transactions import BODIES
+from nodes.ledger.values.codes import OK
 from scenarios.calendar import default_times
 from scenarios.calendar.business_days import LAST_DAY
 from scenarios.calendar.real_weeks import RealWeeks

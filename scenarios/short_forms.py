@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from nodes.ledger.currencies import places_of
+from nodes.ledger.conventions.currencies import places_of
 from scenarios import older_schemas
 from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError, typing_hint, unknown

@@ -39,11 +39,11 @@ from typing import Annotated, Any, Final
 
 import msgspec
 
-from nodes.ledger.currencies import CURRENCIES as CURRENCIES  # noqa: PLC0414
-from nodes.ledger.currencies import MAX_DECIMALS
-from nodes.ledger.currencies import NO_DECIMALS as NO_DECIMALS  # noqa: PLC0414
-from nodes.ledger.currencies import Decimals as Decimals  # noqa: PLC0414
-from nodes.ledger.currencies import places_of as places_of  # noqa: PLC0414
+from nodes.ledger.conventions.currencies import CURRENCIES as CURRENCIES  # noqa: PLC0414
+from nodes.ledger.conventions.currencies import MAX_DECIMALS
+from nodes.ledger.conventions.currencies import NO_DECIMALS as NO_DECIMALS  # noqa: PLC0414
+from nodes.ledger.conventions.currencies import Decimals as Decimals  # noqa: PLC0414
+from nodes.ledger.conventions.currencies import places_of as places_of  # noqa: PLC0414
 
 PPM: Final = 1_000_000
 """Parts per million in one."""
@@ -448,7 +448,7 @@ def parse_major(text: str, series_places: Decimals) -> Amount | None:
 
 def show_amount(amount: Amount, decimals: Decimals = NO_DECIMALS) -> str:
     """Write an amount as a scenario file does: ``"1000000.00 PKR"``. Text for people uses
-    ``nodes.ledger.currencies``."""
+    ``nodes.ledger.conventions.currencies``."""
     places = _asset_places(amount.asset, decimals)
     if not places:
         return f"{amount.minor} {amount.asset}"

@@ -11,8 +11,8 @@ from typing import Final
 import msgspec
 
 from consensus.errors import ConfigurationError
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import PARTITIONS, Party
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import PARTITIONS, Party
 from scenarios.errors import did_you_mean
 from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.users_classes import find_subclass

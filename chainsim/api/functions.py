@@ -40,7 +40,7 @@ from chainsim.api.values import Settings, as_text, overrides, plain
 from chainsim.explore.sweep.workers import require_importable
 from chainsim.protocols.external import commands
 from chainsim.report.observed import read_summary
-from chainsim.results import run_folder
+from chainsim.results.storage import run_folder
 from chainsim.runs.recorded import RunFailed, record, record_steps
 from chainsim.studies.planning.variation import Point
 from chainsim.studies.stress.confirmation import ScreenedRuns

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 from xml.etree import ElementTree
 
 from chainsim.results.expectations import tolerated
+from chainsim.results.judging.verdict import full_verdict
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.summary import CheckLine, ExpectationLine, RunSummary
-from chainsim.results.verdict import full_verdict
 from chainsim.support.text.foreign import harmless
 from scenarios.expect_spec import Expect
 

@@ -19,10 +19,10 @@ from chainsim.api.table import Table
 from chainsim.chain import queries
 from chainsim.chain.database import Database, opened
 from chainsim.chain.schema import Row
-from chainsim.results.log_table import LogLine
+from chainsim.results.transactions.log_table import LogLine
 from chainsim.support.exit_codes import Refused
 from consensus.protocol import without_users_code
-from nodes.ledger.currencies import COMMODITY_UNITS, PKR
+from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PKR
 from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario

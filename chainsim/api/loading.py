@@ -11,8 +11,8 @@ import msgspec
 
 from chainsim.api.values import plain
 from chainsim.protocols.external import commands
-from chainsim.results import run_folder
-from chainsim.results.run_folder import as_argument
+from chainsim.results.storage import run_folder
+from chainsim.results.storage.run_folder import as_argument
 from chainsim.runs import new_folder
 from chainsim.runs.idle_cost import long_run_warning
 from chainsim.runs.vote_times import timeout_warning

@@ -15,14 +15,14 @@ from chainsim.chain.schema import NO_LEDGER
 from chainsim.explore.sweep.report import SweepReport, caveats, headline
 from chainsim.report.terminal.fork import fork_text
 from chainsim.report.terminal.layout import UNICODE
-from chainsim.results import run_folder
-from chainsim.results.complaints import complaints
+from chainsim.results.judging.complaints import complaints
+from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.judging.verdict import counted, full_verdict
 from chainsim.results.money.summary import wording
-from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
+from chainsim.results.storage import run_folder
 from chainsim.results.story.facts import story_of
 from chainsim.results.summary import RunSummary
-from chainsim.results.verdict import counted, full_verdict
 from chainsim.studies.planning.medians import by_point, median_figure, seeds_down
 from chainsim.studies.planning.money import PHRASES
 from chainsim.studies.planning.variation import Point, Row

@@ -20,7 +20,7 @@ from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.search import Search, Trial
 from chainsim.explore.sweep.worst import SHOWN, Worst, WorstAttack
-from chainsim.results.run_folder import as_argument
+from chainsim.results.storage.run_folder import as_argument
 from chainsim.support import wall_clock
 from chainsim.support.output_files import write_or_refuse
 from chainsim.support.text.quantities import seconds

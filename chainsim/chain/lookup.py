@@ -10,8 +10,8 @@ import msgspec
 from chainsim.chain.database import Database
 from chainsim.support.text.transactions import stored_transaction
 from consensus.lazy import lazy
-from nodes.ledger.receipts import DVP_EXPIRE
 from nodes.ledger.transactions import Body, Transaction
+from nodes.ledger.values.receipts import DVP_EXPIRE
 
 _DATA: Final = msgspec.json.Decoder(dict[str, str])
 

@@ -9,7 +9,7 @@ import msgspec
 
 from chainsim.chain.database import Database
 from chainsim.chain.schema import Row
-from nodes.ledger.records import BalanceKey
+from nodes.ledger.values.records import BalanceKey
 
 
 def final_balances(database: Database) -> dict[BalanceKey, int]:

@@ -10,10 +10,10 @@ import msgspec
 from chainsim.chain.schema import Row
 from consensus.messages import Request
 from nodes.block import Block
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import BalanceKey
-from nodes.ledger.references import shown_code
+from nodes.ledger.request_checks.references import shown_code
 from nodes.ledger.transactions import decode
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import BalanceKey
 
 _MAX_INTEGER: Final = 2**63 - 1
 

@@ -25,10 +25,10 @@ from consensus.messages import Batch, Certificate, CertifiedState, Commit, Commi
 from consensus.protocol import declaration_of
 from consensus.types import Digest
 from nodes.block import Block, Header
-from nodes.ledger.codes import E_DUP, OK
-from nodes.ledger.receipts import SYSTEM_INDEX, Posting, Receipt
-from nodes.ledger.records import BalanceKey
-from nodes.ledger.references import REPEAT
+from nodes.ledger.request_checks.references import REPEAT
+from nodes.ledger.values.codes import E_DUP, OK
+from nodes.ledger.values.receipts import SYSTEM_INDEX, Posting, Receipt
+from nodes.ledger.values.records import BalanceKey
 from nodes.ledger.versions import RULES_V8
 
 _MINTED: Final = msgspec.json.Decoder(tuple[tuple[str, int], ...])

@@ -15,7 +15,7 @@ from chainsim.chain.state import CHECKSUM, state_checksum, state_rows
 from consensus.messages import CertifiedState
 from nodes.block import Block
 from nodes.ledger.execution import Ledger
-from nodes.ledger.records import BalanceKey
+from nodes.ledger.values.records import BalanceKey
 
 
 def write_chain(

@@ -21,7 +21,7 @@ from consensus.protocol import DEFAULT, Parameters, TransferStatus, declaration_
 from consensus.types import Committee, NodeId, Sequence, View
 from nodes.chain_spec import Clients
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.records import BalanceKey
+from nodes.ledger.values.records import BalanceKey
 from nodes.mempool import limit_reached
 from scenarios.faults import Fault
 from scenarios.plan.order import Place

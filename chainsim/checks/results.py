@@ -13,9 +13,9 @@ from chainsim.trace.records import Diverged, Executed, Installed, Record
 from consensus.messages import Request
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
-from nodes.ledger.receipts import CYCLE_TYPES, Receipt
-from nodes.ledger.references import REPEAT, shown_code
+from nodes.ledger.request_checks.references import REPEAT, shown_code
 from nodes.ledger.transactions import Body, decode
+from nodes.ledger.values.receipts import CYCLE_TYPES, Receipt
 
 ENVELOPE_CODES = frozenset({"E_SIG", "E_NONCE", "E_CHAIN", "E_EXPIRED", "E_SCHEMA"})
 """Failures that don't use up the request number (nodes/ledger/README.md, Transactions)."""

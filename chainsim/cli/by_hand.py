@@ -31,7 +31,7 @@ _SYNTAX: Final = (
 
 def for_dashboard(overrides: tuple[str, ...]) -> tuple[str, ...]:
     """The overrides that keep an open-ended market going while a user watches it."""
-    from chainsim.dashboard import terminal
+    from chainsim.dashboard.drawing import terminal
 
     if not terminal.usable() or any(setting.startswith("duration=") for setting in overrides):
         return overrides

@@ -9,7 +9,7 @@ import rich_click as click
 from chainsim.cli import options, output
 from chainsim.cli.options import FOLDER, duration, refusing
 from chainsim.cli.run_output import show
-from chainsim.results.run_folder import GENESIS
+from chainsim.results.storage.run_folder import GENESIS
 from chainsim.support.output_files import write_file
 
 

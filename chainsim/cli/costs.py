@@ -9,7 +9,7 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load
-from chainsim.results import run_folder
+from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import Refused
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ from scenarios.units import UnitError
 
 if TYPE_CHECKING:
     from chainsim.dashboard.app import App
-    from chainsim.dashboard.real_run import Network
+    from chainsim.dashboard.playback.real_run import Network
     from chainsim.runs.build import Simulation
     from chainsim.runs.recorded import Player
     from scenarios.schema import Scenario
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 def speed_of(text: str | None, *, live: bool) -> int | None:
     """Parses ``--speed`` into thousandths of real time; None is unlimited. Raises ``Refused``."""
-    from chainsim.dashboard.pacing import AUTOMATIC, BadSpeed, parse_speed
+    from chainsim.dashboard.playback.pacing import AUTOMATIC, BadSpeed, parse_speed
 
     if text is None:
         return AUTOMATIC
@@ -48,7 +48,7 @@ def time_of(text: str | None, scenario: Scenario, *, live: bool) -> int | None:
 
 def possible(*, as_json: bool) -> bool:
     """Whether the dashboard can be shown: there is a usable terminal and no ``--json``."""
-    from chainsim.dashboard import terminal
+    from chainsim.dashboard.drawing import terminal
 
     if as_json:
         return False
@@ -61,7 +61,7 @@ def possible(*, as_json: bool) -> bool:
 def player(speed: int | None, *, is_lengthened: bool = False) -> Player:
     """Returns a ``Player`` that runs a scenario in the dashboard."""
     from chainsim.dashboard.app import App
-    from chainsim.dashboard.live_run import LiveRun
+    from chainsim.dashboard.playback.live_run import LiveRun
     from chainsim.runs.recorded import Played
     from chainsim.trace.recorder import Recorder
     from scenarios.by_hand import SANDBOX
@@ -80,8 +80,8 @@ def player(speed: int | None, *, is_lengthened: bool = False) -> Player:
 def watch_real(network: Network) -> Scenario:
     """Shows a real network until the user quits; returns its scenario, including live faults."""
     from chainsim.dashboard.app import App
-    from chainsim.dashboard.pacing import NORMAL
-    from chainsim.dashboard.real_run import RealLiveRun
+    from chainsim.dashboard.playback.pacing import NORMAL
+    from chainsim.dashboard.playback.real_run import RealLiveRun
 
     run = RealLiveRun(network)
     _watch(App(run, NORMAL))
@@ -96,9 +96,9 @@ def _watch(app: App) -> None:
 
 def print_events(simulation: Simulation) -> None:
     """Subscribes to the simulation and prints each dashboard event to standard error."""
-    from chainsim.dashboard.facts import run_info
-    from chainsim.dashboard.view_model import ViewModel
-    from chainsim.dashboard.wording import describe, sentence, stamp
+    from chainsim.dashboard.model.facts import run_info
+    from chainsim.dashboard.model.view_model import ViewModel
+    from chainsim.dashboard.sentences.wording import describe, sentence, stamp
     from chainsim.trace.records import Executed, Record
 
     info = run_info(simulation, len(simulation.scenario.faults))
@@ -123,8 +123,8 @@ def replay_live(
 ) -> tuple[int, str]:
     """Replays a run in the dashboard; returns the exit code and a text on whether it matched."""
     from chainsim.dashboard.app import App
-    from chainsim.dashboard.live_run import LiveRun
-    from chainsim.dashboard.replay_check import ReplayCheck
+    from chainsim.dashboard.playback.live_run import LiveRun
+    from chainsim.dashboard.playback.replay_check import ReplayCheck
 
     check = ReplayCheck(folder)
     run = LiveRun(scenario, check.recorder, check.legacy, cut_us=check.cut_us)

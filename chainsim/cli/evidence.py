@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from chainsim.cli import output
 from chainsim.cli.scenario_argument import load_recorded
-from chainsim.results import run_folder
+from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 
 if TYPE_CHECKING:

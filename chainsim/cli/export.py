@@ -11,7 +11,7 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load_recorded
-from chainsim.results import run_folder
+from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_files import write_file
 from chainsim.support.system.files import require_valid_name

@@ -10,7 +10,7 @@ import rich_click as click
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import reading_recorded
 from chainsim.protocols.external.commands import require_internal
-from chainsim.results import run_folder
+from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from scenarios import shell
 

@@ -13,7 +13,7 @@ import rich_click as click
 from chainsim.cli import output, own_protocol
 from chainsim.cli.entry import disk_full_message
 from chainsim.cli.scenario_argument import offered
-from chainsim.results import run_folder
+from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import require_writable_folder, valid_unicode
 from chainsim.support.system.files import require_unlocked, require_valid_name
@@ -179,7 +179,7 @@ def refusing(remedy: str = "Free some space, or write elsewhere") -> Iterator[No
     importable.
     """
 
-    from nodes.ledger.unknown_rules import UnknownRules
+    from nodes.ledger.request_checks.unknown_rules import UnknownRules
 
     own_protocol.allow_local_imports()
     try:

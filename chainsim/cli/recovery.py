@@ -13,10 +13,10 @@ from chainsim.processes.recovery import definition, move
 from chainsim.processes.recovery.definition import MEMBER, SUCCESSOR, Definition
 from chainsim.processes.recovery.rehearsal import rehearse
 from chainsim.protocols.external.commands import require_internal
-from chainsim.results import run_folder
+from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import Refused
-from nodes.ledger.kinds import RULES_VERSION
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.store.kinds import RULES_VERSION
 from nodes.ledger.succession import first_state
 from nodes.ledger.versions import RULES_V1
 

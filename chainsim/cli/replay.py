@@ -9,7 +9,7 @@ import rich_click as click
 from chainsim.cli import dashboard, options, output
 from chainsim.cli.run_output import show
 from chainsim.cli.scenario_argument import load_recorded
-from chainsim.results import run_folder
+from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused, decisive
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ from click.exceptions import Exit
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import reading_recorded
-from chainsim.results import run_folder
+from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_files import write_or_refuse
 from scenarios import shell

@@ -42,7 +42,7 @@ def _main_steps(summary: RunSummary, width: int) -> list[tuple[str, str]]:
     """The main follow-up commands, each of which fits on an indented line."""
     from rich.cells import cell_len
 
-    from chainsim.results import run_folder
+    from chainsim.results.storage import run_folder
 
     arguments = [summary.run_dir]
     with suppress(run_folder.RunNotFound):

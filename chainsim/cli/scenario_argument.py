@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 import rich_click as click
 
 from chainsim.cli import output, own_protocol
-from chainsim.results import run_folder
-from chainsim.results.run_folder import as_argument as as_argument  # noqa: PLC0414
+from chainsim.results.storage import run_folder
+from chainsim.results.storage.run_folder import as_argument as as_argument  # noqa: PLC0414
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem

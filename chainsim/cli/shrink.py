@@ -11,7 +11,7 @@ import rich_click as click
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import as_argument, load_run_or_file
 from chainsim.protocols.external.commands import flag
-from chainsim.results.run_folder import RUNS
+from chainsim.results.storage.run_folder import RUNS
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.stopping import Abandoned, is_interrupted, time_limit
 from scenarios import shell

@@ -16,8 +16,8 @@ from chainsim.support.exit_codes import DISK_FULL, ExitCode, Refused
 from chainsim.support.text.amounts import genesis_units
 from chainsim.support.text.quantities import seconds
 from chainsim.support.text.receipts import readable
-from nodes.ledger.currencies import PKR, commodity_unit
-from nodes.ledger.later_rules import advice
+from nodes.ledger.conventions.currencies import PKR, commodity_unit
+from nodes.ledger.outcomes.later_rules import advice
 from nodes.ledger.transactions import decode
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ from pathlib import Path
 import rich_click as click
 
 from chainsim.cli import options, output
-from chainsim.results import run_folder
+from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import Refused
 
 

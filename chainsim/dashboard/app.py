@@ -12,13 +12,13 @@ from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from chainsim.dashboard import command_help, command_syntax, commands
-from chainsim.dashboard.controls import Controls
-from chainsim.dashboard.live_faults import CRASH, ISOLATE
-from chainsim.dashboard.live_run import LiveRun
+from chainsim.dashboard.actions import command_help, command_syntax, commands
+from chainsim.dashboard.actions.controls import Controls
+from chainsim.dashboard.actions.live_faults import CRASH, ISOLATE
+from chainsim.dashboard.actions.prompt import PASTE, Prompt
+from chainsim.dashboard.model.scene import Statement
 from chainsim.dashboard.panels.footer import MARKET_LACKS, REAL_LACKS
-from chainsim.dashboard.prompt import PASTE, Prompt
-from chainsim.dashboard.scene import Statement
+from chainsim.dashboard.playback.live_run import LiveRun
 
 IMMEDIATE_KEYS: Final = ("q", "space", "escape")
 """Keys that are handled during a seek instead of being queued."""

@@ -14,9 +14,9 @@ from typing import Final
 import trio
 
 from chainsim.dashboard.app import App
-from chainsim.dashboard.rows import Painter
-from chainsim.dashboard.screen import Screen
-from chainsim.dashboard.terminal import (
+from chainsim.dashboard.drawing.rows import Painter
+from chainsim.dashboard.drawing.screen import Screen
+from chainsim.dashboard.drawing.terminal import (
     KeyReader,
     Terminal,
     color_system,

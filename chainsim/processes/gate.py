@@ -24,7 +24,7 @@ from consensus.messages import CertifiedState
 from consensus.types import Committee, NodeId
 from nodes.chain_spec import ChainSpec
 from nodes.client import Client
-from nodes.ledger.kinds import PARTY
+from nodes.ledger.store.kinds import PARTY
 from nodes.ledger.versions import LATEST_RULES
 from nodes.observer import Observer
 from nodes.validator import Validator

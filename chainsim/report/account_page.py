@@ -8,11 +8,11 @@ from typing import Final, NamedTuple
 from markupsafe import Markup
 
 from chainsim.report.templates import environment
-from chainsim.results import schedule_wording as wording
-from chainsim.results.outcome import outcome_of
+from chainsim.results.events import schedule_wording as wording
+from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.judging.verdict import full_verdict
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.schedule_values import Line, ScheduleRun
-from chainsim.results.verdict import full_verdict
 from scenarios.schedule_spec import TWIN
 
 LANE_PX: Final = 56

@@ -10,15 +10,15 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.report.compared_halts import Halt, changed_halts
+from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.money import remedy
 from chainsim.results.money.remedy import Harm, Judgement
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.values import Column, Settlements, TotalHarm
-from chainsim.results.outcome import outcome_of
 from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
 from chainsim.support.text.prose import listed, sentences
-from nodes.ledger.codes import E_FROZEN
+from nodes.ledger.values.codes import E_FROZEN
 from scenarios.metrics import ESCAPED
 
 HARMS: Final[tuple[Column, ...]] = ("failed", "late", "open")

@@ -16,13 +16,13 @@ from chainsim.report.compared_money import (
 from chainsim.report.compared_settings import MAX_SETTINGS, Edits, Setting, describe, edits_of
 from chainsim.report.plain_words import plain
 from chainsim.results.fork.wording import headline, scope
-from chainsim.results.outcome import outcome_of
+from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.judging.verdict import verdict
 from chainsim.results.story.alarms import holdings
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.settings import Settings
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import RunSummary
-from chainsim.results.verdict import verdict
 from chainsim.support.text.prose import sentences
 from scenarios.metrics import METRICS
 from scenarios.syntax.overrides import parse_path

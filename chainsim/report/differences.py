@@ -22,12 +22,12 @@ from chainsim.report.compared_money import Effect, has_like_money, like_harms
 from chainsim.report.compared_settings import ABSENT, aligned
 from chainsim.report.comparison_words import change_between, in_words
 from chainsim.report.observed import read_summary
-from chainsim.results import run_folder
 from chainsim.results.fork.wording import side
-from chainsim.results.measured import FORMATS
+from chainsim.results.measuring.measured import FORMATS
 from chainsim.results.money import remedy
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.values import Line, TotalHarm
+from chainsim.results.storage import run_folder
 from chainsim.results.story.settings import Settings
 from chainsim.results.summary import RunSummary
 from chainsim.runs.replay import Difference, milestones, record_text

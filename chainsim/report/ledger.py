@@ -14,11 +14,11 @@ from chainsim.chain.browse.programme_screen import programme_screen
 from chainsim.chain.database import Database, Unreadable, opened
 from chainsim.chain.origin import read_origin
 from chainsim.chain.state import LedgerState, NoState, read_state
-from chainsim.results import run_folder
+from chainsim.results.storage import run_folder
 from chainsim.support.text.accounts import account_label
 from chainsim.support.text.amounts import Units, scenario_units
-from nodes.ledger.currencies import commodity_unit
-from nodes.ledger.kinds import ACCOUNT
+from nodes.ledger.conventions.currencies import commodity_unit
+from nodes.ledger.store.kinds import ACCOUNT
 from scenarios.plan.probe import PROBE_EXPIRY
 from scenarios.schema import Scenario
 

@@ -8,8 +8,8 @@ from typing import Final
 import msgspec
 from msgspec.structs import astuple
 
+from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.money.summary.row_wording import still_due
-from chainsim.results.outcome import outcome_of
 from chainsim.results.story.alarms import holdings
 from chainsim.results.story.names import Names, city_name
 from chainsim.results.summary import RunSummary

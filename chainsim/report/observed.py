@@ -20,9 +20,9 @@ from chainsim.report.messages import MessageLog
 from chainsim.report.recording import Recording, recording_of
 from chainsim.report.timeline import Timeline
 from chainsim.report.workload import Workload
-from chainsim.results import run_folder
-from chainsim.results.history import History
+from chainsim.results.events.history import History
 from chainsim.results.service.voters import Voters
+from chainsim.results.storage import run_folder
 from chainsim.results.story.names import Names, party_names
 from chainsim.results.summary import RunSummary, from_json
 from chainsim.results.transactions.request_log import RequestLog

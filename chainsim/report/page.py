@@ -37,18 +37,18 @@ from chainsim.report.style import DASHES, STATES, Strokes
 from chainsim.report.templates import environment
 from chainsim.results.changes import wording as changes_wording
 from chainsim.results.fork.wording import scope, side
-from chainsim.results.measures import REASONS
+from chainsim.results.judging.outcome import Tone
+from chainsim.results.judging.verdict import counted, notes, verdict
+from chainsim.results.measuring.measures import REASONS
 from chainsim.results.money.summary import row_wording as wording
 from chainsim.results.money.summary import wording as money_wording
 from chainsim.results.money.summary.market_values import auction_overview
 from chainsim.results.money.summary.obligations import BREACHES
-from chainsim.results.outcome import Tone
-from chainsim.results.run_folder import SCENARIO
 from chainsim.results.service.periods import LABELS, Service, State
+from chainsim.results.storage.run_folder import SCENARIO
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import RunSummary
-from chainsim.results.verdict import counted, notes, verdict
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.foreign import harmless_json
 from chainsim.support.text.names import shown_node

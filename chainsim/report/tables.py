@@ -16,7 +16,7 @@ from chainsim.report.plain_words import plain
 from chainsim.report.style import Strokes
 from chainsim.report.terminal.log_delays import delay_lines
 from chainsim.report.terminal.queues import queue_rows
-from chainsim.results.measured import Measured
+from chainsim.results.measuring.measured import Measured
 from chainsim.results.money.summary.market_values import Auction
 from chainsim.results.money.summary.wording import urgent
 from chainsim.results.story.recovery import interruptions

@@ -13,8 +13,7 @@ from chainsim.checks.results import all_receipts
 from chainsim.results.changes.held_back import is_expected, waits_for_orders
 from chainsim.results.changes.values import Changes
 from chainsim.results.fork.values import Fork
-from chainsim.results.log_table import LogLine
-from chainsim.results.measures import Measures
+from chainsim.results.measuring.measures import Measures
 from chainsim.results.money.clock import RealCalendar
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.market_values import LogDelays
@@ -32,6 +31,7 @@ from chainsim.results.summary import (
 )
 from chainsim.results.summary_parts.highlight_values import Divergence, Unserved
 from chainsim.results.summary_parts.schedule_values import ScheduleRun
+from chainsim.results.transactions.log_table import LogLine
 from chainsim.results.transactions.unserved import unserved_parties
 from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.status import MessageCounts, WorldKind
@@ -42,7 +42,7 @@ from consensus.rejections import Rejection
 from consensus.types import Committee
 from consensus.types import Sequence as Height
 from nodes.block import Block
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.probe import PROBE
 from scenarios.schema import Scenario
 

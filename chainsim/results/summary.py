@@ -12,13 +12,13 @@ import msgspec
 
 from chainsim.results.changes.values import Changes
 from chainsim.results.fork.values import Fork
-from chainsim.results.measured import Measured, worth_showing
+from chainsim.results.measuring.measured import Measured, worth_showing
 from chainsim.results.money.figures import money_figure
 from chainsim.results.money.summary.market_values import Settlement
 from chainsim.results.money.summary.obligations import Obligations, ValueDate
 from chainsim.results.money.summary.values import Settlements, of_obligations
-from chainsim.results.run_folder import FORMAT
 from chainsim.results.service.periods import OUTAGE_STATES, Service
+from chainsim.results.storage.run_folder import FORMAT
 from chainsim.results.summary_parts.check_values import (
     IGNORED,
     OF_WORKLOAD,

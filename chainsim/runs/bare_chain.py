@@ -9,7 +9,7 @@ from chainsim.trace.records import Executed
 from consensus.messages import Batch, Certificate, CoSignature, Request
 from nodes.block import block_of
 from nodes.ledger.execution import Ledger
-from nodes.ledger.kinds import PARTY
+from nodes.ledger.store.kinds import PARTY
 from scenarios.keys import Keys
 
 

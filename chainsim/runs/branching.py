@@ -17,7 +17,7 @@ from multiprocessing.connection import Pipe
 from types import MappingProxyType
 from typing import Any, Final
 
-from chainsim.results.reference import Reference, reference_of
+from chainsim.results.measuring.reference import Reference, reference_of
 from chainsim.results.run_result import RunResult
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation

@@ -13,9 +13,9 @@ from chainsim.checks.suite import CheckSuite, checks_of
 from chainsim.protocols.external.session import SEEMS_DISKLESS
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.measurement import Measurement, Reading
-from chainsim.results.reference import Reference, reference_of
+from chainsim.results.measuring.reference import Reference, reference_of
+from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.run_result import RunResult
-from chainsim.results.spans import NEVER_US
 from chainsim.results.summary import Ending
 from chainsim.results.validators import final_state
 from chainsim.runs.baseline import SHARED, BaselineUse, undisturbed

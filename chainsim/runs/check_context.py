@@ -9,7 +9,7 @@ from typing import Any, Final
 from msgspec.structs import force_setattr
 
 from chainsim.checks.context import CheckContext, Watching
-from chainsim.results.spans import NEVER_US
+from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.validators.final_state import standings
 from chainsim.runs.setup import Setup
 from chainsim.runs.vote_times import quorum_round_trip_us

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import msgspec
 
-from chainsim.results import run_folder
 from chainsim.results.misbehaviour.logs import Investigation, Logs
 from chainsim.results.run_result import RunResult
+from chainsim.results.storage import run_folder
 from chainsim.results.summary import from_json
 from chainsim.runs.build import build
 from chainsim.runs.investigation import archive_of

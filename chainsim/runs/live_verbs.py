@@ -16,7 +16,7 @@ from chainsim.runs.setup import Setup
 from chainsim.simulation.dispatch.steps import Step
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.trace import records
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.receipts import Receipt
 from scenarios.market.implied import with_workloads
 from scenarios.plan.opposition import as_signed
 from scenarios.plan.submissions import context_of

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Final
 
 from chainsim.chain.database import locking_problem
-from chainsim.results.run_folder import CHAIN, INPUTS
+from chainsim.results.storage.run_folder import CHAIN, INPUTS
 from chainsim.support import system
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import write_file

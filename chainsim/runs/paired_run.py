@@ -24,7 +24,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.reference import Reference
+from chainsim.results.measuring.reference import Reference
 from chainsim.results.run_result import RunResult
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.branching import (

@@ -19,8 +19,8 @@ from chainsim import __version__
 from chainsim.chain.comparison import database_difference
 from chainsim.chain.database import Unreadable
 from chainsim.checks.suite import ON_REQUEST, RANKS
-from chainsim.results import run_folder
 from chainsim.results.run_result import RunResult
+from chainsim.results.storage import run_folder
 from chainsim.results.summary import RunSummary
 from chainsim.runs.baseline import BaselineUse
 from chainsim.runs.build import Simulation, build

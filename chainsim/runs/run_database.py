@@ -11,7 +11,7 @@ from chainsim import __version__
 from chainsim.chain.origin import describe_chain
 from chainsim.chain.writer import write_chain, write_empty_chain, write_table
 from chainsim.results.run_result import RunResult
-from chainsim.results.stored_tables import (
+from chainsim.results.storage.stored_tables import (
     credit_rows,
     liquidity_rows,
     obligation_rows,

@@ -12,15 +12,15 @@ from chainsim.protocols.protocol_run.account import Teller
 from chainsim.protocols.protocol_run.run import run_steps
 from chainsim.protocols.protocol_run.tracing import trace
 from chainsim.protocols.protocol_run.verdict import restated
+from chainsim.results.events.history import History
+from chainsim.results.events.schedule_wording import warning
 from chainsim.results.expectations import Facts, exit_code, properties
-from chainsim.results.history import History
-from chainsim.results.measured import Measured
-from chainsim.results.measures import Measures
+from chainsim.results.measuring.measured import Measured
+from chainsim.results.measuring.measures import Measures
+from chainsim.results.measuring.tables import Tables
 from chainsim.results.money.summary.obligations import ValueDate
 from chainsim.results.run_result import RunResult
-from chainsim.results.schedule_wording import warning
 from chainsim.results.summary_parts.schedule_values import ScheduleRun
-from chainsim.results.tables import Tables
 from chainsim.results.transactions.requests import Requests
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import ExitCode

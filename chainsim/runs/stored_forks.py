@@ -16,8 +16,8 @@ from chainsim.checks.safety.agreement import Agreement
 from chainsim.results.fork.values import Fork
 from chainsim.results.misbehaviour.evidence import Origin, evidence_file, write_found
 from chainsim.results.misbehaviour.logs import Investigation, Logs
-from chainsim.results.run_folder import FORENSICS
 from chainsim.results.run_result import RunResult
+from chainsim.results.storage.run_folder import FORENSICS
 from chainsim.support.output_files import write_file
 from consensus import forensics
 from consensus.messages import Message

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import msgspec
 
-from chainsim.results.run_folder import SUMMARY
+from chainsim.results.storage.run_folder import SUMMARY
 from chainsim.results.summary import RunSummary, from_json
 
 

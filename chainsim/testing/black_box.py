@@ -21,7 +21,7 @@ from typing import Any, Final, NamedTuple
 from msgspec.msgpack import encode
 from msgspec.structs import astuple, replace
 
-from chainsim.results import run_folder
+from chainsim.results.storage import run_folder
 from chainsim.runs.recording import Recording
 from chainsim.support import system
 from chainsim.testing import kept_runs

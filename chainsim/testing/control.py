@@ -19,7 +19,7 @@ from chainsim.api.attributes import refuse_unknown
 from chainsim.checks.base import moment
 from chainsim.checks.suite import CHECKS, ELECTIONS
 from chainsim.protocols.external.replica import ExternalReplica
-from chainsim.results.complaints import complaints
+from chainsim.results.judging.complaints import complaints
 from chainsim.results.run_result import RunResult
 from chainsim.results.transactions.request_log import Ticket
 from chainsim.runs.recording import Recording, ended

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 from chainsim.protocols.external import hash_seed
 from chainsim.protocols.external.child import ChildFailure
 from chainsim.protocols.external.commands import flag
-from chainsim.results import run_folder
+from chainsim.results.storage import run_folder
 from chainsim.runs import new_folder
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Interrupted

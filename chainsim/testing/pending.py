@@ -15,9 +15,9 @@ from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.verbs import remark, stop_reason
 from chainsim.testing.stepper import Stepper
 from chainsim.trace import records
-from nodes.ledger.kinds import REFERENCE
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.store.kinds import REFERENCE
 from nodes.ledger.transactions import decode
+from nodes.ledger.values.receipts import Receipt
 from scenarios.verbs.spec import CATCH_UP_US
 from scenarios.workload import Submission
 

@@ -6,8 +6,8 @@ from typing import Final
 
 from consensus.types import Committee, Member, Sequence
 from nodes.block import Block
-from nodes.ledger.codes import OK
-from nodes.ledger.receipts import EPOCH_END, VALIDATOR_REMOVAL, Receipt
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import EPOCH_END, VALIDATOR_REMOVAL, Receipt
 
 
 def committee_after(committee: Committee, epoch_end: Receipt) -> Committee:

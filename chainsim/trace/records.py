@@ -17,7 +17,7 @@ from consensus.misbehaviour import Misbehaviour
 from consensus.promises import Promises
 from consensus.types import Digest, NodeId, Sequence, View
 from nodes.block import Block, Header
-from nodes.ledger.receipts import Posting
+from nodes.ledger.values.receipts import Posting
 from nodes.touched import Deeds
 from scenarios.verbs.spec import Seat
 

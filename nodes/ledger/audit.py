@@ -9,13 +9,13 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from nodes.ledger import kinds
-from nodes.ledger.currencies import USD, Units, commodity_unit
+from nodes.ledger.conventions.currencies import USD, Units, commodity_unit
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.indexes import LIVE
-from nodes.ledger.kinds import Key, Kind, Parts, Value
-from nodes.ledger.records import Programme, Supply
-from nodes.ledger.state import State
+from nodes.ledger.store import kinds
+from nodes.ledger.store.indexes import LIVE
+from nodes.ledger.store.kinds import Key, Kind, Parts, Value
+from nodes.ledger.store.state import State
+from nodes.ledger.values.records import Programme, Supply
 
 
 class _ByKind:

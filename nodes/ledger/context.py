@@ -16,18 +16,26 @@ import msgspec
 
 from consensus.crypto import Verifier
 from consensus.declaration import Declaration
-from nodes.ledger import kinds
-from nodes.ledger.closed_days import ClosedDays
-from nodes.ledger.codes import E_CAP, E_DATE, Refused
+from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.indexes import Written
 from nodes.ledger.instruments.schedule import recorded_by
-from nodes.ledger.kinds import Entries, Key, KeyOf, Parts, ReadKey, Value
-from nodes.ledger.market_records import IncomeNote, Recorded
-from nodes.ledger.receipts import Posting
-from nodes.ledger.records import MAX_SUPPLY, NO_BALANCE, Account, Balance, Party, Series, Supply
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.state import State, closed_days, stopped_us
+from nodes.ledger.store import kinds
+from nodes.ledger.store.indexes import Written
+from nodes.ledger.store.kinds import Entries, Key, KeyOf, Parts, ReadKey, Value
+from nodes.ledger.store.state import State, closed_days, stopped_us
+from nodes.ledger.values.codes import E_CAP, E_DATE, Refused
+from nodes.ledger.values.market_records import IncomeNote, Recorded
+from nodes.ledger.values.receipts import Posting
+from nodes.ledger.values.records import (
+    MAX_SUPPLY,
+    NO_BALANCE,
+    Account,
+    Balance,
+    Party,
+    Series,
+    Supply,
+)
 from nodes.ledger.versions import RULES_V1
 
 Partition: TypeAlias = Literal["free", "reserved", "frozen", "pledged"]

@@ -15,21 +15,21 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from nodes.ledger import kinds
 from nodes.ledger import transactions as tx
-from nodes.ledger.calendar import business_days, next_business_day
-from nodes.ledger.closed_days import ClosedDays
-from nodes.ledger.currencies import USD
+from nodes.ledger.conventions.calendar import business_days, next_business_day
+from nodes.ledger.conventions.closed_days import ClosedDays
+from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.execution import Ledger
 from nodes.ledger.instruments.periods import periods
 from nodes.ledger.instruments.registry import LATEST_YEAR
 from nodes.ledger.instruments.schedule import payment_day, redemption_day, schedule
 from nodes.ledger.issuance.offers import closing_day
-from nodes.ledger.records import Series
 from nodes.ledger.servicing.days import has_calendar
 from nodes.ledger.servicing.redemption import face_owed
 from nodes.ledger.settlement.entitlement import Income
-from nodes.ledger.state import latest_fx_key
+from nodes.ledger.store import kinds
+from nodes.ledger.store.state import latest_fx_key
+from nodes.ledger.values.records import Series
 
 Servicing = tx.CouponDeclare | tx.CouponPay | tx.Redeem
 DAY_OPEN: Final = tx.TYPES[tx.DayOpen]

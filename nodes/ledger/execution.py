@@ -16,17 +16,22 @@ from consensus.messages import Batch
 from consensus.protocol import DEFAULT, declaration_of
 from consensus.types import Digest
 from nodes import merkle
-from nodes.ledger import kinds
 from nodes.ledger.audit import audit
-from nodes.ledger.closed_days import ClosedDays
-from nodes.ledger.codes import OK
 from nodes.ledger.context import BlockScope, TxContext
+from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.governance import validators
-from nodes.ledger.kinds import Key, Kind, Parts, ReadKey, Value, entry_of
 from nodes.ledger.memo import Execution, Memo
 from nodes.ledger.plain_payments import Order, PlainPayments
-from nodes.ledger.receipts import (
+from nodes.ledger.request_checks.unknown_rules import UnknownRules, check_state
+from nodes.ledger.request_execution import execute
+from nodes.ledger.settlement import dvp, queue_cycle
+from nodes.ledger.store import kinds
+from nodes.ledger.store.kinds import Key, Kind, Parts, ReadKey, Value, entry_of
+from nodes.ledger.store.state import State, closed_days, of_kind
+from nodes.ledger.succession import first_state
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import (
     DVP_EXPIRE,
     EPOCH_END,
     SYSTEM_INDEX,
@@ -34,13 +39,8 @@ from nodes.ledger.receipts import (
     BlockOutcome,
     Receipt,
 )
-from nodes.ledger.records import NO_BALANCE, PARTITIONS, Balance, Configuration
-from nodes.ledger.replies import ReplyTable
-from nodes.ledger.request_execution import execute
-from nodes.ledger.settlement import dvp, queue_cycle
-from nodes.ledger.state import State, closed_days, of_kind
-from nodes.ledger.succession import first_state
-from nodes.ledger.unknown_rules import UnknownRules, check_state
+from nodes.ledger.values.records import NO_BALANCE, PARTITIONS, Balance, Configuration
+from nodes.ledger.values.replies import ReplyTable
 from nodes.ledger.versions import RULES_V1
 from nodes.state_tree import Proof, StateTree
 

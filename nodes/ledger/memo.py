@@ -16,9 +16,9 @@ import msgspec
 
 from consensus.messages import Batch
 from consensus.types import Digest
-from nodes.ledger.kinds import Key
-from nodes.ledger.receipts import BlockOutcome
-from nodes.ledger.replies import Window
+from nodes.ledger.store.kinds import Key
+from nodes.ledger.values.receipts import BlockOutcome
+from nodes.ledger.values.replies import Window
 from nodes.state_tree import StateTree
 
 LIMIT: Final = 256

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from nodes.ledger.bodies import Body
 from nodes.ledger.context import TxContext
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.bodies import Body
 
 __all__ = ["Noop"]
 

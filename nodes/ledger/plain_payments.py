@@ -14,16 +14,16 @@ from typing import Final, Generic, TypeVar
 import msgspec
 from msgspec.structs import replace
 
-from nodes.ledger import queue_rules
-from nodes.ledger.codes import Refused
-from nodes.ledger.kinds import BALANCE, PARTY, PAYMENT, QUEUE, QUEUE_SHARE, RULES_VERSION, Key
-from nodes.ledger.market_records import Arrival, Lot, Payment, QueueCount
-from nodes.ledger.payment_lines import Holding
-from nodes.ledger.queue_rules import QueueRules
-from nodes.ledger.receipts import PAYMENT_EXPIRE, PAYMENT_SETTLE, Receipt
-from nodes.ledger.records import NO_BALANCE
+from nodes.ledger.queues import queue_rules
+from nodes.ledger.queues.payment_lines import Holding
+from nodes.ledger.queues.queue_rules import QueueRules
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.state import State
+from nodes.ledger.store.kinds import BALANCE, PARTY, PAYMENT, QUEUE, QUEUE_SHARE, RULES_VERSION, Key
+from nodes.ledger.store.state import State
+from nodes.ledger.values.codes import Refused
+from nodes.ledger.values.market_records import Arrival, Lot, Payment, QueueCount
+from nodes.ledger.values.receipts import PAYMENT_EXPIRE, PAYMENT_SETTLE, Receipt
+from nodes.ledger.values.records import NO_BALANCE
 from nodes.ledger.versions import RULES_V1
 
 

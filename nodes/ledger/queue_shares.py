@@ -7,9 +7,9 @@ firm's share is always the number of waiting payments and matched trades of its 
 from __future__ import annotations
 
 from nodes.ledger.context import TxContext
-from nodes.ledger.indexes import SEPARATOR
-from nodes.ledger.kinds import DVP, PARTY, PAYMENT, QUEUE, QUEUE_SHARE
-from nodes.ledger.records import Party
+from nodes.ledger.store.indexes import SEPARATOR
+from nodes.ledger.store.kinds import DVP, PARTY, PAYMENT, QUEUE, QUEUE_SHARE
+from nodes.ledger.values.records import Party
 
 
 def count(ctx: TxContext, party: str, places: int) -> None:

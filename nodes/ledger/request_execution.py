@@ -10,14 +10,11 @@ import msgspec
 
 from consensus.encoding import encode
 from consensus.messages import Request
-from nodes.ledger import access, approvals, details, references, units
-from nodes.ledger.codes import E_CHAIN, E_EXPIRED, E_NONCE, E_SCHEMA, E_SIG, ENVELOPE, OK, Refused
 from nodes.ledger.compliance import parties
 from nodes.ledger.context import BlockScope, TxContext
-from nodes.ledger.kinds import PARTY
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import Party
-from nodes.ledger.replies import ReplyScope
+from nodes.ledger.request_checks import access, approvals, references, units
+from nodes.ledger.request_checks.unknown_rules import later_upgrade
+from nodes.ledger.store.kinds import PARTY
 from nodes.ledger.transactions import (
     BODIES,
     Body,
@@ -27,7 +24,20 @@ from nodes.ledger.transactions import (
     decode,
     decode_under,
 )
-from nodes.ledger.unknown_rules import later_upgrade
+from nodes.ledger.values import details
+from nodes.ledger.values.codes import (
+    E_CHAIN,
+    E_EXPIRED,
+    E_NONCE,
+    E_SCHEMA,
+    E_SIG,
+    ENVELOPE,
+    OK,
+    Refused,
+)
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import Party
+from nodes.ledger.values.replies import ReplyScope
 from nodes.ledger.versions import LATEST_RULES
 
 

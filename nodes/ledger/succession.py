@@ -12,11 +12,11 @@ from functools import lru_cache
 
 from msgspec.structs import replace
 
-from nodes.ledger import kinds
 from nodes.ledger.genesis import Genesis, Predecessor, Seat
-from nodes.ledger.kinds import Entries, Kind, Parts, Value, entry_of
-from nodes.ledger.records import PARTITIONS, Configuration, Party, Removals
-from nodes.ledger.state import State, of_kind, opening_state
+from nodes.ledger.store import kinds
+from nodes.ledger.store.kinds import Entries, Kind, Parts, Value, entry_of
+from nodes.ledger.store.state import State, of_kind, opening_state
+from nodes.ledger.values.records import PARTITIONS, Configuration, Party, Removals
 
 
 def successor_of(

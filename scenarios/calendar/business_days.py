@@ -13,12 +13,12 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from nodes.ledger.calendar import (
+from nodes.ledger.conventions.calendar import (
     is_business_day,
     next_business_day,
     previous_business_day,
 )
-from nodes.ledger.closed_days import ClosedDays
+from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.units import PPM, UnitError
 
 CLOCK_DAY_US: Final = 86_400 * PPM

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 import msgspec
 
-from nodes.ledger.closed_days import ClosedDays, Weekend
+from nodes.ledger.conventions.closed_days import ClosedDays, Weekend
 from scenarios.calendar.business_days import CLOCK_DAY_US, LAST_DAY, TICK, Timetable
 
 

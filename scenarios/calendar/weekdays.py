@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final, Literal, get_args
 
-from nodes.ledger.closed_days import USUAL_WEEKEND, Weekend
+from nodes.ledger.conventions.closed_days import USUAL_WEEKEND, Weekend
 
 Weekday = Literal["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"]
 

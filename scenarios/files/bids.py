@@ -10,7 +10,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from nodes.ledger.currencies import Units
+from nodes.ledger.conventions.currencies import Units
 from scenarios.files import names, table
 from scenarios.files.directory import Directory
 from scenarios.files.formats import written

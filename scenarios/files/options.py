@@ -11,8 +11,8 @@ from typing import Annotated, Any, Final, Literal
 import msgspec
 from msgspec.structs import asdict, replace
 
-from nodes.ledger.closed_days import USUAL_WEEKEND, Weekend
-from nodes.ledger.currencies import CURRENCIES
+from nodes.ledger.conventions.closed_days import USUAL_WEEKEND, Weekend
+from nodes.ledger.conventions.currencies import CURRENCIES
 from scenarios.files.advice import merged, with_stated_units
 from scenarios.files.directory import Directory
 from scenarios.files.formats import DateOrder, DecimalMark

@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from msgspec.structs import asdict, replace
 
-from nodes.ledger.closed_days import ClosedDays
+from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.calendar.weekdays import weekend_of
 from scenarios.data_files import shipped_calendars, shipped_holidays
 from scenarios.errors import ScenarioError, option_advice, printable

@@ -9,7 +9,7 @@ from typing import Any
 
 import msgspec
 
-from nodes.ledger.currencies import amount
+from nodes.ledger.conventions.currencies import amount
 from scenarios.errors import printable
 from scenarios.files.advice import Advice
 from scenarios.short_lists import listed

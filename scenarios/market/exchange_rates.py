@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from nodes.ledger.currencies import USD
+from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.genesis import Genesis
 from scenarios.market.genesis_spec import rates_per_usd
 from scenarios.units import ten_thousandths

@@ -7,13 +7,13 @@ from typing import Final
 
 import msgspec
 
-from nodes.ledger.records import (
+from nodes.ledger.conventions.terms import CountryRate, Fixing, HolderRate, Tax, Terms
+from nodes.ledger.values.records import (
     NO_RULES,
     OPEN_ENDED,
     Rules,
     Series,
 )
-from nodes.ledger.terms import CountryRate, Fixing, HolderRate, Tax, Terms
 from scenarios.commodity_units import unit_named
 from scenarios.market.genesis_merge import stated_fields
 from scenarios.market.genesis_spec import (

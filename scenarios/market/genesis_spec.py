@@ -11,10 +11,10 @@ from typing import Annotated, Final, Literal, get_args
 
 import msgspec
 
-from nodes.ledger import terms
-from nodes.ledger.currencies import PKR
-from nodes.ledger.records import InstrumentName, Licence
-from nodes.ledger.records import Role as LedgerRole
+from nodes.ledger.conventions import terms
+from nodes.ledger.conventions.currencies import PKR
+from nodes.ledger.values.records import InstrumentName, Licence
+from nodes.ledger.values.records import Role as LedgerRole
 from nodes.ledger.versions import LATEST_RULES, RULES_V1
 from scenarios.calendar.weekdays import Weekday
 from scenarios.places.standby_spec import Standby

@@ -11,11 +11,11 @@ from decimal import Decimal
 
 from msgspec.structs import replace
 
-from nodes.ledger.currencies import USD
+from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.pricing import UNIT_E4
-from nodes.ledger.records import Series
 from nodes.ledger.transactions import FxFixing
+from nodes.ledger.values.records import Series
 from scenarios.errors import ScenarioError
 from scenarios.market.cash_accounts import paying_accounts, usual_cash_accounts
 from scenarios.market.genesis import has_new_defaults, make_genesis

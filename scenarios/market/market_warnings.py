@@ -10,12 +10,12 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import E_CAP
-from nodes.ledger.currencies import USD, amount
+from nodes.ledger.conventions.currencies import USD, amount
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.metals import value_cents
 from nodes.ledger.instruments.pricing import UNIT_E4, locked_value_cents
 from nodes.ledger.issuance.allotment import non_competitive_ceiling
+from nodes.ledger.values.codes import E_CAP
 from nodes.ledger.versions import RULES_V5
 from scenarios.market.cash_accounts import paying_accounts, usual_cash_accounts
 from scenarios.market.genesis import (

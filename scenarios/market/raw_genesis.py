@@ -10,7 +10,7 @@ from decimal import Decimal
 from functools import cache
 from typing import Any, Final
 
-from nodes.ledger.currencies import CURRENCIES, OUNCES, PKR, commodity_unit
+from nodes.ledger.conventions.currencies import CURRENCIES, OUNCES, PKR, commodity_unit
 from scenarios.commodity_units import unit_named
 from scenarios.data_files import data_names, data_text, shipped_calendars, shipped_holidays
 from scenarios.market.genesis_spec import GenesisSpec

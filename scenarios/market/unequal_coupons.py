@@ -12,7 +12,7 @@ import msgspec
 
 from nodes.ledger.instruments.periods import periods
 from nodes.ledger.instruments.presets import PRESETS, conventions
-from nodes.ledger.records import Series
+from nodes.ledger.values.records import Series
 from scenarios.market.genesis_merge import merged
 from scenarios.schema import Scenario
 from scenarios.short_lists import listed

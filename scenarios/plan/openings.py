@@ -6,8 +6,8 @@ import datetime
 
 from msgspec import UNSET
 
-from nodes.ledger.calendar import add_months, is_business_day, next_business_day
-from nodes.ledger.closed_days import ClosedDays
+from nodes.ledger.conventions.calendar import add_months, is_business_day, next_business_day
+from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.calendar.business_days import CLOCK_DAY_US, Timetable
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks, StoredWeeks

@@ -22,7 +22,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import E_SCHEMA
+from nodes.ledger.values.codes import E_SCHEMA
 from nodes.ledger.versions import RULES_V6
 from scenarios.workload.base import Ordering, Submission
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Final
 
 from nodes.block import Block
-from nodes.ledger.receipts import Receipt
 from nodes.ledger.transactions import Noop, Transaction
+from nodes.ledger.values.receipts import Receipt
 
 PROBE_EXPIRY: Final = 2**53 - 1
 """An expiry height that no chain reaches. It tells a probe from a user's NOOP in a stored chain."""

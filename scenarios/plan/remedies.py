@@ -12,8 +12,7 @@ from typing import Final
 
 import msgspec
 
-from nodes.ledger import codes
-from nodes.ledger.currencies import CURRENCIES
+from nodes.ledger.conventions.currencies import CURRENCIES
 from nodes.ledger.transactions import (
     Bid,
     BidReveal,
@@ -25,6 +24,7 @@ from nodes.ledger.transactions import (
     decode,
     types_with,
 )
+from nodes.ledger.values import codes
 from scenarios.plan.order import Place, body_of
 from scenarios.workload.base import Submission
 

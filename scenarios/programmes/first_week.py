@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import date, timedelta
 
-from nodes.ledger.closed_days import ClosedDays
+from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.calendar.timetable import timetable_of
 from scenarios.programmes.schedule import settlement_day
 from scenarios.schema import Scenario

@@ -13,7 +13,7 @@ from typing import Final, TypeVar
 import msgspec
 from msgspec.structs import replace
 
-from nodes.ledger.calendar import add_months, business_days_before, next_business_day
+from nodes.ledger.conventions.calendar import add_months, business_days_before, next_business_day
 from nodes.ledger.instruments.periods import shift_months
 from nodes.ledger.instruments.schedule import payment_day
 from scenarios.calendar.business_days import Timetable

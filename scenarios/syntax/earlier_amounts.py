@@ -12,7 +12,7 @@ from decimal import Decimal
 from functools import cache
 from typing import Any, Final
 
-from nodes.ledger.currencies import CURRENCIES
+from nodes.ledger.conventions.currencies import CURRENCIES
 from nodes.ledger.versions import RULES_V1, RULES_V4
 from scenarios.data_files import data_text
 from scenarios.meanings import Meanings

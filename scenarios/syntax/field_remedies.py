@@ -12,7 +12,7 @@ from typing import Any, get_args
 
 from msgspec import inspect
 
-from nodes.ledger.terms import Frequency
+from nodes.ledger.conventions.terms import Frequency
 from scenarios.errors import join, nearest, quoted
 from scenarios.table import REGULATORS, means_regulator
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from typing import Any, Final
 
-from nodes.ledger.currencies import CURRENCIES, MAX_DECIMALS
+from nodes.ledger.conventions.currencies import CURRENCIES, MAX_DECIMALS
 from nodes.ledger.versions import RULES_V1
 from scenarios.errors import ScenarioError
 from scenarios.units import (

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Final
 
-from nodes.ledger.calendar import ONE_DAY
+from nodes.ledger.conventions.calendar import ONE_DAY
 from scenarios.calendar.business_days import Timetable
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.schema import Scenario

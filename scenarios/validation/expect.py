@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from consensus.errors import ConfigurationError
 from consensus.protocol import is_withheld
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.receipts import SYSTEM_TYPES
 from nodes.ledger.transactions import BODIES
+from nodes.ledger.values.receipts import SYSTEM_TYPES
 from scenarios.errors import ScenarioError, did_you_mean, quoted, unknown
 from scenarios.expect_spec import (
     MILESTONES,

@@ -8,7 +8,7 @@ from decimal import Decimal
 from functools import cache
 from typing import Any, Final
 
-from nodes.ledger.currencies import CURRENCIES, PKR, UNIT_PLURALS
+from nodes.ledger.conventions.currencies import CURRENCIES, PKR, UNIT_PLURALS
 from nodes.ledger.genesis import Genesis
 from scenarios.calendar.weekdays import WEEKDAYS
 from scenarios.commodity_units import unit_named

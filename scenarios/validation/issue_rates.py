@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import date
 
-from nodes.ledger.calendar import business_days_before
-from nodes.ledger.codes import E_FX_STALE
-from nodes.ledger.currencies import USD
+from nodes.ledger.conventions.calendar import business_days_before
+from nodes.ledger.conventions.currencies import USD
+from nodes.ledger.values.codes import E_FX_STALE
 from scenarios.market.genesis import make_genesis, new_defaults_setting
 from scenarios.market.genesis_merge import NOTHING
 from scenarios.plan.submissions import context_of, workload_name

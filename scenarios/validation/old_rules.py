@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from nodes.ledger.codes import OK
-from nodes.ledger.later_rules import refusals
+from nodes.ledger.outcomes.later_rules import refusals
 from nodes.ledger.transactions import RulesUpgrade, decode
+from nodes.ledger.values.codes import OK
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.market.genesis import make_genesis, rules_version
 from scenarios.plan.submissions import context_of

@@ -8,7 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import E_LICENCE
+from nodes.ledger.values.codes import E_LICENCE
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import context_of, workload_name
 from scenarios.schema import Scenario

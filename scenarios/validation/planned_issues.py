@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import OK
+from nodes.ledger.values.codes import OK
 from scenarios.workload.auction import Auction
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.commodity import Commodity

@@ -13,9 +13,9 @@ from operator import attrgetter
 from typing import Final
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import E_DEADLINE, OK
 from nodes.ledger.compliance.parties import AUTHORITIES, CUSTODIANS, is_admitted_jointly
-from nodes.ledger.records import Role
+from nodes.ledger.values.codes import E_DEADLINE, OK
+from nodes.ledger.values.records import Role
 from scenarios.errors import did_you_mean, quoted
 from scenarios.market.genesis_spec import plain_role
 from scenarios.syntax.shorthands import city_key

@@ -18,7 +18,7 @@ from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.pricing import PER_100_E4
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.instruments.schedule import ex_coupons
-from nodes.ledger.records import Account, Series
+from nodes.ledger.values.records import Account, Series
 from scenarios.units import UnitError, show_duration, ten_thousandths
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import Part, authority

@@ -6,10 +6,10 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
-from nodes.ledger.currencies import CURRENCIES, OUNCES, commodity_unit, places_of
+from nodes.ledger.conventions.currencies import CURRENCIES, OUNCES, commodity_unit, places_of
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.records import MAX_AMOUNT, Account, Role, Series
 from nodes.ledger.transactions import Money, Transfer
+from nodes.ledger.values.records import MAX_AMOUNT, Account, Role, Series
 from scenarios.errors import did_you_mean, quoted
 from scenarios.market.genesis_spec import plain_role
 from scenarios.units import Amount, UnitError, parse_amount, parse_face, parse_major, with_point

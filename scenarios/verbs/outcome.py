@@ -9,11 +9,11 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from nodes.ledger.codes import E_DEADLINE, E_DUP, E_PAUSED, E_STATE, OK
-from nodes.ledger.deals import ENDINGS, step_of, types_of
 from nodes.ledger.issuance.offer_settlement import lapse_codes
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.references import first_result
+from nodes.ledger.outcomes.deals import ENDINGS, step_of, types_of
+from nodes.ledger.request_checks.references import first_result
+from nodes.ledger.values.codes import E_DEADLINE, E_DUP, E_PAUSED, E_STATE, OK
+from nodes.ledger.values.receipts import Receipt
 from scenarios.verbs.spec import Seat, Verb
 
 MAY_LAPSE: Final = types_of("auction", "offer", effect="settles")

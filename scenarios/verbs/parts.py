@@ -7,7 +7,7 @@ from typing import Final
 import msgspec
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.records import MAX_AMOUNT, Series
+from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.units import ten_thousandths
 from scenarios.verbs.names import Names
 from scenarios.verbs.prices import PAR

@@ -7,14 +7,14 @@ from decimal import Decimal
 from fractions import Fraction
 from typing import Final
 
-from nodes.ledger.closed_days import ClosedDays
+from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
 from nodes.ledger.instruments.pricing import UNIT_E4, round_half_up
 from nodes.ledger.instruments.schedule import ex_coupons
-from nodes.ledger.records import Series
 from nodes.ledger.transactions import Money
+from nodes.ledger.values.records import Series
 
 PAR: Final = Decimal(100)
 """The price of debt that states none."""

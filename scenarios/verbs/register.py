@@ -15,7 +15,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.licensing import EDGES
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.governance.validators import FEWEST
-from nodes.ledger.records import Licence
+from nodes.ledger.values.records import Licence
 from scenarios.keys import Keys
 
 _BODIES: Final = (

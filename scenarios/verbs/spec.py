@@ -6,8 +6,8 @@ from typing import Annotated, Final, Literal, NamedTuple
 
 import msgspec
 
-from nodes.ledger.records import Role
 from nodes.ledger.transactions import Reference
+from nodes.ledger.values.records import Role
 from scenarios.table import Name, Table
 from scenarios.units import Percent, Price, Time
 

@@ -11,8 +11,8 @@ from typing import Final
 import msgspec
 
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.records import Series
 from nodes.ledger.transactions import Money
+from nodes.ledger.values.records import Series
 from scenarios.calendar.business_days import Timetable
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.keys import Keys

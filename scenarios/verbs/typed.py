@@ -9,7 +9,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from nodes.ledger.currencies import OUNCES, commodity_unit
+from nodes.ledger.conventions.currencies import OUNCES, commodity_unit
 from scenarios.errors import quoted
 from scenarios.files.quantities.quotes import price_doubt
 from scenarios.files.quantities.typed import TypedAmounts

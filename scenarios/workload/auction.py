@@ -16,8 +16,7 @@ from typing import Annotated, Final
 import msgspec
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.bodies import MIN_YIELD_E4
-from nodes.ledger.currencies import PKR, amount
+from nodes.ledger.conventions.currencies import PKR, amount
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.issuance.allotment import (
@@ -25,6 +24,7 @@ from nodes.ledger.issuance.allotment import (
     non_competitive_ceiling,
 )
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.bodies import MIN_YIELD_E4
 from scenarios.data_files import data_names, data_text
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import AccountId, PartyId

@@ -14,8 +14,8 @@ from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.issuance.allotment import Offer, allot, clearing, fine_step, pro_rata_step
 from nodes.ledger.issuance.auction_book import BidTerms, is_competitive
 from nodes.ledger.issuance.series import from_body
-from nodes.ledger.records import Series
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.records import Series
 
 Decision = tx.AuctionClose | tx.AuctionAllot
 """The transactions whose content depends on the bids."""

@@ -10,12 +10,12 @@ from typing import Final, Literal
 import msgspec
 
 from consensus.limits import MAX_OPERATION_BYTES
-from nodes.ledger.closed_days import ClosedDays
+from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.validation import explained_problems
-from nodes.ledger.records import Series
 from nodes.ledger.rules import Rule
 from nodes.ledger.transactions import TYPES, AnyBody, Transaction
+from nodes.ledger.values.records import Series
 from nodes.ledger.versions import LATEST_RULES, RULES_V1
 from scenarios.calendar.business_days import Timetable
 from scenarios.calendar.opening_hours import OpeningHours

@@ -18,11 +18,11 @@ from typing import Any, Final, get_type_hints
 import msgspec
 from msgspec import inspect
 
-from nodes.ledger import codes
-from nodes.ledger.currencies import CURRENCIES, PKR
-from nodes.ledger.records import MAX_AMOUNT
+from nodes.ledger.conventions.currencies import CURRENCIES, PKR
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import BODIES, Body, Money, Pause, Transaction, body_of
+from nodes.ledger.values import codes
+from nodes.ledger.values.records import MAX_AMOUNT
 from scenarios.errors import did_you_mean, join, kind_of, quoted
 from scenarios.keys import Keys
 from scenarios.market.genesis_spec import PARTY_ROLES

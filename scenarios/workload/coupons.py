@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.due import Servicing, servicing
-from nodes.ledger.records import Series
+from nodes.ledger.values.records import Series
 from scenarios.errors import ScenarioError
 from scenarios.units import Duration, Time, show_duration
 from scenarios.workload.base import Context, Definition, Submission, Workload

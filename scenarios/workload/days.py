@@ -11,9 +11,9 @@ from typing import Annotated
 
 import msgspec
 
-from nodes.ledger.codes import OK
-from nodes.ledger.currencies import USD
+from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.transactions import DayOpen, FxFixing
+from nodes.ledger.values.codes import OK
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import foreign, rates_per_usd
 from scenarios.syntax.conversion import entries, whole

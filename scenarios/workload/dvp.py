@@ -7,7 +7,7 @@ from decimal import Decimal
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.pricing import PER_100_E4
-from nodes.ledger.records import Series
+from nodes.ledger.values.records import Series
 from scenarios.errors import ScenarioError
 from scenarios.market.genesis_spec import PartyId
 from scenarios.rng import Stream

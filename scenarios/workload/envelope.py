@@ -7,7 +7,7 @@ from typing import Annotated, Final
 import msgspec
 
 from consensus.limits import MAX_COSIGNATURES
-from nodes.ledger.approvals import approved_digest
+from nodes.ledger.request_checks.approvals import approved_digest
 from nodes.ledger.transactions import Approval, Approvals, KeyRotate, Transaction
 from scenarios.market.genesis_spec import PartyId
 from scenarios.table import Table

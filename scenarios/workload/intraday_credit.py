@@ -16,12 +16,12 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.calendar import next_business_day
+from nodes.ledger.conventions.calendar import next_business_day
 from nodes.ledger.instruments.schedule import redemption_day
-from nodes.ledger.payment_lines import Holding
-from nodes.ledger.records import MAX_AMOUNT, Series
+from nodes.ledger.queues.payment_lines import Holding
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.credit import MAX_RELEASES
+from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.calendar.business_days import Timetable
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.errors import ScenarioError, unknown

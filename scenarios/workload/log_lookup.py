@@ -8,12 +8,12 @@ from decimal import Decimal
 from fractions import Fraction
 from typing import Final
 
-from nodes.ledger.calendar import is_business_day
+from nodes.ledger.conventions.calendar import is_business_day
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.instruments.schedule import ex_coupons
-from nodes.ledger.records import MAX_AMOUNT, Account
 from nodes.ledger.transactions import Money
+from nodes.ledger.values.records import MAX_AMOUNT, Account
 from scenarios.calendar.business_days import CLOCK_DAY_US as CLOCK_DAY_US  # noqa: PLC0414
 from scenarios.errors import ScenarioError, WithRemedy, did_you_mean, nearest, option_advice, quoted
 from scenarios.market.party_names import NameIndex

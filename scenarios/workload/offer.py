@@ -10,10 +10,10 @@ from typing import Annotated, Final, Literal
 import msgspec
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.currencies import commodity_unit
+from nodes.ledger.conventions.currencies import commodity_unit
 from nodes.ledger.issuance.offers import MAX_DEBT_PRICE_E4
-from nodes.ledger.records import MAX_AMOUNT, Account, Series
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.records import MAX_AMOUNT, Account, Series
 from scenarios.calendar.opening_hours import placed, total_us
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import PartyId

@@ -10,9 +10,9 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import OK
 from nodes.ledger.instruments.schedule import payment_day
-from nodes.ledger.payment_lines import Holding
+from nodes.ledger.queues.payment_lines import Holding
+from nodes.ledger.values.codes import OK
 from scenarios.workload.base import Context
 
 

@@ -8,9 +8,9 @@ from typing import Annotated, Any, Final
 
 import msgspec
 
-from nodes.ledger.codes import E_SCHEMA, OK
 from nodes.ledger.issuance.series import SeriesDefine, from_body
 from nodes.ledger.transactions import Body, Reference, Transaction, decode
+from nodes.ledger.values.codes import E_SCHEMA, OK
 from scenarios.errors import ScenarioError, unknown
 from scenarios.keys import Keys
 from scenarios.market.genesis_spec import PartyId

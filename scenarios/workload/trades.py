@@ -12,9 +12,9 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import OK
 from nodes.ledger.instruments.schedule import redemption_day
-from nodes.ledger.records import Series
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.records import Series
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.rng import Stream
 from scenarios.syntax.conversion import whole

@@ -11,10 +11,10 @@ from typing import Final, Literal
 from msgspec import UNSET
 
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.records import Account
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import Money as Quantity
 from nodes.ledger.transactions import PaymentQueue, Transfer
+from nodes.ledger.values.records import Account
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import AccountId
 from scenarios.rng import Stream

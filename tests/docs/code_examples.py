@@ -13,8 +13,8 @@ from msgspec.structs import replace
 from consensus.encoding import encode
 from consensus.messages import Commit, signed
 from nodes.ledger.genesis import Genesis, Policies
-from nodes.ledger.records import Rules
 from nodes.ledger.transactions import Transaction
+from nodes.ledger.values.records import Rules
 from tests.unit.ledger import samples
 from tests.unit.ledger.samples import Sample
 from tests.unit.ledger.support import (

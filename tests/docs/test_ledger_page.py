@@ -9,8 +9,8 @@ from msgspec.structs import fields
 
 from chainsim.checks import CHECKS
 from chainsim.runs.build import build
-from nodes.ledger import codes
 from nodes.ledger.genesis import Policies
+from nodes.ledger.values import codes
 from scenarios.loader import load
 from scenarios.market.genesis import _POLICY_NAMES, make_genesis
 from scenarios.market.genesis_spec import PolicySpec

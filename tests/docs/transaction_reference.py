@@ -11,10 +11,10 @@ from typing import Any
 import msgspec
 from msgspec import inspect
 
-from nodes.ledger import access
-from nodes.ledger.records import OPEN_ENDED
-from nodes.ledger.terms import Terms
+from nodes.ledger.conventions.terms import Terms
+from nodes.ledger.request_checks import access
 from nodes.ledger.transactions import BODIES, Money
+from nodes.ledger.values.records import OPEN_ENDED
 from scenarios.market.genesis_spec import plain_role
 from scenarios.syntax.descriptions import as_text, descriptions
 from scenarios.workload.bodies import KEY_OWNERS, _core, _fields_of, _is_amount

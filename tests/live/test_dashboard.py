@@ -15,10 +15,10 @@ from unittest.mock import Mock
 import pytest
 import trio
 
+from chainsim.dashboard.actions.live_faults import LIVE_BEHAVIOURS
 from chainsim.dashboard.app import App
+from chainsim.dashboard.drawing.terminal import Terminal
 from chainsim.dashboard.live import Watcher
-from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS
-from chainsim.dashboard.terminal import Terminal
 from chainsim.support import wall_clock
 from tests.cases import sized
 from tests.live.person import Person

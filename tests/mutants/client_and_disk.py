@@ -12,7 +12,7 @@ from consensus.effects import Broadcast, Effect, Persist
 from consensus.messages import Commit, Message
 from consensus.records import PreparedRecord
 from nodes.client import Client
-from nodes.ledger.replies import ReplyScope
+from nodes.ledger.values.replies import ReplyScope
 
 Patch = AbstractContextManager[None]
 

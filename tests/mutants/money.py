@@ -11,11 +11,11 @@ from chainsim.simulation.swaps import swapped
 from consensus.effects import Effect
 from nodes.ledger import request_execution
 from nodes.ledger.context import TxContext
-from nodes.ledger.kinds import COUPON
-from nodes.ledger.market_records import Upcoming
 from nodes.ledger.settlement import dvp as settlement
-from nodes.ledger.state import of_kind
+from nodes.ledger.store.kinds import COUPON
+from nodes.ledger.store.state import of_kind
 from nodes.ledger.transactions import DvpAccept, DvpSettle
+from nodes.ledger.values.market_records import Upcoming
 from nodes.validator import Validator
 
 Patch = AbstractContextManager[None]

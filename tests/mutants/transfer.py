@@ -6,7 +6,7 @@ from contextlib import AbstractContextManager
 
 from chainsim.simulation.swaps import swapped
 from nodes import tree_pieces
-from nodes.ledger.replies import ReplyTable
+from nodes.ledger.values.replies import ReplyTable
 from nodes.state_tree import StateTree
 
 Patch = AbstractContextManager[None]

@@ -20,7 +20,7 @@ from chainsim.chain.browse.layout import Link
 from chainsim.cli.show import command
 from consensus.protocol import declaration_of
 from nodes.ledger.execution import Ledger
-from nodes.ledger.kinds import DVP, PAYMENT
+from nodes.ledger.store.kinds import DVP, PAYMENT
 from nodes.ledger.transactions import decode
 from tests.properties.statements import deals_add_up, deals_agree
 from tests.unit.report.explorer import explorer_agrees

@@ -11,8 +11,8 @@ from chainsim.api.chains import block_source
 from chainsim.api.proofs import prove
 from chainsim.chain.rows import all_receipts
 from chainsim.chain.walk import Walk
-from nodes.ledger.kinds import entry_of
-from nodes.ledger.state import key_bytes
+from nodes.ledger.store.kinds import entry_of
+from nodes.ledger.store.state import key_bytes
 from scenarios.rng import Stream
 
 LIE = "5,000,000"

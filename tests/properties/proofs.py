@@ -16,7 +16,7 @@ from chainsim.chain.proofs.checking import check_proof
 from chainsim.chain.proofs.file import Proof, encoded
 from chainsim.chain.proofs.wording import sentence
 from chainsim.support.exit_codes import Refused
-from nodes.ledger.deals import ENDED
+from nodes.ledger.outcomes.deals import ENDED
 
 EXAMPLE = Path(__file__).parents[2] / "docs/examples/verify_proof.py"
 _verify = runpy.run_path(str(EXAMPLE))["verify"]

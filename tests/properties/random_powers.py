@@ -17,13 +17,14 @@ import msgspec
 from msgspec import inspect
 
 from consensus.messages import Batch, CoSignature, Request
-from nodes.ledger import kinds, queue_rules
-from nodes.ledger.access import ROWS, row_for
+from nodes.ledger.conventions.terms import Terms
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Genesis, OpeningBalance, Policies, Seat
-from nodes.ledger.records import OPEN_ENDED, Account, FxFix, Party, Series
-from nodes.ledger.terms import Terms
+from nodes.ledger.queues import queue_rules
+from nodes.ledger.request_checks.access import ROWS, row_for
+from nodes.ledger.store import kinds
 from nodes.ledger.transactions import BODIES, Transaction, body_of
+from nodes.ledger.values.records import OPEN_ENDED, Account, FxFix, Party, Series
 from scenarios.rng import Stream
 
 ROLES = {

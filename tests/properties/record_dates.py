@@ -11,7 +11,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import OpeningBalance, Policies
-from nodes.ledger.records import Account, Rules, Series
+from nodes.ledger.values.records import Account, Rules, Series
 from scenarios.rng import Stream
 from tests.properties import two_markets
 from tests.properties.naive_ledger import next_day, pays_on

@@ -19,17 +19,17 @@ from pathlib import Path
 import chainsim
 from chainsim.api.loading import load
 from chainsim.dashboard.app import App
-from chainsim.dashboard.market.wording import LABELS
+from chainsim.dashboard.model.market.wording import LABELS
 from chainsim.report.observed import observe
 from chainsim.report.outages import days_with_outages
-from chainsim.results.figures import measure
+from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.measuring.figures import measure
+from chainsim.results.measuring.spans import NEVER_US, Spans
+from chainsim.results.measuring.tables import Tables
 from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.money.summary.setbacks import portions
-from chainsim.results.outcome import outcome_of
 from chainsim.results.service.periods import OUTAGE_STATES
-from chainsim.results.spans import NEVER_US, Spans
 from chainsim.results.story.recovery import interruptions, recovery_of
-from chainsim.results.tables import Tables
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from chainsim.trace import records

@@ -14,9 +14,9 @@ from chainsim.chain.proofs.checking import check_proof
 from chainsim.chain.proofs.facts import Executed, Unproven, read_fact
 from chainsim.chain.proofs.file import Claim, Proof
 from consensus.messages import Request
-from nodes.ledger.codes import E_SIG
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import NO_BALANCE
+from nodes.ledger.values.codes import E_SIG
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import NO_BALANCE
 from scenarios.rng import Stream
 from tests.cases import sized
 from tests.properties.proof_edits import LIE, ExecutedChain, edited

@@ -13,13 +13,13 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_state_machine_as_test
 
 from consensus.messages import Batch, Request
-from nodes.ledger.codes import ENVELOPE
 from nodes.ledger.execution import Ledger
 from nodes.ledger.issuance.allotment import allot
-from nodes.ledger.kinds import BALANCE
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.state import of_kind
+from nodes.ledger.store.kinds import BALANCE
+from nodes.ledger.store.state import of_kind
 from nodes.ledger.transactions import AnyBody, body_of
+from nodes.ledger.values.codes import ENVELOPE
+from nodes.ledger.values.receipts import Receipt
 from tests.cases import sized
 from tests.reach import must_reach, reached
 from tests.unit.ledger.samples import bid_body, dvp_body

@@ -10,9 +10,9 @@ from chainsim.simulation.swaps import swapped
 from nodes.ledger.compliance import claims
 from nodes.ledger.compliance import conditions as compliance
 from nodes.ledger.context import TxContext
-from nodes.ledger.records import Claim, Claims
 from nodes.ledger.settlement import dvp as settlement
 from nodes.ledger.settlement import restraint
+from nodes.ledger.values.records import Claim, Claims
 from scenarios.rng import Stream
 from tests.properties.two_orders import TwoOrders
 

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from chainsim.dashboard.app import App
 from chainsim.report.cause import cause
 from chainsim.report.observed import observe
-from chainsim.results.outcome import outcome_of
+from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.story.network import aftermath, defences
 from chainsim.trace.inability import Inability
 from scenarios.loader import load_text

@@ -12,10 +12,10 @@ from msgspec.structs import replace
 
 from consensus.messages import Request
 from nodes.ledger.genesis import Genesis, OpeningBalance
-from nodes.ledger.kinds import BALANCE
-from nodes.ledger.records import Rules, Series
-from nodes.ledger.state import of_kind
+from nodes.ledger.store.kinds import BALANCE
+from nodes.ledger.store.state import of_kind
 from nodes.ledger.transactions import body_of
+from nodes.ledger.values.records import Rules, Series
 from scenarios.rng import Stream
 from tests.properties.naive_ledger import NaiveLedger, next_day
 from tests.unit.ledger.support import BILL, GENESIS, MILLION, PIB, Desk, key, money

@@ -9,9 +9,9 @@ from typing import Any
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import Genesis, Policies, Seat
-from nodes.ledger.kinds import BALANCE
-from nodes.ledger.records import FederalAsset, Series
-from nodes.ledger.state import of_kind
+from nodes.ledger.store.kinds import BALANCE
+from nodes.ledger.store.state import of_kind
+from nodes.ledger.values.records import FederalAsset, Series
 from scenarios.rng import Stream
 from tests.properties import two_ledgers
 from tests.properties.naive_ledger import next_day

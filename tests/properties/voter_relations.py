@@ -12,10 +12,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from chainsim.dashboard.app import App
-from chainsim.dashboard.situation import quorum
+from chainsim.dashboard.sentences.situation import quorum
 from chainsim.report.cause import Causes
 from chainsim.report.observed import Observed, observe
-from chainsim.results import run_folder
+from chainsim.results.storage import run_folder
 from chainsim.support.text.prose import spelled
 from chainsim.trace.inability import Inability
 from chainsim.trace.recorder import read_trace

@@ -15,7 +15,7 @@ import chainsim
 from chainsim.runs.build import build
 from chainsim.studies.attack.values import AttackFindings, GoalResult
 from chainsim.trace.records import Executed, Final
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.receipts import Receipt
 from scenarios.rng import Stream
 from scenarios.schema import Scenario, Validator
 from tests.properties.sites import site_market

@@ -18,12 +18,12 @@ from nodes.ledger.context import TxContext
 from nodes.ledger.governance import evidence, validators
 from nodes.ledger.instruments import bonds
 from nodes.ledger.issuance import auction_book, auction_outcome, commodity, sealed_bids, series
-from nodes.ledger.kinds import PROGRAMME
-from nodes.ledger.records import Order, Programme
 from nodes.ledger.servicing import coupons, redemption
 from nodes.ledger.settlement import dvp as settlement
 from nodes.ledger.settlement import entitlement, restraint
+from nodes.ledger.store.kinds import PROGRAMME
 from nodes.ledger.transactions import AuctionAllot, CouponPay, ForcedTransfer, Redeem
+from nodes.ledger.values.records import Order, Programme
 from tests.mutants.money import paid_again
 
 Patch = AbstractContextManager[None]

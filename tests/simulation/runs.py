@@ -9,7 +9,7 @@ from chainsim.results.run_result import RunResult
 from chainsim.runs.build import Simulation, build
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Accused, Executed, NodeChanged, Reached, Record, Signed
-from nodes.ledger.records import BalanceKey
+from nodes.ledger.values.records import BalanceKey
 from scenarios.loader import load_text
 
 BASE = """

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from chainsim.results.judging.verdict import full_verdict
 from chainsim.results.money.summary.market_values import Auction
-from chainsim.results.verdict import full_verdict
 from chainsim.runs.recorded import run_recorded
 from tests.simulation.money_stories import auction, bid, story
 

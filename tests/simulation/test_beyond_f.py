@@ -3,10 +3,10 @@
 import pytest
 
 from chainsim.dashboard.app import App
-from chainsim.results.outcome import outcome_of
+from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.judging.verdict import full_verdict
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
-from chainsim.results.verdict import full_verdict
 from chainsim.runs.build import build
 from tests.simulation.two_sites import SECOND, run, scenario
 from tests.unit.dashboard.support import label, live, screen, until

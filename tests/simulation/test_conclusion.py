@@ -5,11 +5,11 @@ import pytest
 import chainsim as api
 from chainsim.report.narrative import seats
 from chainsim.report.outages import absences
-from chainsim.results import verdict as verdicts
+from chainsim.results.judging import verdict as verdicts
+from chainsim.results.judging.verdict import full_verdict, result_line, verdict
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.names import Names
 from chainsim.results.story.wording import sentences_of
-from chainsim.results.verdict import full_verdict, result_line, verdict
 from scenarios.loader import load_text
 from tests.simulation.estimated import estimate
 

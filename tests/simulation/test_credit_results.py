@@ -9,7 +9,7 @@ import pytest
 
 import chainsim
 from chainsim.dashboard.app import App
-from chainsim.results import verdict as closing
+from chainsim.results.judging import verdict as closing
 from chainsim.results.money import remedy
 from chainsim.results.money.summary.values import TotalHarm
 from chainsim.results.story.facts import story_of

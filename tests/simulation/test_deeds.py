@@ -9,7 +9,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.dashboard.app import App
-from chainsim.results.outcome import outcome_of
+from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import RunSummary, from_json, to_json

@@ -9,11 +9,11 @@ import pytest
 import chainsim
 from chainsim.api.loading import load
 from chainsim.dashboard.app import App
+from chainsim.results.judging.verdict import headline
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
-from chainsim.results.verdict import headline
 from chainsim.runs.build import build
-from nodes.ledger.records import Balance
+from nodes.ledger.values.records import Balance
 from tests.mutants.recovery import MUTANTS
 from tests.unit.dashboard.support import live, screen, until
 from tests.unit.external.support import cli

@@ -7,9 +7,9 @@ from datetime import date
 import msgspec
 import pytest
 
+from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.money.extension import describe
 from chainsim.results.money.summary.values import Settlements
-from chainsim.results.outcome import outcome_of
 from chainsim.runs.build import build
 from scenarios.loader import ScenarioErrors
 from tests.simulation.opening_hours_market import market

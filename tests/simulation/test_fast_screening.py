@@ -15,8 +15,8 @@ from chainsim.studies.stress.screening.net_debits import NetDebits
 from chainsim.studies.stress.screening.probe import Probe
 from chainsim.studies.stress.screening.punctual import Punctual
 from chainsim.studies.stress.screening.rows import routes
-from nodes.ledger import queue_rules
 from nodes.ledger.plain_payments import PlainPayments
+from nodes.ledger.queues import queue_rules
 from tests.simulation.screened_day import DAY
 from tools.acceptance.screening import both_paths
 

@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from chainsim.checks import CheckResult, Finding
 from chainsim.checks.money.dvp import HALF, STRANDED
 from chainsim.results.expectations import Facts, evaluate
-from chainsim.results.figures import measure_all
+from chainsim.results.measuring.figures import measure_all
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import ExpectationLine
 from chainsim.runs.build import build

@@ -3,7 +3,7 @@
 import pytest
 
 import chainsim
-from chainsim.results.verdict import full_verdict
+from chainsim.results.judging.verdict import full_verdict
 from chainsim.runs.baseline import BESIDE
 from tests.simulation.euro_market import AUCTION, MARKET, OFFER, QUORUM, TRADE, pay, step
 

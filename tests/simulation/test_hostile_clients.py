@@ -15,8 +15,8 @@ from consensus.messages import Request
 from nodes.hostile_clients import ATTACKS
 from nodes.ledger import request_execution
 from nodes.ledger.context import BlockScope, TxContext
-from nodes.ledger.records import Party
-from nodes.ledger.replies import ReplyScope
+from nodes.ledger.values.records import Party
+from nodes.ledger.values.replies import ReplyScope
 from nodes.mempool import Mempool
 from nodes.validator import Validator
 from tests.cases import sized

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.results.outcome import outcome_of
+from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.support.exit_codes import ExitCode

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.dashboard.commands import execute
+from chainsim.dashboard.actions.commands import execute
 from chainsim.runs.build import build
 from chainsim.studies.attack.members import Members
 from chainsim.studies.stress.outages.targets import selectors_of

@@ -21,7 +21,7 @@ from consensus.messages import BalanceProof, Message, ReceiptProof
 from nodes import observer_round
 from nodes.block import Header
 from nodes.byzantine.behaviours import false_proofs
-from nodes.ledger.records import Balance
+from nodes.ledger.values.records import Balance
 from nodes.observer import Observer
 from scenarios import loader
 from scenarios.expect_spec import MILESTONES

@@ -9,7 +9,7 @@ from chainsim.api.findings import Observer
 from chainsim.api.sweep_plan import Plan
 from chainsim.explore.sweep.report import caveats, headline
 from chainsim.explore.sweep.strategies import STRATEGIES, Strategy
-from chainsim.results.verdict import full_verdict
+from chainsim.results.judging.verdict import full_verdict
 from chainsim.runs import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text

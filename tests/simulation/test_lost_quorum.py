@@ -4,7 +4,7 @@ import pytest
 
 from chainsim.report.observed import observe
 from chainsim.results.fork.wording import account_of
-from chainsim.results.outcome import outcome_of
+from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.story.alarms import alarms
 from scenarios.loader import load_text
 from tests.properties.voter_relations import PBFT, QBFT, RAFT, text_of

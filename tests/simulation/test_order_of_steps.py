@@ -2,8 +2,8 @@
 
 import pytest
 
+from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.measurement import Measurement
-from chainsim.results.outcome import outcome_of
 from chainsim.runs.build import build
 from chainsim.simulation.dispatch.steps import Queue
 from tests.simulation.market_day import (

@@ -4,9 +4,9 @@ import pytest
 
 import chainsim as api
 from chainsim.report.compared_money import effect_of
+from chainsim.results.judging.verdict import result_line, verdict
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
-from chainsim.results.verdict import result_line, verdict
 
 pytestmark = pytest.mark.usefixtures("shared_runs")
 

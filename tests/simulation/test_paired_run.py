@@ -18,7 +18,7 @@ import pytest
 from chainsim.api.loading import load
 from chainsim.examples import tendermint
 from chainsim.protocols.external import commands
-from chainsim.results import run_folder
+from chainsim.results.storage import run_folder
 from chainsim.runs import paired_run
 from chainsim.runs.baseline import BESIDE
 from chainsim.runs.build import build

@@ -6,8 +6,8 @@ from collections import Counter
 from pathlib import Path
 
 from chainsim.chain.entries import read_chain
-from chainsim.results import run_folder
 from chainsim.results.money.summary.market_values import Liquidity
+from chainsim.results.storage import run_folder
 from chainsim.results.summary import from_json, to_json
 from chainsim.runs.build import build
 from chainsim.runs.recorded import run_recorded

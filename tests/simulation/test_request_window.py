@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from chainsim.results.judging.verdict import full_windows, lag
 from chainsim.results.summary import FaultLine, NodeLine, Term
-from chainsim.results.verdict import full_windows, lag
 from chainsim.runs.build import build
 from chainsim.studies.planning.bottleneck import identify
 from chainsim.studies.planning.utilisation import Utilisation

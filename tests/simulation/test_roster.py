@@ -7,9 +7,9 @@ import re
 import pytest
 
 import chainsim
+from chainsim.dashboard.actions.commands import execute
 from chainsim.dashboard.app import App
-from chainsim.dashboard.commands import execute
-from chainsim.dashboard.notices import Notice
+from chainsim.dashboard.model.notices import Notice
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from chainsim.runs.build import Simulation, build

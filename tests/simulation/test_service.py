@@ -5,10 +5,10 @@ from __future__ import annotations
 import msgspec
 import pytest
 
+from chainsim.results.judging.verdict import verdict
 from chainsim.results.service.periods import Period, Service, overlay
 from chainsim.results.service.reasons import Reason
 from chainsim.results.service.triggers import Trigger
-from chainsim.results.verdict import verdict
 from chainsim.support.text.quantities import seconds
 from tests.simulation.service_runs import SECOND, impaired, run
 

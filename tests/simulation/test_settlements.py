@@ -7,8 +7,8 @@ import pytest
 
 import chainsim
 from chainsim.results.changes import wording
+from chainsim.results.judging.verdict import full_verdict, verdict
 from chainsim.results.money.rows import requested
-from chainsim.results.verdict import full_verdict, verdict
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text

@@ -2,7 +2,7 @@
 
 import os
 
-from chainsim.results.agreed_chain import AgreedChain
+from chainsim.results.storage.agreed_chain import AgreedChain
 from chainsim.runs.build import build
 from scenarios.loader import load
 

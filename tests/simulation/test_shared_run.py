@@ -11,8 +11,8 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.api.loading import load
-from chainsim.results.agreed_chain import AgreedChain
-from chainsim.results.history import History
+from chainsim.results.events.history import History
+from chainsim.results.storage.agreed_chain import AgreedChain
 from chainsim.runs.baseline import BESIDE, SHARED
 from chainsim.runs.forks import Children, Forks, await_readable
 from chainsim.studies.planning.variation import MeteredRun, measure

@@ -5,9 +5,9 @@ import re
 import pytest
 
 import chainsim
+from chainsim.results.judging.verdict import full_verdict
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
-from chainsim.results.verdict import full_verdict
 from chainsim.runs.baseline import BESIDE
 
 MARKET = """

@@ -14,7 +14,7 @@ from chainsim.explore.shrink.passes import drop_workload, spelt_out
 from chainsim.studies.attack.market import AttackedMarket
 from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.receipts import readable
-from nodes.ledger.kinds import DVP
+from nodes.ledger.store.kinds import DVP
 from scenarios.plan.submissions import plan_of
 from tests.cases import sized
 from tests.simulation.verb_market import codes, executed, market, outcomes, ran, reserved, started

@@ -7,13 +7,13 @@ from rich.console import Console
 
 from chainsim.cli.variation_table import tables
 from chainsim.dashboard.app import App
-from chainsim.dashboard.scene import statements
+from chainsim.dashboard.model.scene import statements
 from chainsim.report.terminal.queues import queue_rows
 from chainsim.report.terminal.summary import print_summary
+from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.judging.verdict import result_line, verdict
 from chainsim.results.money.summary import wording
-from chainsim.results.outcome import outcome_of
 from chainsim.results.summary import from_json, to_json
-from chainsim.results.verdict import result_line, verdict
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from chainsim.studies.planning.variation import measure

@@ -6,7 +6,7 @@ import chainsim
 from chainsim.dashboard.app import App
 from chainsim.report.cause import cause
 from chainsim.report.observed import observe
-from chainsim.results.outcome import outcome_of
+from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.service.periods import Absence
 from chainsim.results.service.triggers import Trigger
 from chainsim.results.story.facts import story_of

@@ -6,7 +6,7 @@ import json
 import subprocess
 import sys
 
-from chainsim.dashboard.facts import run_info
+from chainsim.dashboard.model.facts import run_info
 from chainsim.results.summary import to_json
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise

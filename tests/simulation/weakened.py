@@ -18,7 +18,7 @@ from consensus.pbft.timeouts import Timeouts
 from nodes.chain import Chain
 from nodes.ledger import request_execution
 from nodes.ledger.issuance import allotment, auction_outcome
-from nodes.ledger.replies import ReplyScope, Window
+from nodes.ledger.values.replies import ReplyScope, Window
 from nodes.responder import Responder
 from nodes.validator import Validator
 

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from nodes.ledger.kinds import DEBT, PARTY, PAYMENT, QUEUE_SHARE, SERIES
+from nodes.ledger.store.kinds import DEBT, PARTY, PAYMENT, QUEUE_SHARE, SERIES
 from tests.cases import sized
 from tests.stored.deployment import INVOICE, SAMPLES
 from tests.stored.releases import RULES_VERSIONS, releases_with_deployment

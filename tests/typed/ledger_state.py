@@ -11,8 +11,8 @@ from typing import assert_type
 
 from nodes.ledger.context import BlockScope, Probe, TxContext
 from nodes.ledger.execution import Ledger
-from nodes.ledger.kinds import BACKS, BALANCE, DAY, FX, PARTY, PRICE, Entries
-from nodes.ledger.records import Balance, Day, FxFix, Party
+from nodes.ledger.store.kinds import BACKS, BALANCE, DAY, FX, PARTY, PRICE, Entries
+from nodes.ledger.values.records import Balance, Day, FxFix, Party
 
 
 def reads_have_the_declared_type(ctx: TxContext, block: BlockScope, probe: Probe) -> None:

@@ -13,7 +13,7 @@ from chainsim.runs import build
 from consensus.external import Packet
 from consensus.protocol import PROTOCOLS, declaration_of
 from scenarios.loader import load_text
-from tests.sources import ROOT, imported
+from tests.sources import MODULES, ROOT, imported
 
 PAGE = (ROOT / "docs/internals/architecture.md").read_text("utf-8")
 CONTRACTS = configparser.ConfigParser()
@@ -52,6 +52,14 @@ def test_the_table_of_layers_names_only_existing_parts_of_each_package() -> None
     ]
     assert len(paths) > 10
     assert [path for path in paths if not path.exists()] == []
+
+
+def test_every_module_of_the_ledger_has_a_place_in_the_order_of_its_modules() -> None:
+    layers = CONTRACTS["importlinter:contract:ledger-modules"]["layers"]
+    listed = tuple(f"nodes.ledger.{name}." for name in re.findall(r"[\w.]+", layers))
+    modules = [name for name, path in MODULES.items() if path.name != "__init__.py"]
+    in_ledger = [name for name in modules if name.startswith("nodes.ledger.")]
+    assert [name for name in in_ledger if not f"{name}.".startswith(listed)] == []
 
 
 def test_every_contract_that_the_page_names_exists() -> None:

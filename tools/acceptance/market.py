@@ -17,8 +17,8 @@ from chainsim.runs.build import Simulation
 from chainsim.support import wall_clock
 from chainsim.trace.records import Executed
 from nodes.block import Block
-from nodes.ledger.codes import OK
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.loader import load
 from scenarios.market.genesis import under_rules

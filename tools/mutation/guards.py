@@ -25,8 +25,8 @@ from chainsim.explore.sweep.shares import parts_of
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.support import wall_clock
 from consensus.encoding import encode
-from nodes.ledger.codes import OK
 from nodes.ledger.execution import Ledger
+from nodes.ledger.values.codes import OK
 from tools.mutation import patching
 from tools.mutation.measure import Result, job_of
 from tools.mutation.places import Place, places

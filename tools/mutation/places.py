@@ -16,8 +16,8 @@ from pathlib import Path
 from types import FunctionType
 from typing import Final, NamedTuple
 
-from nodes.ledger.access import CO_SIGNERS
 from nodes.ledger.context import TxContext
+from nodes.ledger.request_checks.access import CO_SIGNERS
 from nodes.ledger.request_execution import HANDLERS, execute
 from nodes.ledger.settlement import matching, queue_cycle
 from tools.mutation.sites import GUARD, ROOT, Site, parse

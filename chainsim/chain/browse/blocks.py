@@ -16,7 +16,7 @@ from chainsim.trace.records import Reached
 from consensus.declaration import LEADER_ELECTED
 from consensus.messages import Batch
 from consensus.types import Committee, Member
-from nodes.ledger.receipts import EPOCH_END
+from nodes.ledger.values.receipts import EPOCH_END
 
 _ENTERED: Final = "new-view-entered"
 

@@ -15,16 +15,16 @@ from chainsim.chain.rows import all_receipts, block_rows
 from chainsim.support.text.deals import deal_line, major, price_of
 from chainsim.support.text.subjects import Subjects
 from nodes.block import Block
-from nodes.ledger import kinds
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import OK
-from nodes.ledger.deals import orderer, step_of
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.issuance.series import from_body
-from nodes.ledger.receipts import Posting
-from nodes.ledger.records import Series
-from nodes.ledger.settled_deals import SettledDeal, settled_deals
+from nodes.ledger.outcomes.deals import orderer, step_of
+from nodes.ledger.outcomes.settled_deals import SettledDeal, settled_deals
+from nodes.ledger.store import kinds
 from nodes.ledger.succession import first_state
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import Posting
+from nodes.ledger.values.records import Series
 
 
 class BookedDeal(NamedTuple):

@@ -15,8 +15,8 @@ from chainsim.chain.browse.values import Entry, Outcome
 from chainsim.chain.lookup import ReceiptRow, RequestRow
 from chainsim.support.text.transactions import refusal_line, system_line, transaction_line
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import ENVELOPE, OK
-from nodes.ledger.deals import step_of, types_of
+from nodes.ledger.outcomes.deals import step_of, types_of
+from nodes.ledger.values.codes import ENVELOPE, OK
 
 FAILED: Final = ("refused", "expired", "cancelled", "lapsed")
 UNSETTLED: Final = (*FAILED, "waiting", "unfilled", "unordered", "unknown")

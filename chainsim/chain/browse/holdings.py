@@ -26,10 +26,10 @@ from chainsim.chain.browse.values import (
     Holding,
     Statement,
 )
-from nodes.ledger import kinds
 from nodes.ledger.instruments.presets import conventions
-from nodes.ledger.records import Series
+from nodes.ledger.store import kinds
 from nodes.ledger.succession import opening_balances
+from nodes.ledger.values.records import Series
 
 _MISMATCH: Final = "The stored balances don't follow from the blocks; chainsim verify checks them."
 

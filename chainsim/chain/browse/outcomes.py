@@ -16,14 +16,14 @@ from chainsim.chain import lookup
 from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.values import Outcome
 from chainsim.chain.lookup import PostingRow, ReceiptRow
-from nodes.ledger import deals
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import OK
-from nodes.ledger.deals import ENDINGS, step_of, types_of
 from nodes.ledger.issuance.offer_settlement import lapse_codes
-from nodes.ledger.receipts import Posting
-from nodes.ledger.references import REPEAT
-from nodes.ledger.settled_deals import SettledDeal, settled_deals
+from nodes.ledger.outcomes import deals
+from nodes.ledger.outcomes.deals import ENDINGS, step_of, types_of
+from nodes.ledger.outcomes.settled_deals import SettledDeal, settled_deals
+from nodes.ledger.request_checks.references import REPEAT
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import Posting
 
 _OVERRULING: Final = tx.types_with("cancels trades")
 

@@ -10,9 +10,9 @@ import msgspec
 from chainsim.chain.browse.values import Amount, Shown
 from chainsim.chain.state import LedgerState
 from chainsim.support.text.amounts import unit_of
-from nodes.ledger import kinds
-from nodes.ledger.currencies import USD, places_of
-from nodes.ledger.records import UNKNOWN_COUNTRY, Series, Supply
+from nodes.ledger.conventions.currencies import USD, places_of
+from nodes.ledger.store import kinds
+from nodes.ledger.values.records import UNKNOWN_COUNTRY, Series, Supply
 
 
 class Token(msgspec.Struct, frozen=True, kw_only=True):

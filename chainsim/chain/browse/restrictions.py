@@ -10,8 +10,8 @@ from chainsim.chain import lookup
 from chainsim.chain.browse.entries import Entries
 from chainsim.chain.lookup import ReceiptRow
 from chainsim.chain.state import LedgerState
-from nodes.ledger import kinds
 from nodes.ledger import transactions as tx
+from nodes.ledger.store import kinds
 
 
 class _Order(NamedTuple):

@@ -32,9 +32,9 @@ from chainsim.chain.browse.wording import (
 )
 from chainsim.support.text.accounts import account_label
 from chainsim.support.text.quantities import plural, seconds
-from nodes.ledger import kinds
-from nodes.ledger.codes import OK
-from nodes.ledger.currencies import OUNCES, commodity_unit
+from nodes.ledger.conventions.currencies import OUNCES, commodity_unit
+from nodes.ledger.store import kinds
+from nodes.ledger.values.codes import OK
 
 
 def screen_of(

@@ -30,7 +30,7 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import valid_unicode
 from chainsim.support.text.foreign import one_line
 from chainsim.support.text.quantities import plural
-from nodes.ledger import codes
+from nodes.ledger.values import codes
 from scenarios.errors import by_group, first_names, is_mistyped
 
 _KINDS: Final = {

@@ -22,8 +22,8 @@ from chainsim.chain.lookup import HeaderRow, ReceiptRow, RequestRow
 from chainsim.chain.origin import Origin, read_origin
 from chainsim.chain.schema import NO_LEDGER
 from chainsim.chain.state import LedgerState, NoState, read_state
-from chainsim.results import run_folder
 from chainsim.results.fork.wording import headline, scope_with_holders
+from chainsim.results.storage import run_folder
 from chainsim.results.summary import RunSummary
 from chainsim.support.text.amounts import Units, unit_of
 from chainsim.support.text.moments import Clock
@@ -31,12 +31,12 @@ from chainsim.support.text.prose import sentences
 from chainsim.support.text.subjects import DEFINING, Subjects
 from consensus.declaration import Declaration
 from consensus.protocol import PROTOCOLS, declaration_of
-from nodes.ledger import kinds
 from nodes.ledger import transactions as tx
-from nodes.ledger.currencies import places_of
+from nodes.ledger.conventions.currencies import places_of
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.issuance.series import from_body
-from nodes.ledger.records import Party, Series
+from nodes.ledger.store import kinds
+from nodes.ledger.values.records import Party, Series
 from scenarios.market.genesis_spec import plain_role
 from scenarios.market.party_names import name_key
 

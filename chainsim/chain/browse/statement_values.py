@@ -8,7 +8,7 @@ from typing import Literal
 
 import msgspec
 
-from nodes.ledger.settled_deals import SettledKind
+from nodes.ledger.outcomes.settled_deals import SettledKind
 
 
 class Amount(msgspec.Struct, frozen=True):

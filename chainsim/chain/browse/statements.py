@@ -13,8 +13,8 @@ from chainsim.chain.browse.statement_values import Amount, Reservation, Statemen
 from chainsim.chain.browse.values import Holding
 from chainsim.chain.lookup import ReceiptRow
 from chainsim.support.text.prose import first_few
-from nodes.ledger import kinds
-from nodes.ledger.receipts import NETTING, Posting
+from nodes.ledger.store import kinds
+from nodes.ledger.values.receipts import NETTING, Posting
 
 if TYPE_CHECKING:
     from chainsim.chain.browse.deal_book import DealBook

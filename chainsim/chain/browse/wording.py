@@ -8,7 +8,7 @@ from typing import TypeVar
 from chainsim.chain.browse.layout import Cell, Link, Section, TableRow
 from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.values import Amount, Entry
-from nodes.ledger.deals import step_of
+from nodes.ledger.outcomes.deals import step_of
 
 T = TypeVar("T")
 

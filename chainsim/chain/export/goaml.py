@@ -25,9 +25,9 @@ from chainsim.chain.entries import Chain, Entry
 from chainsim.chain.export.goaml_settings import Settings, decimals
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import write_private
-from nodes.ledger.calendar import ONE_DAY
+from nodes.ledger.conventions.calendar import ONE_DAY
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.records import UNKNOWN_COUNTRY
+from nodes.ledger.values.records import UNKNOWN_COUNTRY
 
 PHYSICAL: Final = ("CASH_MINT", "CASH_BURN")
 _BANKS: Final = ("dealer", "sbp")

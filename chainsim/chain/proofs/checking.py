@@ -20,8 +20,8 @@ from consensus.types import Committee
 from nodes import light_proofs, state_tree
 from nodes.block import Header
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.kinds import ACCOUNT, Key, entry_of
-from nodes.ledger.state import key_bytes
+from nodes.ledger.store.kinds import ACCOUNT, Key, entry_of
+from nodes.ledger.store.state import key_bytes
 
 
 class SignedFact(msgspec.Struct, frozen=True, kw_only=True):

@@ -27,14 +27,15 @@ from chainsim.support.text.transactions import (
     transaction_line,
 )
 from consensus.messages import Request
-from nodes.ledger import deals, kinds
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import E_CHAIN, E_SIG, OK
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.market_records import BidEntry, Instruction, Payment
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import NO_BALANCE, PARTITIONS, Supply
-from nodes.ledger.references import shown_code
+from nodes.ledger.outcomes import deals
+from nodes.ledger.request_checks.references import shown_code
+from nodes.ledger.store import kinds
+from nodes.ledger.values.codes import E_CHAIN, E_SIG, OK
+from nodes.ledger.values.market_records import BidEntry, Instruction, Payment
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import NO_BALANCE, PARTITIONS, Supply
 
 Lookup = Callable[[kinds.Key], Any]
 """Returns the value of a key in the verified state, or None if the state has no such entry."""

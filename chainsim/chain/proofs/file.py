@@ -14,7 +14,7 @@ from chainsim.support.text.json_input import decode_json
 from consensus.messages import CertifiedState, ReceiptEvidence
 from consensus.types import Digest
 from nodes import state_tree
-from nodes.ledger.kinds import Key
+from nodes.ledger.store.kinds import Key
 
 FORMAT: Final = "chainsim-proof"
 VERSION: Final = 1

@@ -25,10 +25,10 @@ from consensus.protocol import PROTOCOLS
 from consensus.types import Digest
 from nodes import light_proofs
 from nodes.block import Block
-from nodes.ledger.deals import ENDED
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.kinds import ACCOUNT, BALANCE, SERIES, Key, entry_of
-from nodes.ledger.state import key_bytes
+from nodes.ledger.outcomes.deals import ENDED
+from nodes.ledger.store.kinds import ACCOUNT, BALANCE, SERIES, Key, entry_of
+from nodes.ledger.store.state import key_bytes
 from nodes.state_tree import StateTree
 
 

@@ -13,9 +13,9 @@ from chainsim.support.text.amounts import Units
 from chainsim.support.text.foreign import one_line
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural
-from nodes.ledger.codes import OK
-from nodes.ledger.deals import types_of
-from nodes.ledger.market_records import BidEntry, Instruction, Lot
+from nodes.ledger.outcomes.deals import types_of
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.market_records import BidEntry, Instruction, Lot
 
 DEMONSTRATION: Final = (
     "A proof from a simulated or --real run is only a demonstration: its keys derive from the seed."

@@ -17,7 +17,7 @@ from chainsim.checks.pbft_specification import (
 )
 from chainsim.trace.records import Executed
 from consensus.messages import CommitCertificate
-from nodes.ledger.receipts import EPOCH_END, VALIDATOR_REMOVAL
+from nodes.ledger.values.receipts import EPOCH_END, VALIDATOR_REMOVAL
 
 VALIDATOR_UPDATE: Final = "VALIDATOR_UPDATE"
 

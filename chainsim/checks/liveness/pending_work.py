@@ -10,9 +10,9 @@ from chainsim.trace.records import Executed, Reached, Signed
 from consensus.messages import NULL_DIGEST
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
-from nodes.ledger.codes import E_EXPIRED, E_SCHEMA
-from nodes.ledger.receipts import EPOCH_END, VALIDATOR_REMOVAL
 from nodes.ledger.transactions import KeyRecover, Transaction, decode
+from nodes.ledger.values.codes import E_EXPIRED, E_SCHEMA
+from nodes.ledger.values.receipts import EPOCH_END, VALIDATOR_REMOVAL
 from scenarios.schema import client_id
 
 CHANGES: Final = ("VALIDATOR_UPDATE", VALIDATOR_REMOVAL)

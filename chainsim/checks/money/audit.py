@@ -51,9 +51,9 @@ from chainsim.trace.records import Executed
 from consensus.messages import Request
 from nodes.block import Block
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.receipts import CYCLE_TYPES, DVP_EXPIRE, DVP_SETTLE, SYSTEM_INDEX, Receipt
-from nodes.ledger.records import BalanceKey
 from nodes.ledger.transactions import Evidence, Transaction
+from nodes.ledger.values.receipts import CYCLE_TYPES, DVP_EXPIRE, DVP_SETTLE, SYSTEM_INDEX, Receipt
+from nodes.ledger.values.records import BalanceKey
 from scenarios.units import Amount
 
 RULES: Final = {

@@ -38,7 +38,6 @@ from consensus.crypto import Verifier
 from consensus.encoding import digest_of
 from consensus.messages import Request
 from nodes.block import Block
-from nodes.ledger.receipts import EPOCH_END, VALIDATOR_REMOVAL, Receipt
 from nodes.ledger.transactions import (
     TYPES,
     CashBurn,
@@ -49,6 +48,7 @@ from nodes.ledger.transactions import (
     Transaction,
     ValidatorUpdate,
 )
+from nodes.ledger.values.receipts import EPOCH_END, VALIDATOR_REMOVAL, Receipt
 
 PRIVILEGED: Final = (*AUTHORITIES, "secp", "dealer", "vault")
 CO_SIGNING_AUTHORITIES: Final[dict[str, tuple[str, ...]]] = {

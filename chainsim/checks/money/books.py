@@ -32,11 +32,11 @@ from chainsim.checks.money.entries import (
 from chainsim.checks.money.versions import AuditRules, rules_of
 from chainsim.checks.money.wakeups import Alarms, Lines
 from chainsim.support.text import amounts
-from nodes.ledger.closed_days import ClosedDays
-from nodes.ledger.currencies import CURRENCIES
+from nodes.ledger.conventions.closed_days import ClosedDays
+from nodes.ledger.conventions.currencies import CURRENCIES
 from nodes.ledger.genesis import OPENING_ORDER, Genesis
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import Account, BalanceKey, Claim, Party, Series
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import Account, BalanceKey, Claim, Party, Series
 
 PARTITIONS: Final = ("free", "reserved", "frozen", "pledged")
 

@@ -23,8 +23,8 @@ from chainsim.checks.money.step import (
     Rule,
     Step,
 )
-from nodes.ledger.records import MAX_SUPPLY
 from nodes.ledger.transactions import CashBurn, CashMint, MinterAuthorise, MinterRevoke, Transfer
+from nodes.ledger.values.records import MAX_SUPPLY
 
 
 class Consent(MoneyProperty):

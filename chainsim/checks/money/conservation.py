@@ -15,8 +15,8 @@ from chainsim.checks.results import ChainProperty, all_receipts, label
 from chainsim.trace.records import Executed
 from consensus.types import NodeId, Sequence
 from nodes.block import Block
-from nodes.ledger.receipts import Posting, Receipt
-from nodes.ledger.records import BalanceKey
+from nodes.ledger.values.receipts import Posting, Receipt
+from nodes.ledger.values.records import BalanceKey
 
 
 class Conservation(ChainProperty):

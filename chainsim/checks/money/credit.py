@@ -23,8 +23,8 @@ from chainsim.checks.money.step import (
     Step,
 )
 from chainsim.checks.money.terms import PAR_E4
-from nodes.ledger.records import MAX_SUPPLY, Series
 from nodes.ledger.transactions import CollateralSet, CreditDraw, CreditRepay
+from nodes.ledger.values.records import MAX_SUPPLY, Series
 from scenarios.units import Amount
 
 

@@ -27,9 +27,9 @@ from chainsim.checks.money.step import (
     Rule,
     Step,
 )
-from nodes.ledger.receipts import Posting
-from nodes.ledger.records import Account
 from nodes.ledger.transactions import DvpAccept, DvpCancel, DvpPropose, DvpSettle
+from nodes.ledger.values.receipts import Posting
+from nodes.ledger.values.records import Account
 
 HALF: Final = "half"
 STRANDED: Final = "stranded"

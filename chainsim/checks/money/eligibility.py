@@ -24,8 +24,8 @@ from chainsim.checks.money.step import (
     Rule,
     Step,
 )
-from nodes.ledger.records import Account, Claim, Party, Series
 from nodes.ledger.transactions import ClaimAdd, ClaimRevoke
+from nodes.ledger.values.records import Account, Claim, Party, Series
 
 
 class Eligibility(MoneyProperty):

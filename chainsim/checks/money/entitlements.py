@@ -26,7 +26,7 @@ from chainsim.checks.money.step import (
     Rule,
     Step,
 )
-from nodes.ledger.terms import Fixing
+from nodes.ledger.conventions.terms import Fixing
 from nodes.ledger.transactions import CouponDeclare, CouponPay, RateFixing
 from scenarios.units import Amount
 

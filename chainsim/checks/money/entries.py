@@ -16,9 +16,9 @@ from sortedcontainers import SortedDict, SortedSet
 from chainsim.checks.money import terms
 from chainsim.checks.money.wakeups import Holding, Position
 from chainsim.checks.results import Numbers
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import Series
 from nodes.ledger.transactions import Bid, BidReveal, Leg, OfferOpen, PaymentQueue
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import Series
 
 Orders: TypeAlias = dict[tuple[str, str], int]
 """(authority, reference) -> the amount that the order freezes; oldest first."""

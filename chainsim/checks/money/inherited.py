@@ -27,8 +27,8 @@ from chainsim.checks.money.entries import (
     QueuedPayment,
     Trade,
 )
-from nodes.ledger.records import Order, Stopped
 from nodes.ledger.transactions import Bid, Leg, Money, OfferOpen, PaymentQueue
+from nodes.ledger.values.records import Order, Stopped
 
 LIVE: Final = ("PROPOSED", "ACCEPTED", "MATCHED")
 

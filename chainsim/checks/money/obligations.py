@@ -21,8 +21,8 @@ from chainsim.checks.money import terms
 from chainsim.checks.money.step import MoneyProperty
 from chainsim.checks.results import label
 from chainsim.trace.records import Executed
-from nodes.ledger.receipts import NETTING, PAYMENT_SETTLE, Receipt
 from nodes.ledger.transactions import types_with
+from nodes.ledger.values.receipts import NETTING, PAYMENT_SETTLE, Receipt
 
 WITHOUT_OBLIGATION: Final = frozenset((*types_with("payment"), "FORCED_TRANSFER"))
 

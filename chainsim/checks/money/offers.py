@@ -33,8 +33,8 @@ from chainsim.checks.money.step import (
     Step,
 )
 from chainsim.checks.money.versions import MAX_PRICE_E4
-from nodes.ledger.records import MAX_SUPPLY
 from nodes.ledger.transactions import OfferClose, OfferOpen, OfferSettle, Subscribe, Tender
+from nodes.ledger.values.records import MAX_SUPPLY
 from scenarios.units import Amount
 
 

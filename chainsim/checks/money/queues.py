@@ -30,7 +30,8 @@ from chainsim.checks.money.step import (
     Step,
 )
 from chainsim.checks.money.wakeups import Holding
-from nodes.ledger.receipts import (
+from nodes.ledger.transactions import DayOpen, DvpMatch, Leg, PaymentCancel, PaymentQueue
+from nodes.ledger.values.receipts import (
     DVP_SETTLE,
     NETTING,
     PAYMENT_EXPIRE,
@@ -38,7 +39,6 @@ from nodes.ledger.receipts import (
     SYSTEM_INDEX,
     Receipt,
 )
-from nodes.ledger.transactions import DayOpen, DvpMatch, Leg, PaymentCancel, PaymentQueue
 from scenarios.units import Amount
 
 MAX_WAITING: Final = 10_000

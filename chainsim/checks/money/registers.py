@@ -27,8 +27,7 @@ from chainsim.checks.money.step import (
     Rule,
     Step,
 )
-from nodes.ledger.currencies import CURRENCIES
-from nodes.ledger.records import Account, Party
+from nodes.ledger.conventions.currencies import CURRENCIES
 from nodes.ledger.transactions import (
     AccountOpen,
     DayOpen,
@@ -46,6 +45,7 @@ from nodes.ledger.transactions import (
     SecpIncorporate,
     Unpause,
 )
+from nodes.ledger.values.records import Account, Party
 
 LEI: Final = "[A-Z0-9]{18}[0-9]{2}"
 LAST_YEAR: Final = 2200

@@ -37,7 +37,6 @@ from chainsim.checks.money.step import (
     Rule,
     Step,
 )
-from nodes.ledger.records import Series
 from nodes.ledger.transactions import (
     AssetRegister,
     ClaimAdd,
@@ -50,6 +49,7 @@ from nodes.ledger.transactions import (
     TaxRateSet,
     VaultAttest,
 )
+from nodes.ledger.values.records import Series
 from scenarios.units import Amount
 
 

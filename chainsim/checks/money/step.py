@@ -11,9 +11,9 @@ from chainsim.checks.base import Check, Text, Words
 from chainsim.checks.money.books import PARTITIONS, Books
 from chainsim.checks.money.entries import Cum, Income
 from chainsim.trace.records import Record
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import BalanceKey, Series
 from nodes.ledger.transactions import Body
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import BalanceKey, Series
 
 AUCTIONS: Final = "auctions"
 AUTHORITY: Final = "authority"

@@ -17,7 +17,7 @@ from chainsim.checks.money import terms
 from chainsim.checks.money.books import FOREIGN, Books
 from chainsim.checks.money.entries import Auction
 from chainsim.checks.money.programme_cap import miscounted
-from nodes.ledger.records import Stopped
+from nodes.ledger.values.records import Stopped
 
 Key: TypeAlias = tuple[str, ...]
 

@@ -13,9 +13,9 @@ from chainsim.checks.money import terms
 from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import Income
 from chainsim.checks.money.step import SECURITIES, Objection, Objections, Step
-from nodes.ledger.records import Series
-from nodes.ledger.terms import HolderRate
+from nodes.ledger.conventions.terms import HolderRate
 from nodes.ledger.transactions import TaxRateSet
+from nodes.ledger.values.records import Series
 from scenarios.units import Amount
 
 MAX_HOLDERS: Final = 256

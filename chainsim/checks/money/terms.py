@@ -19,8 +19,8 @@ from typing import Any, Final
 from msgspec import UNSET
 
 from chainsim.checks.money.versions import AuditRules
-from nodes.ledger.closed_days import Closed, ClosedDays
-from nodes.ledger.records import OPEN_ENDED, Series
+from nodes.ledger.conventions.closed_days import Closed, ClosedDays
+from nodes.ledger.values.records import OPEN_ENDED, Series
 
 PAR_E4: Final = 1_000_000
 """A price of 100, or a rate of 100 %, in 10^-4."""

@@ -9,7 +9,7 @@ from datetime import date
 from functools import cache
 from typing import Final
 
-from nodes.ledger.terms import Tax, Terms
+from nodes.ledger.conventions.terms import Tax, Terms
 from nodes.ledger.transactions import (
     AuctionClose,
     AuctionOpen,

@@ -13,7 +13,7 @@ from itertools import chain, islice
 from operator import itemgetter
 from typing import Final, TypeAlias
 
-from nodes.ledger.records import BalanceKey
+from nodes.ledger.values.records import BalanceKey
 
 Holding: TypeAlias = tuple[str, str]
 """(account, asset)."""

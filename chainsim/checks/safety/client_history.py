@@ -39,7 +39,7 @@ from consensus.messages import Request
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
 from nodes.client import QUEUE_FULL
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.receipts import Receipt
 
 _Place = tuple[Sequence, int]
 

@@ -23,7 +23,7 @@ from consensus.parameters import Limits
 from nodes.chain import weight_of
 from nodes.client import LATER_REPLIES, Client
 from nodes.entry_client import EntryClient
-from nodes.ledger.kinds import PARTY
+from nodes.ledger.store.kinds import PARTY
 from nodes.mempool import Mempool
 from nodes.proof_server import QUESTIONS_PER_INTERVAL
 from nodes.responder import PROOFS_PER_PARTY

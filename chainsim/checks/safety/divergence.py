@@ -15,7 +15,7 @@ from chainsim.support.text.names import names
 from chainsim.trace.records import Executed
 from consensus.types import NodeId
 from nodes.block import Block
-from nodes.ledger.receipts import SYSTEM_INDEX, BlockOutcome, Posting, Receipt
+from nodes.ledger.values.receipts import SYSTEM_INDEX, BlockOutcome, Posting, Receipt
 
 EQUAL_RECEIPTS: Final = Text("the receipts are equal, but the states are not")
 

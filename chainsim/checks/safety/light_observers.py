@@ -18,8 +18,8 @@ from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Diverged, Executed, NodeChanged, Proven, Reached, Record
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import PARTITIONS, BalanceKey
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import PARTITIONS, BalanceKey
 from nodes.observer import blamed
 
 

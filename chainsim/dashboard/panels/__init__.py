@@ -7,7 +7,9 @@ from typing import Final
 
 import msgspec
 
-from chainsim.dashboard.facts import BlockRow
+from chainsim.dashboard.drawing.rows import Row, heading
+from chainsim.dashboard.model.facts import BlockRow
+from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels import (
     agreement,
     chain,
@@ -20,8 +22,6 @@ from chainsim.dashboard.panels import (
     network,
     programme,
 )
-from chainsim.dashboard.rows import Row, heading
-from chainsim.dashboard.scene import Scene
 
 Draw = Callable[[Scene, int, int], list[Row]]
 Key = Callable[[Scene], object]

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from chainsim.dashboard.rows import Row, cells, row, span, wrapped
-from chainsim.dashboard.scene import Scene
+from chainsim.dashboard.drawing.rows import Row, cells, row, span, wrapped
+from chainsim.dashboard.model.scene import Scene
 
 
 def branches(scene: Scene, width: int, height: int) -> list[Row]:

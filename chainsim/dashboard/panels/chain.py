@@ -6,16 +6,16 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len
 
-from chainsim.dashboard.facts import BlockRow
+from chainsim.dashboard.drawing.rows import Row, cells, row, span
+from chainsim.dashboard.model.facts import BlockRow
+from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.footer import item_rows, paged
-from chainsim.dashboard.rows import Row, cells, row, span
-from chainsim.dashboard.scene import Scene
 from chainsim.support.text.foreign import one_line
 from chainsim.support.text.transactions import Subjects, refusal_line, system_line, transaction_line
 from nodes.block import Block
-from nodes.ledger.codes import OK
 from nodes.ledger.request_execution import MALFORMED
 from nodes.ledger.transactions import decode
+from nodes.ledger.values.codes import OK
 
 MAX_LISTED: Final = 3
 """The rows below each block of the list, so that a full block doesn't displace all others."""

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.dashboard.market.day import INTERVALS
-from chainsim.dashboard.market.wording import sales, totals
-from chainsim.dashboard.rows import Row, row, span, wrapped
-from chainsim.dashboard.scene import Scene
-from chainsim.dashboard.wording import bar
+from chainsim.dashboard.drawing.rows import Row, row, span, wrapped
+from chainsim.dashboard.model.market.day import INTERVALS
+from chainsim.dashboard.model.market.wording import sales, totals
+from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.sentences.wording import bar
 from chainsim.results.money.summary import credit_wording, wording
 
 MIN_CHART_ROWS: Final = 3

@@ -7,20 +7,20 @@ from itertools import islice
 
 from rich.cells import cell_len
 
+from chainsim.dashboard.drawing.rows import Row, Span, row, span
+from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.market import short_time
-from chainsim.dashboard.rows import Row, Span, row, span
-from chainsim.dashboard.scene import Scene
-from chainsim.dashboard.wording import short_amount
+from chainsim.dashboard.sentences.wording import short_amount
 from chainsim.support.text.deals import deal_line, price_of
 from chainsim.support.text.receipts import explained
 from chainsim.support.text.transactions import refusal_line, system_line, transaction_line
-from nodes.ledger import details
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import OK
-from nodes.ledger.currencies import USD
-from nodes.ledger.receipts import DVP_EXPIRE, PAYMENT_EXPIRE, Receipt
-from nodes.ledger.refusals import decode_refusal
-from nodes.ledger.settled_deals import SettledDeal, settled_deals
+from nodes.ledger.conventions.currencies import USD
+from nodes.ledger.outcomes.refusals import decode_refusal
+from nodes.ledger.outcomes.settled_deals import SettledDeal, settled_deals
+from nodes.ledger.values import details
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import DVP_EXPIRE, PAYMENT_EXPIRE, Receipt
 from scenarios.verbs.outcome import is_harmless
 
 

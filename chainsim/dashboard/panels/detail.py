@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from chainsim.dashboard.facts import RunInfo
-from chainsim.dashboard.rows import Row, cells, heading, row, span
-from chainsim.dashboard.wording import with_names
+from chainsim.dashboard.drawing.rows import Row, cells, heading, row, span
+from chainsim.dashboard.model.facts import RunInfo
+from chainsim.dashboard.sentences.wording import with_names
 from chainsim.simulation.host import Host
 from chainsim.simulation.world import World
 from chainsim.support.text.names import shown_node

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from chainsim.dashboard.rows import Row, cells, row, span, wrapped
-from chainsim.dashboard.scene import Property, Scene
-from chainsim.dashboard.wording import describe, sentence
+from chainsim.dashboard.drawing.rows import Row, cells, row, span, wrapped
+from chainsim.dashboard.model.scene import Property, Scene
+from chainsim.dashboard.sentences.wording import describe, sentence
 from chainsim.support.text.names import shown_node
 from chainsim.trace.records import Record
 

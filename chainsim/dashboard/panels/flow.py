@@ -7,12 +7,12 @@ from typing import Final
 
 import msgspec
 
-from chainsim.dashboard.facts import PlannedFault
-from chainsim.dashboard.rows import Row, cells, row, span
-from chainsim.dashboard.scene import Scene
-from chainsim.dashboard.wording import sparkline
-from chainsim.results.fault_lines import until_restarts
-from chainsim.results.figures import HOUR_US, percentile
+from chainsim.dashboard.drawing.rows import Row, cells, row, span
+from chainsim.dashboard.model.facts import PlannedFault
+from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.sentences.wording import sparkline
+from chainsim.results.events.fault_lines import until_restarts
+from chainsim.results.measuring.figures import HOUR_US, percentile
 from chainsim.results.summary import FaultLine
 from chainsim.results.summary_parts.node_values import shown_deeds
 from chainsim.support.text.moments import SECOND_US

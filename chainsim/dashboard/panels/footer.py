@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from rich.cells import cell_len
 
-from chainsim.dashboard.live_faults import LiveFault
-from chainsim.dashboard.prompt import Prompt
-from chainsim.dashboard.rows import Row, heading, row, span, wrapped
-from chainsim.dashboard.scene import Scene
+from chainsim.dashboard.actions.live_faults import LiveFault
+from chainsim.dashboard.actions.prompt import Prompt
+from chainsim.dashboard.drawing.rows import Row, heading, row, span, wrapped
+from chainsim.dashboard.model.scene import Scene
 from consensus.declaration import Declaration
 from scenarios.errors import printable
 

@@ -6,18 +6,18 @@ from collections.abc import Sequence
 from itertools import pairwise
 from typing import Final
 
-from chainsim.dashboard import situation
-from chainsim.dashboard.market import wording as market_wording
-from chainsim.dashboard.readings import SERVICE
-from chainsim.dashboard.rows import Row, cells, row, span, wrapped
-from chainsim.dashboard.scene import Scene, Statement
-from chainsim.dashboard.wording import stamp
+from chainsim.dashboard.drawing.rows import Row, cells, row, span, wrapped
+from chainsim.dashboard.model.market import wording as market_wording
+from chainsim.dashboard.model.readings import SERVICE
+from chainsim.dashboard.model.scene import Scene, Statement
+from chainsim.dashboard.sentences import situation
+from chainsim.dashboard.sentences.wording import stamp
 from chainsim.results.fork.wording import guilt
-from chainsim.results.measured import Measured
+from chainsim.results.measuring.measured import Measured
+from chainsim.results.measuring.window import labelled
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.values import Column
 from chainsim.results.service.periods import LABELS, OUTAGE_STATES, Service, State
-from chainsim.results.window import labelled
 from chainsim.support.text.prose import first_few, listed, sentences
 from chainsim.support.text.quantities import plural, seconds
 from chainsim.support.text.rejections import rejected

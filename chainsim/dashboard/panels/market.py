@@ -9,12 +9,12 @@ from typing import Final
 
 from rich.cells import cell_len
 
-from chainsim.dashboard.market import wording
-from chainsim.dashboard.market.items import Item
-from chainsim.dashboard.market.standing import waiting_state
-from chainsim.dashboard.rows import Row, Span, cells, row, span
-from chainsim.dashboard.scene import Scene
-from chainsim.dashboard.wording import short_amount
+from chainsim.dashboard.drawing.rows import Row, Span, cells, row, span
+from chainsim.dashboard.model.market import wording
+from chainsim.dashboard.model.market.items import Item
+from chainsim.dashboard.model.market.standing import waiting_state
+from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.sentences.wording import short_amount
 from chainsim.results.money.summary import wording as amounts
 from scenarios.schema import LONG_RUN_US
 

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from chainsim.dashboard.market import wording as market_wording
-from chainsim.dashboard.market.reader import Market
-from chainsim.dashboard.money import LedgerStatus, Money, SeriesStatus
+from chainsim.dashboard.drawing.rows import Row, cells, row, span
+from chainsim.dashboard.model.market import wording as market_wording
+from chainsim.dashboard.model.market.reader import Market
+from chainsim.dashboard.model.money import LedgerStatus, Money, SeriesStatus
+from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.programme import cap_gauge, licences
-from chainsim.dashboard.rows import Row, cells, row, span
-from chainsim.dashboard.scene import Scene
 from chainsim.results.money.summary import row_wording as wording
 from chainsim.results.money.summary.obligations import BREACHES, FAILURES
 from chainsim.support.text.parties import labelled
 from chainsim.support.text.quantities import plural
-from nodes.ledger.currencies import COMMODITY_UNITS
+from nodes.ledger.conventions.currencies import COMMODITY_UNITS
 
 
 def money(scene: Scene, width: int, height: int) -> list[Row]:

@@ -10,11 +10,11 @@ from rich.cells import cell_len
 
 from chainsim.chain.browse.programme import Token, class_of, percent
 from chainsim.chain.browse.programme_screen import abroad, share
-from chainsim.dashboard.rows import Row, cells, heading, row, span, wrapped
-from chainsim.dashboard.scene import Scene
-from chainsim.dashboard.wording import bar, short_amount, short_number, short_unit
+from chainsim.dashboard.drawing.rows import Row, cells, heading, row, span, wrapped
+from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.sentences.wording import bar, short_amount, short_number, short_unit
 from chainsim.support.text.prose import first_few
-from nodes.ledger.records import UNKNOWN_COUNTRY
+from nodes.ledger.values.records import UNKNOWN_COUNTRY
 
 LICENCES: Final = {"NONE": "no licence", "NOC_GRANTED": "NOC only"}
 """The states of a licence whose names don't say what they mean."""

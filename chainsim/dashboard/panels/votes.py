@@ -7,11 +7,11 @@ from typing import Final
 
 from rich.cells import cell_len
 
-from chainsim.dashboard import vote_table
-from chainsim.dashboard.conditions import state_of
-from chainsim.dashboard.rows import Row, cells, heading, row, span, wrapped
-from chainsim.dashboard.scene import Scene
-from chainsim.dashboard.vote_table import Column
+from chainsim.dashboard.drawing.rows import Row, cells, heading, row, span, wrapped
+from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.panels import vote_table
+from chainsim.dashboard.panels.vote_table import Column
+from chainsim.dashboard.sentences.conditions import state_of
 from chainsim.support.text.names import fit_names
 from consensus.types import NodeId
 

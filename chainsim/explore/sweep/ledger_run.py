@@ -35,9 +35,9 @@ from consensus.messages import Batch, CoSignature, Request
 from consensus.protocol import Parameters
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.replies import MAX_NUMBER
 from nodes.ledger.succession import opening_balances
 from nodes.ledger.transactions import decode
+from nodes.ledger.values.replies import MAX_NUMBER
 from scenarios.keys import Keys
 from scenarios.loader import resolved_toml
 from scenarios.market.genesis import make_genesis

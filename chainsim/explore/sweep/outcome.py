@@ -26,7 +26,7 @@ from chainsim.protocols.external.session import Session
 from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.run import Finished, run_steps
 from chainsim.results.expectations import tolerated
-from chainsim.results.outcome import is_undecided
+from chainsim.results.judging.outcome import is_undecided
 from chainsim.runs.baseline import BaselineUse, is_comparison
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.digest_guard import ForeignDigest

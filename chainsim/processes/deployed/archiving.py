@@ -23,7 +23,7 @@ from consensus.messages import Message, Reply, StateProof
 from consensus.types import NodeId
 from nodes.block import Block
 from nodes.host import Write
-from nodes.ledger.records import Referenced
+from nodes.ledger.values.records import Referenced
 from nodes.validator import Validator
 
 SYNC_S: Final = 0.5

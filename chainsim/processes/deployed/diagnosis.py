@@ -11,7 +11,7 @@ import msgspec
 
 from chainsim.processes.deployed.archive import Archive
 from chainsim.processes.deployed.folder import DATA, Folder, Unusable
-from chainsim.results.run_folder import GENESIS, SCENARIO
+from chainsim.results.storage.run_folder import GENESIS, SCENARIO
 from consensus.effects import Area
 from consensus.protocol import declaration_of
 from nodes import wal

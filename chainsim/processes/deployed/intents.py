@@ -16,9 +16,9 @@ import msgspec
 from chainsim.processes.deployed.folder import Unusable
 from chainsim.processes.deployed.orders import Order
 from chainsim.processes.files import replace_file, sync_path
-from nodes.ledger.codes import E_DUP, E_EXPIRED, E_SCHEMA
 from nodes.ledger.genesis import Predecessor
-from nodes.ledger.references import CONFLICT
+from nodes.ledger.request_checks.references import CONFLICT
+from nodes.ledger.values.codes import E_DUP, E_EXPIRED, E_SCHEMA
 from scenarios import shell
 
 INTENTS: Final = "submissions.jsonl"

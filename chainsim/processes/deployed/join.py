@@ -16,7 +16,7 @@ from chainsim.processes.deployed.keys import generate
 from chainsim.processes.deployed.members import members_toml
 from chainsim.processes.endpoint import LOOPBACK
 from chainsim.processes.files import Files, replace_file, sync_path, sync_tree
-from chainsim.results.run_folder import GENESIS, SCENARIO
+from chainsim.results.storage.run_folder import GENESIS, SCENARIO
 from nodes.durable import formats
 from scenarios.table import Name
 

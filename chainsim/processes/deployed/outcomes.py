@@ -15,10 +15,10 @@ from msgspec.structs import replace
 from chainsim.checks.results import Outcome
 from chainsim.processes.deployed.intents import FORGOTTEN, Intent, Result, is_conflict
 from chainsim.processes.deployed.orders import Order
-from nodes.ledger import references
-from nodes.ledger.codes import E_DUP
-from nodes.ledger.records import Referenced
+from nodes.ledger.request_checks import references
 from nodes.ledger.transactions import RulesUpgrade, Transaction, decode
+from nodes.ledger.values.codes import E_DUP
+from nodes.ledger.values.records import Referenced
 
 
 def to_sign(intent: Intent) -> bytes:

@@ -26,10 +26,10 @@ from chainsim.processes.driver import Driver, Role
 from chainsim.processes.frames import InvalidFrame
 from consensus.encoding import digest_of, encode
 from consensus.types import NodeId
-from nodes.ledger import references
-from nodes.ledger.kinds import ACCOUNT, PAYMENT, REFERENCE
-from nodes.ledger.records import Referenced
+from nodes.ledger.request_checks import references
+from nodes.ledger.store.kinds import ACCOUNT, PAYMENT, REFERENCE
 from nodes.ledger.transactions import MAX_REFERENCE, Transaction, decode
+from nodes.ledger.values.records import Referenced
 from nodes.validator import Validator
 from nodes.wal import decoded
 

@@ -15,7 +15,7 @@ from chainsim.processes.deployed.outcomes import named, result_from
 from chainsim.processes.deployed.queries import Answer, Holding, Kind, PaymentState, only_as_number
 from chainsim.processes.deployed.submit import OperatorClient, client_of
 from chainsim.support import event_loop
-from nodes.ledger import references
+from nodes.ledger.request_checks import references
 from nodes.ledger.transactions import decode
 from nodes.ledger.versions import RULES_V1
 

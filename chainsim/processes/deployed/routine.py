@@ -16,9 +16,9 @@ from msgspec.structs import replace
 
 from chainsim.processes.deployed.folder import Folder
 from chainsim.support import wall_clock
-from nodes.ledger import kinds
 from nodes.ledger.due import DAY_OPEN, Cost, Step, amount_owed, steps_due
 from nodes.ledger.execution import Ledger
+from nodes.ledger.store import kinds
 
 MAX_AHEAD: Final = datetime.timedelta(days=366)
 """A listing ends at most this long after the business day."""

@@ -31,7 +31,7 @@ from consensus.events import Event
 from consensus.messages import Message
 from consensus.records import MutedRecord
 from consensus.types import NodeId
-from nodes.ledger.unknown_rules import UnknownRules
+from nodes.ledger.request_checks.unknown_rules import UnknownRules
 from nodes.repair import Repair, ReplayDiffers
 from nodes.validator import BLOCKS_KEPT, Validator
 from nodes.wal import decoded

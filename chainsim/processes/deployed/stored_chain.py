@@ -27,8 +27,8 @@ from consensus.records import EpochRecord, StableRecord
 from consensus.types import Digest
 from nodes.block import Block
 from nodes.ledger.execution import Ledger
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import BalanceKey
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import BalanceKey
 from nodes.store_file import REWRITE_AFTER, SnapshotRecord, StoreFile
 
 

@@ -35,9 +35,9 @@ from nodes.client import Client
 from nodes.client_log import Settled
 from nodes.durable import CLIENT_FORMATS
 from nodes.effects import RequestSigned, SubmissionRefused
-from nodes.ledger.records import Referenced
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import Transaction, decode, type_of
+from nodes.ledger.values.records import Referenced
 from scenarios.schema import client_id
 
 ABANDONED: Final = "abandoned"

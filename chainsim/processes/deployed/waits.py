@@ -16,7 +16,8 @@ from collections.abc import Container, Iterable, Iterator, Mapping
 from typing import Final
 
 from chainsim.checks.context import CheckContext
-from chainsim.results.history import History
+from chainsim.results.events.history import History
+from chainsim.results.measuring.spans import Spans
 from chainsim.results.service.periods import (
     OUTAGE_STATES,
     Period,
@@ -26,7 +27,6 @@ from chainsim.results.service.periods import (
 )
 from chainsim.results.service.reasons import Reason
 from chainsim.results.service.tracker import ServiceTracker
-from chainsim.results.spans import Spans
 from chainsim.trace import records
 from chainsim.trace.records import Executed, NodeChanged, Record, Refused, Submitted
 from consensus.messages import Batch

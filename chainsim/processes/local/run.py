@@ -21,7 +21,7 @@ from chainsim.processes.local.commands import Read
 from chainsim.processes.local.supervisor import SILENT_US
 from chainsim.processes.local.world import RealWorld
 from chainsim.results.measurement import Reading
-from chainsim.results.reference import reference_of
+from chainsim.results.measuring.reference import reference_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import Ending
 from chainsim.runs.baseline import undisturbed

@@ -19,7 +19,7 @@ from chainsim.support.text.json_input import decode_json
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis, Seat
 from nodes.ledger.governance.validators import FEWEST
-from nodes.ledger.kinds import PARTY
+from nodes.ledger.store.kinds import PARTY
 from nodes.ledger.succession import successor_of
 from scenarios.loader import resolved_toml
 from scenarios.schema import Observer, Scenario, Validator, ledger_nodes

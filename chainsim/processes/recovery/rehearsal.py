@@ -21,7 +21,7 @@ from chainsim.support import wall_clock
 from chainsim.support.stopping import signals_postponed
 from chainsim.trace.recorder import Recorder
 from nodes.ledger.governance.validators import FEWEST
-from nodes.ledger.kinds import PARTY
+from nodes.ledger.store.kinds import PARTY
 from scenarios.schema import Scenario
 
 

@@ -11,9 +11,9 @@ from chainsim.processes.deployed.intents import FORGOTTEN, LEFT_OUT, Intent, Int
 from chainsim.processes.deployed.outcomes import final_result
 from chainsim.processes.recovery.definition import Definition
 from chainsim.trace import records
-from nodes.ledger.kinds import NUMBERS
-from nodes.ledger.replies import ReplyTable
+from nodes.ledger.store.kinds import NUMBERS
 from nodes.ledger.succession import first_state
+from nodes.ledger.values.replies import ReplyTable
 from nodes.state_tree import StateTree
 from scenarios.schema import client_id
 

@@ -6,7 +6,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.base import CheckResult, Text
 from chainsim.protocols.protocol_run.notation import Notation
-from chainsim.results.schedule_wording import with_blocks
+from chainsim.results.events.schedule_wording import with_blocks
 
 
 def restated(check: CheckResult, notation: Notation) -> CheckResult:

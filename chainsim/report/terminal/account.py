@@ -5,7 +5,7 @@ from __future__ import annotations
 import textwrap
 from typing import Final
 
-from chainsim.results import schedule_wording as wording
+from chainsim.results.events import schedule_wording as wording
 from chainsim.results.summary_parts.schedule_values import ScheduleRun
 
 MAX_BRIEF_LINES: Final = 160

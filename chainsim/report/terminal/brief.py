@@ -14,6 +14,14 @@ from chainsim.report.terminal.layout import figure_rows, grid
 from chainsim.report.terminal.log_delays import delay_lines
 from chainsim.report.terminal.obligations import STYLES
 from chainsim.results.fork.wording import scope, side
+from chainsim.results.judging.verdict import (
+    concerns,
+    expected_wait,
+    laggards,
+    losses,
+    saturation,
+    without_effect,
+)
 from chainsim.results.money.summary import credit_wording
 from chainsim.results.money.summary import row_wording as wording
 from chainsim.results.money.summary import wording as settlements
@@ -22,19 +30,11 @@ from chainsim.results.money.summary.obligations import BREACHES, Obligations, To
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.service.periods import Service
 from chainsim.results.summary import OF_WORKLOAD, NodeLine, RunSummary
-from chainsim.results.verdict import (
-    concerns,
-    expected_wait,
-    laggards,
-    losses,
-    saturation,
-    without_effect,
-)
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.names import fit_names
 from chainsim.support.text.quantities import plural
 from consensus.protocol import known
-from nodes.ledger.codes import OK
+from nodes.ledger.values.codes import OK
 
 MAX_LINES: Final = 3
 """Entries shown under one label; the others are counted."""

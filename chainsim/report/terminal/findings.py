@@ -18,10 +18,10 @@ from chainsim.checks.suite import RANKS
 from chainsim.report.terminal.layout import ASCII, UNICODE, grid
 from chainsim.results.fork.values import Fork
 from chainsim.results.fork.wording import contrast, guilt
+from chainsim.results.judging.verdict import counted
 from chainsim.results.story.alarms import BROKEN
 from chainsim.results.story.names import Names
 from chainsim.results.summary import OF_WORKLOAD, CheckLine, RunSummary
-from chainsim.results.verdict import counted
 from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural

@@ -11,9 +11,9 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.results.outcome import Tone
+from chainsim.results.judging.outcome import Tone
+from chainsim.results.measuring.window import labelled
 from chainsim.results.summary import RunSummary
-from chainsim.results.window import labelled
 from chainsim.support.text.quantities import seconds
 
 

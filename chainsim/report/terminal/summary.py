@@ -34,10 +34,11 @@ from chainsim.report.terminal.queues import queue_rows
 from chainsim.report.terminal.service import service_table
 from chainsim.report.terminal.settlements import credit_table, liquidity_table, settlements_view
 from chainsim.report.terminal.stall import observations
+from chainsim.results.events.schedule_wording import ending
 from chainsim.results.fork.wording import scope, side
-from chainsim.results.measures import REASONS
-from chainsim.results.outcome import outcome_of
-from chainsim.results.schedule_wording import ending
+from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.judging.verdict import RESOURCES, counted, notes, result_line, verdict
+from chainsim.results.measuring.measures import REASONS
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.names import Names, party_names
 from chainsim.results.story.wording import sentences_of
@@ -50,7 +51,6 @@ from chainsim.results.summary import (
     WatcherLine,
 )
 from chainsim.results.summary_parts.schedule_values import ScheduleRun
-from chainsim.results.verdict import RESOURCES, counted, notes, result_line, verdict
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.parties import with_labels

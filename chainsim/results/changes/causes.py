@@ -23,12 +23,12 @@ from chainsim.results.changes.overtaking import Overtaking, swapped_by_leader, s
 from chainsim.results.changes.pairs import Pair, pairs
 from chainsim.results.changes.relations import Needs
 from chainsim.results.changes.values import MAX_CAUSES, Cause, Kind, joint
-from nodes.ledger import details
-from nodes.ledger.codes import E_DEADLINE, E_LATE, E_LICENCE
 from nodes.ledger.issuance.auction_book import is_competitive
-from nodes.ledger.receipts import Posting
-from nodes.ledger.refusals import decode_refusal
+from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.transactions import AuctionClose, Bid, BidCommit, BidReveal, LicenceSet
+from nodes.ledger.values import details
+from nodes.ledger.values.codes import E_DEADLINE, E_LATE, E_LICENCE
+from nodes.ledger.values.receipts import Posting
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE, Key
 from scenarios.workload import Submission

@@ -9,8 +9,8 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from chainsim.results.measuring.spans import NEVER_US, Spans
 from chainsim.results.service.periods import spans_of
-from chainsim.results.spans import NEVER_US, Spans
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
 from consensus.types import NodeId

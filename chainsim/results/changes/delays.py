@@ -22,13 +22,13 @@ from chainsim.results.changes.funds import Funds
 from chainsim.results.changes.outcomes import NEVER
 from chainsim.results.changes.pairs import Pair
 from chainsim.results.changes.values import Cause, joint
+from chainsim.results.measuring.spans import Spans
 from chainsim.results.service.periods import OUTAGE_STATES
-from chainsim.results.spans import Spans
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
 from chainsim.trace.entry_access import Troubles
 from consensus.types import NodeId
-from nodes.ledger.receipts import Posting
+from nodes.ledger.values.receipts import Posting
 
 
 class Delays:

@@ -12,8 +12,8 @@ from typing import Final
 from chainsim.results.changes.outcomes import NEVER
 from chainsim.results.changes.pairs import Pair
 from chainsim.results.changes.relations import net_funds
-from nodes.ledger.receipts import Posting
-from nodes.ledger.records import BalanceKey
+from nodes.ledger.values.receipts import Posting
+from nodes.ledger.values.records import BalanceKey
 
 Gap = tuple[int, int, int, Pair]
 """(from, until, amount, pair): a step or deal left a balance lower than without faults."""

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.money.summary.orders import AuthorityOrder, Escape
 from chainsim.results.money.summary.totals import escaped_rows
 from chainsim.results.money.table import SettlementTable
-from chainsim.results.spans import NEVER_US
 from chainsim.results.summary_parts.highlight_values import OrderFate
 from chainsim.results.transactions.request_log import RequestRow
 from scenarios.plan.order import body_of

@@ -11,11 +11,11 @@ from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
 from consensus.messages import Request
 from nodes.block import Block
-from nodes.ledger import receipts
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import OK
-from nodes.ledger.receipts import Posting, Receipt
-from nodes.ledger.records import BalanceKey
+from nodes.ledger.values import receipts
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import Posting, Receipt
+from nodes.ledger.values.records import BalanceKey
 
 FATES: Final = {
     **dict.fromkeys(

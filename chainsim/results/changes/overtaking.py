@@ -12,7 +12,7 @@ from typing import Final
 
 from chainsim.results.changes.pairs import Pair
 from chainsim.results.changes.values import Cause
-from chainsim.results.history import History
+from chainsim.results.events.history import History
 from nodes.byzantine.behaviours.spend_twice import SpendTwice
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault

@@ -7,9 +7,9 @@ from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 from chainsim.results.changes.pairs import Pair
-from nodes.ledger.codes import E_FREE_BAL, E_FUNDS
-from nodes.ledger.receipts import Posting
-from nodes.ledger.records import BalanceKey
+from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
+from nodes.ledger.values.receipts import Posting
+from nodes.ledger.values.records import BalanceKey
 from scenarios.plan import remedies
 from scenarios.plan.order import Place, body_of, subjects_of
 from scenarios.plan.remedies import Key

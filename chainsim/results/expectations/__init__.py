@@ -15,7 +15,7 @@ from chainsim.results.expectations import bounds, ledger, properties, verbs
 from chainsim.results.expectations.bounds import metric_wanted
 from chainsim.results.expectations.facts import Facts, unjudged
 from chainsim.results.expectations.ledger import receipts_wanted
-from chainsim.results.outcome import SAFETY_KINDS
+from chainsim.results.judging.outcome import SAFETY_KINDS
 from chainsim.results.summary import CheckLine, ExpectationLine, Subject
 from chainsim.results.summary_parts.check_values import IGNORED, OF_WORKLOAD
 from chainsim.results.validators import placement

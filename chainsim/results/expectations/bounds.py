@@ -7,7 +7,7 @@ from typing import Final
 
 from chainsim.results.expectations.coverage import of_asset, of_figure
 from chainsim.results.expectations.facts import Facts, line
-from chainsim.results.measured import FORMATS, Measured
+from chainsim.results.measuring.measured import FORMATS, Measured
 from chainsim.results.money.figures import money_figure
 from chainsim.results.summary import ExpectationLine, Shown
 from scenarios.expect_spec import ExpectMetric

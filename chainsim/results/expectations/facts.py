@@ -9,15 +9,15 @@ import msgspec
 from chainsim.checks.base import CheckResult
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.fork.values import Fork
-from chainsim.results.measured import Measured
+from chainsim.results.judging.outcome import SAFETY_KINDS
+from chainsim.results.measuring.measured import Measured
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import Obligations, ValueDate
 from chainsim.results.money.summary.values import Settlements
-from chainsim.results.outcome import SAFETY_KINDS
 from chainsim.results.summary import ExpectationLine, Shown
 from chainsim.results.transactions.requests import Requests
 from consensus.types import Committee
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.receipts import Receipt
 from scenarios.workload import Submission
 
 

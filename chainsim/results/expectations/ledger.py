@@ -10,14 +10,14 @@ import msgspec
 
 from chainsim.results.expectations import coverage
 from chainsim.results.expectations.facts import Facts, line
+from chainsim.results.judging.refusals import refused_steps
 from chainsim.results.money.summary import row_wording
-from chainsim.results.refusals import refused_steps
 from chainsim.results.summary import ExpectationLine, Shown
 from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.receipts import Refusals
 from consensus.protocol import is_external
-from nodes.ledger.codes import E_CALENDAR
+from nodes.ledger.values.codes import E_CALENDAR
 from scenarios.errors import did_you_mean
 from scenarios.expect_spec import ExpectReceipts
 from scenarios.schema import Scenario

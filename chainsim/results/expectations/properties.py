@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 
 from chainsim.checks.sometimes import NOT_APPLICABLE, hidden_events
 from chainsim.results.expectations.facts import Facts, line, unjudged
-from chainsim.results.outcome import SAFETY_KINDS
+from chainsim.results.judging.outcome import SAFETY_KINDS
 from chainsim.results.summary import IGNORED, ExpectationLine
 from chainsim.support.text.quantities import plural
 from scenarios.schema import Scenario, declared

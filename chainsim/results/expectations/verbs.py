@@ -17,8 +17,8 @@ from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.refusals import limit_in, refusal
 from chainsim.support.text.verbs import remark, stop_reason, unfinished_change, with_unit
-from nodes.ledger.codes import OK
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import Receipt
 from scenarios.schema import Scenario, is_cut
 from scenarios.verbs.outcome import Stop, VerbOutcome, judge, with_seat
 from scenarios.verbs.spec import ANY_CODE, NEEDLESS, PlannedVerb

@@ -23,10 +23,10 @@ from chainsim.support.text.amounts import Units, tokens_of, unit_of
 from consensus.messages import Batch
 from nodes.block import Block
 from nodes.byzantine.coalition import PAYMENTS
-from nodes.ledger.currencies import places_of
-from nodes.ledger.receipts import Posting, Receipt
-from nodes.ledger.records import BalanceKey
+from nodes.ledger.conventions.currencies import places_of
 from nodes.ledger.succession import opening_balances
+from nodes.ledger.values.receipts import Posting, Receipt
+from nodes.ledger.values.records import BalanceKey
 from scenarios.plan.probe import user_receipts
 from scenarios.schema import Scenario
 

@@ -15,12 +15,12 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from chainsim.results.agreed_chain import AgreedChain
+from chainsim.results.storage.agreed_chain import AgreedChain
 from chainsim.trace.branch import FollowedBranch
 from chainsim.trace.records import Diverged, Executed, Installed
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block, Header
-from nodes.ledger.receipts import Posting
+from nodes.ledger.values.receipts import Posting
 
 Hashes = dict[Sequence, Digest]
 """The known blocks of one chain from the split on, by height."""

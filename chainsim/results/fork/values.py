@@ -6,7 +6,7 @@ import msgspec
 
 from chainsim.results.summary_parts.check_values import MisbehaviourLine
 from chainsim.trace.unsafe_quorum import UnsafeQuorum
-from nodes.ledger.currencies import Units
+from nodes.ledger.conventions.currencies import Units
 
 Contrast = Literal["transactions", "order", "time", "proposer"]
 

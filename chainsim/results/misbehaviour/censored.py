@@ -6,11 +6,11 @@ from collections import defaultdict
 from typing import Final
 
 from chainsim.results.changes.censorship import Censorship
-from chainsim.results.spans import NEVER_US
+from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.summary_parts.node_values import Censored, FaultLine
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
-from nodes.ledger.codes import OK
+from nodes.ledger.values.codes import OK
 from scenarios.faults.byzantine import ByzantineFault
 
 MOMENT_US: Final = 1_000_000

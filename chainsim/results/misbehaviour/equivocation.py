@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.checks.context import CheckContext
-from chainsim.results.history import History
+from chainsim.results.events.history import History
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Proposed
 from consensus.evidence import Rules, public_rules, verify

@@ -14,7 +14,7 @@ from typing import Final, Generic, Literal, Self
 
 import msgspec
 
-from chainsim.results.run_folder import EVIDENCE
+from chainsim.results.storage.run_folder import EVIDENCE
 from chainsim.results.summary import MisbehaviourLine
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import write_file

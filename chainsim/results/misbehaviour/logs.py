@@ -8,8 +8,8 @@ from typing import Any, Final, Self
 import msgspec
 
 from chainsim.checks.context import CheckContext
+from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.misbehaviour.evidence import Origin
-from chainsim.results.spans import NEVER_US
 from chainsim.results.summary import MisbehaviourLine
 from chainsim.simulation.world import World
 from chainsim.trace.epochs import Epochs

@@ -11,8 +11,8 @@ from collections.abc import Iterable, Mapping
 from datetime import date, datetime, time
 from typing import Final, NamedTuple
 
-from nodes.ledger.calendar import ONE_DAY, next_business_day
-from nodes.ledger.closed_days import ClosedDays
+from nodes.ledger.conventions.calendar import ONE_DAY, next_business_day
+from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.instruments.schedule import payment_day
 from nodes.ledger.transactions import DayOpen, decode
 from scenarios.calendar.business_days import CLOCK_DAY_US, DayGrid

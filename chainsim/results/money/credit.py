@@ -14,13 +14,13 @@ from typing import Final, NamedTuple
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import DebtChange
 from chainsim.checks.results import body_in
+from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.money.summary.credit import CreditDay
-from chainsim.results.spans import NEVER_US
 from chainsim.support.text.moments import Clock
 from chainsim.trace.records import Executed
 from consensus.messages import Request
-from nodes.ledger.receipts import Receipt
 from nodes.ledger.transactions import CreditDraw, decode
+from nodes.ledger.values.receipts import Receipt
 from scenarios.workload.base import Submission
 
 _Borrower = tuple[str, str]

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from chainsim.results.money.clock import BusinessClock, RealCalendar
 from chainsim.results.money.movement import Due, Lateness, Movement, Overtime
 from chainsim.results.money.summary.obligations import Outcome
-from nodes.ledger.closed_days import ClosedDays
+from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.calendar.business_days import CLOCK_DAY_US
 
 _NEVER_US: Final = 1_000 * 365 * CLOCK_DAY_US

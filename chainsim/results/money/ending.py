@@ -7,7 +7,7 @@ from typing import Final, Literal, get_args
 
 import msgspec
 
-from nodes.ledger.references import REPEAT
+from nodes.ledger.request_checks.references import REPEAT
 
 Failure = Literal[
     "refused",

@@ -12,9 +12,9 @@ from typing import Final
 
 from msgspec import UNSET
 
-from chainsim.results.measured import Measured
+from chainsim.results.measuring.measured import Measured
 from chainsim.results.money.summary.values import HoldUp, Impact, Settlements, TotalHarm
-from nodes.ledger.currencies import Units
+from nodes.ledger.conventions.currencies import Units
 
 _Value = tuple[int, bool] | None
 """A value, and whether it is only a lower bound; None if it is unknown."""

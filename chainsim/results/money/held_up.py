@@ -23,6 +23,7 @@ from typing import Final, NamedTuple
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.money.harm import business_of
 from chainsim.results.money.summary.obligations import FAILURES
 from chainsim.results.money.summary.row_wording import FULL_DAY_US
@@ -30,7 +31,6 @@ from chainsim.results.money.summary.values import HoldUp, LongerWaits
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.turns import Turns
 from chainsim.results.money.valuation import Valuation
-from chainsim.results.spans import NEVER_US
 from scenarios.schema import Calendar
 
 BRIEF_US: Final = 60_000_000

@@ -15,15 +15,15 @@ from typing import Final
 from msgspec import UNSET
 
 from chainsim.results.changes.held_back import waits_for_orders
+from chainsim.results.measuring.spans import NEVER_US, Spans
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.totals import escaped_rows, usage
 from chainsim.results.money.summary.values import Impact
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.valuation import Valuation
-from chainsim.results.spans import NEVER_US, Spans
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
-from nodes.ledger.currencies import USD
+from nodes.ledger.conventions.currencies import USD
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.newcomers import newcomers
 from scenarios.plan.owners import owners

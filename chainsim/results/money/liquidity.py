@@ -16,7 +16,7 @@ from chainsim.checks.money.books import Books
 from chainsim.results.money.credit import debt_changes
 from chainsim.trace.records import Executed
 from consensus.messages import Request
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.receipts import Receipt
 
 PartyDay = tuple[date | None, str, str]
 """(day, party, currency); the day is None in a run without dates."""

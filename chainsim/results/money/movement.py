@@ -15,7 +15,7 @@ from chainsim.results.money.summary.obligations import BREACHES, Comparison, Kin
 from chainsim.results.money.summary.orders import AuthorityOrder
 from chainsim.results.transactions.request_log import RequestRow
 from consensus.types import Digest
-from nodes.ledger.codes import E_CAP
+from nodes.ledger.values.codes import E_CAP
 
 _EMPTY: Final[Mapping[str, Any]] = MappingProxyType({})
 """A default that all movements share, since a run may have a million."""

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.money.settlements import Reconciliation
 from chainsim.checks.suite import CheckSuite
+from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.money.clock import BusinessClock, RealCalendar, planned_openings, starts_of
 from chainsim.results.money.credit import CreditMeter
 from chainsim.results.money.deadlines import Deadlines
@@ -36,13 +37,12 @@ from chainsim.results.money.summary.values import (
     TotalHarm,
     Valued,
 )
-from chainsim.results.spans import NEVER_US
 from chainsim.results.transactions.requests import Requests
 from chainsim.support.text.amounts import tokens_of, unit_of
 from chainsim.support.text.moments import clock_of
 from consensus.lazy import lazy
 from consensus.types import Digest
-from nodes.ledger.records import Account, BalanceKey
+from nodes.ledger.values.records import Account, BalanceKey
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario, is_cut
 from scenarios.workload import Submission

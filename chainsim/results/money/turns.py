@@ -12,8 +12,8 @@ from collections.abc import Iterable, Mapping
 from itertools import accumulate
 from typing import Final, NamedTuple
 
+from chainsim.results.measuring.spans import Spans
 from chainsim.results.service.periods import OUTAGE_STATES
-from chainsim.results.spans import Spans
 from chainsim.results.transactions.requests import Requests
 from consensus.types import NodeId
 

@@ -14,6 +14,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.results.measuring.spans import NEVER_US, Membership, Spans
 from chainsim.results.service.censors import Censors
 from chainsim.results.service.periods import (
     OUTAGE_STATES,
@@ -23,7 +24,6 @@ from chainsim.results.service.periods import (
     spans_of,
 )
 from chainsim.results.service.triggers import Trigger
-from chainsim.results.spans import NEVER_US, Membership, Spans
 from chainsim.results.summary import MAX_CLIENTS
 from chainsim.trace.availability import Availability
 from chainsim.trace.entry_access import Loss, Obstacle

@@ -13,10 +13,10 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from chainsim.checks.liveness.cluster import ClusterState
-from chainsim.results.history import History
+from chainsim.results.events.history import History
+from chainsim.results.measuring.spans import NEVER_US, Spans
 from chainsim.results.service.periods import OUTAGE_STATES, Period
 from chainsim.results.service.reasons import Reason
-from chainsim.results.spans import NEVER_US, Spans
 from chainsim.trace.records import Reached
 from chainsim.trace.voting import Voting
 from consensus.causes import cause_of

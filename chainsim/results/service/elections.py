@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from chainsim.checks.liveness.cluster import ClusterState
-from chainsim.results.history import History
+from chainsim.results.events.history import History
 from chainsim.results.service.reasons import Reason
 from consensus.leader_timeout import leader_timeout
 from scenarios.faults import traits_of

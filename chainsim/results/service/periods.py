@@ -10,10 +10,10 @@ from typing import Final, Literal
 import msgspec
 from msgspec.structs import force_setattr, replace
 
+from chainsim.results.measuring.spans import Spans
 from chainsim.results.service.reasons import NO_REASON, Reason, recorded_reason
 from chainsim.results.service.triggers import Trigger
 from chainsim.results.service.voters import Voters
-from chainsim.results.spans import Spans
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.quantities import long_duration, seconds
 from chainsim.trace.entry_access import ObstacleKind, Troubles

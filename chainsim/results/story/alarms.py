@@ -10,11 +10,11 @@ from typing import Final
 
 from chainsim.checks.safety.durability import NEVER_EXECUTED
 from chainsim.checks.suite import RANKS
+from chainsim.results.judging.outcome import Outcome, idle_faults
+from chainsim.results.judging.verdict import concerns, recorded_losses
 from chainsim.results.money.summary.wording import SOURCES, queue_overflow
-from chainsim.results.outcome import Outcome, idle_faults
 from chainsim.results.summary import CheckLine, RunSummary, Subject
 from chainsim.results.validators.quorum_wording import quorum_alarm
-from chainsim.results.verdict import concerns, recorded_losses
 from chainsim.support.text.prose import MAX_NAMED, first_few, listed
 from chainsim.support.text.quantities import plural
 from chainsim.trace.inability import Inability

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from chainsim.results.outcome import Outcome
+from chainsim.results.judging.outcome import Outcome
 from chainsim.results.story.names import Names
 from chainsim.results.story.network import NOTABLE_PPM
 from chainsim.results.summary import RunSummary

@@ -7,12 +7,12 @@ from collections.abc import Container, Iterable, Iterator
 from typing import Final
 
 from chainsim.results.fork.wording import scope
+from chainsim.results.judging.outcome import Outcome
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.obligations import Kind, Total
 from chainsim.results.money.summary.row_wording import is_exchange
 from chainsim.results.money.summary.setbacks import COLLECTIVE
 from chainsim.results.money.summary.values import Settlements
-from chainsim.results.outcome import Outcome
 from chainsim.results.story.alarms import breaks_only_users_rules, has_only_false_receipts
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights, VerbBusiness
@@ -20,8 +20,8 @@ from chainsim.support.text.prose import MAX_NAMED, first_few, listed
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal
 from chainsim.support.text.scales import spoken
-from nodes.ledger.codes import E_DUP, E_FREE_BAL, E_FUNDS, E_NONCE, E_STATE, OK
-from nodes.ledger.currencies import COMMODITY_UNITS, OUNCES
+from nodes.ledger.conventions.currencies import COMMODITY_UNITS, OUNCES
+from nodes.ledger.values.codes import E_DUP, E_FREE_BAL, E_FUNDS, E_NONCE, E_STATE, OK
 
 MAX_REASONS: Final = 5
 

@@ -23,7 +23,7 @@ from chainsim.results.story.facts import Story
 from chainsim.results.story.grounds import ledger_reason
 from chainsim.support.text.prose import MAX_NAMED, first_few, listed
 from chainsim.support.text.quantities import long_duration, percent, plural
-from nodes.ledger.codes import E_DEADLINE, E_FREE_BAL, E_FUNDS
+from nodes.ledger.values.codes import E_DEADLINE, E_FREE_BAL, E_FUNDS
 
 _OF_PAYERS: Final = (E_DEADLINE, E_FREE_BAL, E_FUNDS)
 """The refusals whose explanation names the payers."""

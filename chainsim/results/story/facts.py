@@ -10,13 +10,14 @@ from msgspec.structs import replace
 
 from chainsim.results.changes.values import Cause, joint
 from chainsim.results.fork.wording import ForkAccount, account_of
+from chainsim.results.judging.outcome import Outcome, outcome_of
+from chainsim.results.judging.verdict import coming_stop
+from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.money.summary.setbacks import plain_cause
 from chainsim.results.money.summary.values import Settlements, Usage
-from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.service.periods import Outage
-from chainsim.results.spans import NEVER_US
 from chainsim.results.story.alarms import alarms, caveats, holdings
 from chainsim.results.story.attacks import delay, missing_attacks
 from chainsim.results.story.business import extended_sales, reversals, rulings, settled
@@ -43,7 +44,6 @@ from chainsim.results.summary_parts.highlight_values import (
     OrderFate,
     VerbBusiness,
 )
-from chainsim.results.verdict import coming_stop
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.prose import first_few
 from consensus.types import Quorum

@@ -8,7 +8,7 @@ from typing import Final
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.results.spans import NEVER_US
+from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.story.business import noun_of
 from chainsim.results.story.names import Names
 from chainsim.results.summary import FaultLine, RunSummary

@@ -10,7 +10,7 @@ from chainsim.results.money.summary.values import Settlements
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal
-from nodes.ledger.codes import E_CAP, E_DEADLINE, E_FREE_BAL, E_FUNDS, E_NOT_DUE
+from nodes.ledger.values.codes import E_CAP, E_DEADLINE, E_FREE_BAL, E_FUNDS, E_NOT_DUE
 
 GROUNDS: Final[dict[Ground, str]] = {
     "no-step": "the scenario has no step that pays this",

@@ -11,7 +11,7 @@ from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights, MembershipVote
 from chainsim.support.text.prose import MAX_NAMED
 from chainsim.support.text.quantities import plural
-from nodes.ledger.codes import E_QUORUM, OK
+from nodes.ledger.values.codes import E_QUORUM, OK
 
 _CHANGES: Final = {"add": "the admission of", "remove": "the removal of", "rotate": "a new key for"}
 

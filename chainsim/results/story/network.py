@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from chainsim.results.outcome import Outcome, gravely_censored
+from chainsim.results.judging.outcome import Outcome, gravely_censored
 from chainsim.results.story.business import counted, noun_of
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator
 from itertools import groupby
 from typing import Final
 
-from chainsim.results.spans import NEVER_US
+from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names, party_of
 from chainsim.results.summary import RunSummary
@@ -18,7 +18,7 @@ from chainsim.results.summary_parts.highlight_values import (
 )
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural
-from nodes.ledger.codes import OK
+from nodes.ledger.values.codes import OK
 
 MAX_SENTENCES: Final = 8
 """Further changes of licences, or of validators, are only counted."""

@@ -11,11 +11,11 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from chainsim.results.outcome import LONG_OUTAGE_US, Outcome
+from chainsim.results.judging.outcome import LONG_OUTAGE_US, Outcome
+from chainsim.results.judging.verdict import while_closed
 from chainsim.results.service.periods import OUTAGE_STATES, Outage, Period, State
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Completion
-from chainsim.results.verdict import while_closed
 from chainsim.support.text.quantities import long_duration
 
 RESUMPTION_US: Final = 2 * 3_600_000_000

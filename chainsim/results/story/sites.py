@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from chainsim.results.judging.verdict import business_wait
+from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.service.periods import OUTAGE_STATES, ClientDowntime, Outage, spans_of
-from chainsim.results.spans import NEVER_US
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names, city_name, own_system, party_of
 from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Move, Unserved
-from chainsim.results.verdict import business_wait
 from chainsim.support.text.prose import MAX_NAMED, first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.trace.entry_access import ObstacleKind

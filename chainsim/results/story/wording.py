@@ -6,8 +6,8 @@ import json
 from collections.abc import Iterator
 from typing import Final
 
+from chainsim.results.judging.outcome import LONG_OUTAGE_US
 from chainsim.results.money.summary import wording
-from chainsim.results.outcome import LONG_OUTAGE_US
 from chainsim.results.service.periods import State
 from chainsim.results.story.business import NOUNS, counted
 from chainsim.results.story.conclusion import conclusion, moved_first

@@ -8,7 +8,7 @@ import msgspec
 
 from chainsim.results.money.summary.obligations import Kind
 from chainsim.results.summary_parts.work_values import Wait
-from nodes.ledger.codes import OK
+from nodes.ledger.values.codes import OK
 
 OrderFate = Literal["unsent", "lifted", "other"]
 """Why an order let value escape: it was never sent, or was lifted before the value settled."""

@@ -4,7 +4,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.results.measured import Measured
+from chainsim.results.measuring.measured import Measured
 from chainsim.support.text.quantities import seconds
 
 MAX_CLIENTS: Final = 10

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from chainsim.results.spans import Spans
+from chainsim.results.measuring.spans import Spans
 from chainsim.results.transactions.request_log import RequestRow, Ticket
 from consensus.types import NodeId
 

@@ -10,7 +10,7 @@ from typing import Final
 import msgspec
 
 from chainsim.checks.results import outcome_of
-from chainsim.results.history import History
+from chainsim.results.events.history import History
 from chainsim.trace import records
 from chainsim.trace.branch import FollowedBranch
 from chainsim.trace.recorder import Recorder
@@ -30,9 +30,9 @@ from chainsim.trace.records import (
 )
 from consensus.types import Digest, NodeId
 from nodes.block import Block
-from nodes.ledger.codes import E_DUP, ENVELOPE, OK
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.references import shown_code
+from nodes.ledger.request_checks.references import shown_code
+from nodes.ledger.values.codes import E_DUP, ENVELOPE, OK
+from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.probe import user_receipts
 from scenarios.verbs.spec import Seat
 from scenarios.workload import Submission

@@ -15,9 +15,9 @@ from typing import Final, Literal, NamedTuple
 
 import msgspec
 
-from chainsim.results.history import History
+from chainsim.results.events.history import History
+from chainsim.results.measuring.spans import NEVER_US, Spans
 from chainsim.results.service.periods import OUTAGE_STATES, Absence, Service
-from chainsim.results.spans import NEVER_US, Spans
 from chainsim.results.transactions.machine_waits import MachineWaits
 from chainsim.results.transactions.request_log import (
     Position,
@@ -28,7 +28,7 @@ from chainsim.results.transactions.request_log import (
 )
 from consensus.lazy import lazy
 from consensus.types import Digest, NodeId
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.receipts import Receipt
 from scenarios.verbs.spec import Seat
 from scenarios.workload import Submission
 

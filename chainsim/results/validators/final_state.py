@@ -16,8 +16,8 @@ from consensus.types import NodeId
 from nodes.block import Block
 from nodes.client import Client
 from nodes.ledger.execution import Ledger
-from nodes.ledger.kinds import Key
-from nodes.ledger.records import Balance, BalanceKey, by_partition
+from nodes.ledger.store.kinds import Key
+from nodes.ledger.values.records import Balance, BalanceKey, by_partition
 from nodes.validator import Validator
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.run_result import RunResult
-from chainsim.results.spans import NEVER_US
 from chainsim.results.summary_parts.highlight_values import MembershipVote
 from consensus.types import quorum_size
 from nodes.ledger.transactions import ValidatorUpdate, decode

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from chainsim.results.outcome import gravely_censored
+from chainsim.results.judging.outcome import gravely_censored
+from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.service.voters import ValidatorSet, Voters
-from chainsim.results.spans import NEVER_US
 from chainsim.results.summary import FaultLine, RunSummary
 from consensus.protocol import known
 from consensus.types import NodeId, max_byzantine, quorum_size

@@ -17,11 +17,11 @@ from msgspec.structs import replace
 from chainsim.simulation.dispatch.steps import Step
 from nodes.block import Block
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import OK
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.schedule import payment_day
-from nodes.ledger.records import MAX_AMOUNT
 from nodes.ledger.settlement.credit import MAX_RELEASES
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.records import MAX_AMOUNT
 from scenarios.plan.order import Holding, body_of
 
 _TYPES: Final = (

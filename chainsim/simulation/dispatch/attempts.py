@@ -21,7 +21,7 @@ from chainsim.simulation.dispatch.steps import CleanUp, Queues, Sender, Step
 from chainsim.simulation.dispatch.waiting import Waiting
 from consensus.types import Digest, NodeId
 from nodes.block import Block
-from nodes.ledger.codes import OK
+from nodes.ledger.values.codes import OK
 from scenarios.plan.remedies import may_be_repeated
 
 

@@ -9,8 +9,8 @@ from msgspec.structs import replace
 
 from chainsim.simulation.dispatch.steps import Step
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import OK
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.values.codes import OK
 from scenarios.workload.auction_book import Book, Books, Decision, is_same
 
 BIDS: Final = ("BID", "BID_COMMIT", "BID_REVEAL")

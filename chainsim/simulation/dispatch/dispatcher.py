@@ -37,8 +37,8 @@ from chainsim.simulation.settings import WorldSettings
 from chainsim.trace import records
 from chainsim.trace.records import Awaited, Held, Offered, Submitted
 from consensus.types import NodeId
-from nodes.ledger.codes import OK
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.values.codes import OK
 from scenarios.plan.order import Holding, opens_day
 from scenarios.verbs.register import Register
 

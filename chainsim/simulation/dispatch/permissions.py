@@ -8,9 +8,9 @@ from chainsim.simulation.dispatch.steps import Step
 from consensus.limits import MAX_COSIGNATURES
 from consensus.types import FaultBound, NodeId, Quorum, Sequence
 from nodes.block import Block
-from nodes.ledger.codes import OK
-from nodes.ledger.receipts import EPOCH_END, VALIDATOR_REMOVAL
 from nodes.ledger.transactions import ValidatorUpdate, decode
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import EPOCH_END, VALIDATOR_REMOVAL
 from scenarios.verbs.register import REGISTERED_TYPES, Register
 
 

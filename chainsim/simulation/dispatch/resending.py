@@ -15,7 +15,7 @@ from operator import attrgetter
 from typing import Final
 
 from chainsim.simulation.dispatch.steps import Step
-from nodes.ledger.codes import E_FUNDS, E_PAUSED, OK
+from nodes.ledger.values.codes import E_FUNDS, E_PAUSED, OK
 from scenarios.plan import remedies
 from scenarios.plan.remedies import Key
 

@@ -10,9 +10,9 @@ from msgspec import UNSET, UnsetType
 
 from chainsim.trace import records
 from consensus.types import NodeId
-from nodes.ledger.codes import OK
-from nodes.ledger.receipts import Receipt
 from nodes.ledger.transactions import Body
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.order import ALL_ORDERS, Debit, Place, body_of
 from scenarios.plan.probe import PROBE
 from scenarios.workload.base import Submission

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from nodes.block import Block
 from nodes.ledger.plain_payments import PlainPayment
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.order import Holding
 
 _LEAVES: Final = 1 << 24

@@ -16,7 +16,7 @@ from typing import Final
 from chainsim.simulation.dispatch.steps import Step
 from chainsim.trace import records
 from consensus.types import NodeId
-from nodes.ledger.codes import E_PAUSED, E_STATE, OK
+from nodes.ledger.values.codes import E_PAUSED, E_STATE, OK
 from scenarios.verbs.outcome import Stop, is_harmless, shows_trade_ended
 from scenarios.verbs.spec import PlannedVerb, Seat
 from scenarios.workload.base import Submission

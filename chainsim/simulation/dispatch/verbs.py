@@ -32,9 +32,9 @@ from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.simulation.dispatch.waiting import Waiting
 from chainsim.trace import records
 from consensus.types import NodeId
-from nodes.ledger.codes import E_DEADLINE, E_DUP, E_PAUSED, E_STATE, E_UNVERIFIED, OK
-from nodes.ledger.references import REPEAT
+from nodes.ledger.request_checks.references import REPEAT
 from nodes.ledger.transactions import type_of
+from nodes.ledger.values.codes import E_DEADLINE, E_DUP, E_PAUSED, E_STATE, E_UNVERIFIED, OK
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import has_reference
 from scenarios.verbs.governance import is_needless

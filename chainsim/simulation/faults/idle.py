@@ -8,7 +8,7 @@ from typing import Final
 from chainsim.support.text.names import names
 from nodes.byzantine import traits_of
 from nodes.ledger.governance.validators import IN_PROGRESS
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.receipts import Receipt
 from nodes.touched import Deeds, Touched
 from scenarios.faults.primitives import Hostile, HostileClient, Link, Mangle, OnLinks, Primitive
 

@@ -38,10 +38,10 @@ from nodes.block import Block, block_of
 from nodes.chain_spec import ChainSpec
 from nodes.effects import BlockExecuted, StateInstalled
 from nodes.ledger.execution import Ledger
-from nodes.ledger.kinds import BALANCE, Key, entry_of
-from nodes.ledger.receipts import EPOCH_END, BlockOutcome, Posting
-from nodes.ledger.records import NO_BALANCE
-from nodes.ledger.state import key_bytes, value_bytes
+from nodes.ledger.store.kinds import BALANCE, Key, entry_of
+from nodes.ledger.store.state import key_bytes, value_bytes
+from nodes.ledger.values.receipts import EPOCH_END, BlockOutcome, Posting
+from nodes.ledger.values.records import NO_BALANCE
 from nodes.state_tree import StateTree
 from nodes.touched import MISCALCULATED, Touched
 from nodes.validator import Validator

@@ -10,7 +10,7 @@ from chainsim.simulation.faults import idle
 from chainsim.simulation.faults.windows import Planned, Window
 from consensus.types import Sequence
 from nodes.block import Block
-from nodes.ledger.codes import ENVELOPE
+from nodes.ledger.values.codes import ENVELOPE
 from nodes.touched import LICENCES, SEATS
 
 

@@ -8,14 +8,14 @@ from typing import Final
 
 from chainsim.studies.attack.trial import ORDER, Trial
 from chainsim.studies.attack.values import Subject
-from nodes.ledger import kinds
 from nodes.ledger import transactions as tx
-from nodes.ledger.calendar import next_business_day
-from nodes.ledger.codes import E_FROZEN
-from nodes.ledger.currencies import USD
+from nodes.ledger.conventions.calendar import next_business_day
+from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.instruments.pricing import UNIT_E4
-from nodes.ledger.records import MAX_AMOUNT, MAX_RATE_E4, Series
-from nodes.ledger.state import latest_fx_key
+from nodes.ledger.store import kinds
+from nodes.ledger.store.state import latest_fx_key
+from nodes.ledger.values.codes import E_FROZEN
+from nodes.ledger.values.records import MAX_AMOUNT, MAX_RATE_E4, Series
 from scenarios.market.genesis_spec import foreign
 
 BILL: Final = "TRIAL-BILL"

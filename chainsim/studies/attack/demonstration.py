@@ -12,7 +12,7 @@ from chainsim.studies.attack.market import SECOND_US
 from chainsim.studies.attack.members import Members
 from chainsim.studies.attack.plans import AttackPlan
 from chainsim.studies.attack.values import Aim, Answer, Demonstration, GoalResult, Means
-from nodes.ledger.codes import E_QUORUM, OK
+from nodes.ledger.values.codes import E_QUORUM, OK
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.process import Crash
 from scenarios.schema import Scenario

@@ -14,10 +14,10 @@ from chainsim.simulation.status import Progress
 from chainsim.support import stopping
 from chainsim.support.exit_codes import Interrupted, Refused
 from chainsim.trace.records import Executed
-from nodes.ledger.codes import OK
 from nodes.ledger.execution import Ledger
-from nodes.ledger.receipts import Receipt
 from nodes.ledger.transactions import AnyBody, Transaction
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import Receipt
 from nodes.touched import Deeds
 from nodes.validator import Validator
 from scenarios.errors import ScenarioErrors

@@ -17,12 +17,9 @@ from chainsim.studies.attack.excerpt import Excerpt, ExcerptRun
 from chainsim.studies.attack.members import Members
 from chainsim.studies.attack.powers import Powers
 from chainsim.studies.attack.values import Subject
-from nodes.ledger import kinds
-from nodes.ledger.bodies import Money
-from nodes.ledger.codes import OK
-from nodes.ledger.currencies import amount
+from nodes.ledger.conventions.currencies import amount
 from nodes.ledger.execution import Ledger
-from nodes.ledger.records import Account
+from nodes.ledger.store import kinds
 from nodes.ledger.transactions import (
     AnyBody,
     AuctionClose,
@@ -32,6 +29,9 @@ from nodes.ledger.transactions import (
     Transfer,
     decode,
 )
+from nodes.ledger.values.bodies import Money
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.records import Account
 from scenarios.expect_spec import Expect
 from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis, rules_version, under_rules

@@ -14,8 +14,8 @@ from chainsim.studies.attack.values import Aim, Power, PowerEvidence, PowerStep
 from chainsim.support.text.subjects import Subjects
 from chainsim.support.text.transactions import transaction_line
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import OK
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.values.codes import OK
 from scenarios.market.genesis_spec import plain_role
 from scenarios.workload.base import Submission
 

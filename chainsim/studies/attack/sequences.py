@@ -12,10 +12,10 @@ from chainsim.studies.attack import debt_sequences as debt
 from chainsim.studies.attack.treasury_sequences import fix_high_coupon, overpay
 from chainsim.studies.attack.trial import ORDER, Holding, Trial, chosen_key
 from chainsim.studies.attack.values import Power, Subject
-from nodes.ledger import queue_rules
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import E_CAP, E_FREE_BAL, OK
-from nodes.ledger.records import MAX_AMOUNT, Party
+from nodes.ledger.queues import queue_rules
+from nodes.ledger.values.codes import E_CAP, E_FREE_BAL, OK
+from nodes.ledger.values.records import MAX_AMOUNT, Party
 
 Way = Callable[[Trial], Subject | None]
 

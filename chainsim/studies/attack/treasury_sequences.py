@@ -7,13 +7,13 @@ from itertools import product
 from chainsim.studies.attack.debt_sequences import PAR_E4, renew_rate
 from chainsim.studies.attack.trial import Trial
 from chainsim.studies.attack.values import Subject
-from nodes.ledger import kinds
 from nodes.ledger import transactions as tx
-from nodes.ledger.access import row_for
 from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.instruments.schedule import schedule
-from nodes.ledger.records import MAX_AMOUNT
+from nodes.ledger.request_checks.access import row_for
+from nodes.ledger.store import kinds
+from nodes.ledger.values.records import MAX_AMOUNT
 
 
 def fix_high_coupon(trial: Trial) -> Subject | None:

@@ -9,14 +9,14 @@ from itertools import count
 from typing import Final, NamedTuple
 
 from consensus.messages import Batch, CoSignature, Request
-from nodes.ledger import kinds
 from nodes.ledger import transactions as tx
-from nodes.ledger.access import row_for
-from nodes.ledger.calendar import next_business_day
-from nodes.ledger.codes import E_FREE_BAL, OK
+from nodes.ledger.conventions.calendar import next_business_day
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.records import Party, Role
+from nodes.ledger.request_checks.access import row_for
+from nodes.ledger.store import kinds
+from nodes.ledger.values.codes import E_FREE_BAL, OK
+from nodes.ledger.values.records import Party, Role
 
 ORDER: Final = "an invented order"
 

@@ -25,8 +25,8 @@ from chainsim.support.text.names import names
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.scales import spoken
-from nodes.ledger.codes import OK
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.codes import OK
 from scenarios.schema import Scenario
 
 LABELS: Final = {

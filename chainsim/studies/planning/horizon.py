@@ -10,8 +10,8 @@ from typing import Final, NamedTuple
 import msgspec
 
 from chainsim.support.exit_codes import Refused
-from nodes.ledger.calendar import add_months
-from nodes.ledger.closed_days import ClosedDays
+from nodes.ledger.conventions.calendar import add_months
+from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.calendar.weekdays import show_week
 from scenarios.plan.openings import business_year, hours_of, planned_days
 from scenarios.schema import Scenario

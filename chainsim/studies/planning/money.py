@@ -7,8 +7,9 @@ from typing import Final, Literal
 
 import msgspec
 
-from chainsim.results import verdict
-from chainsim.results.measured import Measured
+from chainsim.results.judging import verdict
+from chainsim.results.judging.outcome import Concern, outcome_of
+from chainsim.results.measuring.measured import Measured
 from chainsim.results.money.figures import money_figure, valued_assets
 from chainsim.results.money.overrun import Overrun, overruns
 from chainsim.results.money.queued import Queued, queued
@@ -26,7 +27,6 @@ from chainsim.results.money.summary.values import (
     Valued,
 )
 from chainsim.results.money.valuation import Valuation
-from chainsim.results.outcome import Concern, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.story.facts import Story, story_of
 from chainsim.results.transactions.requests import Requests

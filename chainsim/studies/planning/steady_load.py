@@ -13,8 +13,8 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.figures import measure
-from chainsim.results.tables import Tables
+from chainsim.results.measuring.figures import measure
+from chainsim.results.measuring.tables import Tables
 from chainsim.results.transactions.requests import Requests
 from nodes.client import QUEUE_FULL
 from scenarios.calendar.opening_hours import OpeningHours

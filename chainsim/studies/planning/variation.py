@@ -17,10 +17,10 @@ from typing import Final, Literal
 
 import msgspec
 
-from chainsim.results.complaints import complaints
-from chainsim.results.measured import Measured
+from chainsim.results.judging.complaints import complaints
+from chainsim.results.judging.outcome import Outcome, outcome_of
+from chainsim.results.measuring.measured import Measured
 from chainsim.results.money.valuation import Valuation
-from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import FaultLine
 from chainsim.runs.build import build

@@ -1,14 +1,14 @@
-"""Finds the units of a chain's assets, with which ``nodes.ledger.currencies`` formats them."""
+"""Finds the units of a chain's assets, with which the ledger's ``currencies`` formats them."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from nodes.ledger.currencies import CURRENCIES, OUNCES, Units, amount, commodity_unit
+from nodes.ledger.conventions.currencies import CURRENCIES, OUNCES, Units, amount, commodity_unit
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.records import Series
 from nodes.ledger.transactions import SeriesDefine
+from nodes.ledger.values.records import Series
 from scenarios.keys import Keys
 from scenarios.units import Decimals
 

@@ -9,8 +9,8 @@ from typing import Final
 from chainsim.support.text.amounts import Units
 from chainsim.support.text.foreign import one_line
 from chainsim.support.text.subjects import Subjects
-from nodes.ledger.currencies import CURRENCIES, places_of
-from nodes.ledger.settled_deals import SettledDeal, SettledKind
+from nodes.ledger.conventions.currencies import CURRENCIES, places_of
+from nodes.ledger.outcomes.settled_deals import SettledDeal, SettledKind
 
 DEAL_LINES: Final[dict[SettledKind, str]] = {
     "allotment": "{giver} issues {quantity} to {taker} for {cash}",

@@ -9,7 +9,7 @@ import msgspec
 
 from chainsim.support.text.quantities import seconds
 from consensus.lazy import lazy
-from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
+from nodes.ledger.conventions.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.calendar.timetable import CLOCK_DAY_US, Timetable, timetable_of
 from scenarios.units import UnitError, parse_duration, parse_moment

@@ -9,21 +9,21 @@ from typing import Final
 from chainsim.support.text.amounts import Units, scenario_units
 from chainsim.support.text.prose import first_few
 from chainsim.support.text.subjects import Subjects
-from nodes.ledger import details
-from nodes.ledger.access import ROWS
 from nodes.ledger.compliance.parties import AUTHORITIES
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.validation import Problem
-from nodes.ledger.later_rules import advice
-from nodes.ledger.records import Referenced
-from nodes.ledger.refusals import decode_refusal
-from nodes.ledger.role_refusals import (
+from nodes.ledger.outcomes.later_rules import advice
+from nodes.ledger.outcomes.refusals import decode_refusal
+from nodes.ledger.request_checks.access import ROWS
+from nodes.ledger.transactions import Body, Transaction, decode
+from nodes.ledger.values import details
+from nodes.ledger.values.records import Referenced
+from nodes.ledger.values.role_refusals import (
     NoCosigner,
     NoSecondAuthority,
     WrongRegistration,
     WrongSender,
 )
-from nodes.ledger.transactions import Body, Transaction, decode
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.keys import Keys
 from scenarios.market.genesis import (

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from nodes.ledger import codes, details
-from nodes.ledger.references import REPEAT
-from nodes.ledger.refusals import decode_refusal
+from nodes.ledger.outcomes.refusals import decode_refusal
+from nodes.ledger.request_checks.references import REPEAT
+from nodes.ledger.values import codes, details
 
 REFUSALS: Final = {
     codes.E_ALLOT_MISMATCH: "the validators computed another allotment",

@@ -8,8 +8,8 @@ from typing import Final
 from chainsim.support.text.amounts import Units, genesis_units, unit_of
 from nodes.block import Block
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import OK
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.values.codes import OK
 
 DEFINING: Final = ("ACCOUNT_OPEN", "AUCTION_OPEN", "SERIES_DEFINE")
 """The types that define the owners and units in later transactions' lines. A DVP_PROPOSE is needed

@@ -19,11 +19,11 @@ from chainsim.support.text.accounts import account_label
 from chainsim.support.text.foreign import one_line
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.subjects import DEFINING, Subjects
-from nodes.ledger import receipts
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import OK
-from nodes.ledger.currencies import OUNCES
-from nodes.ledger.references import shown_code
+from nodes.ledger.conventions.currencies import OUNCES
+from nodes.ledger.request_checks.references import shown_code
+from nodes.ledger.values import receipts
+from nodes.ledger.values.codes import OK
 from scenarios.market.genesis_spec import plain_role
 
 __all__ = [

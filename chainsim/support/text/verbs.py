@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from nodes.ledger.codes import E_DUP, E_UNVERIFIED
-from nodes.ledger.currencies import COMMODITY_UNITS, PLAIN_UNITS, Units
+from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PLAIN_UNITS, Units
 from nodes.ledger.governance.validators import FEWEST
+from nodes.ledger.values.codes import E_DUP, E_UNVERIFIED
 from scenarios.verbs.outcome import Remainder, VerbOutcome
 from scenarios.verbs.spec import PlannedVerb, Verb
 from scenarios.workload.base import Submission

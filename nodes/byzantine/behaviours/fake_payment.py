@@ -9,8 +9,8 @@ from consensus.encoding import encode
 from consensus.messages import Message, Reply, Request
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.coalition import PAYMENTS, Coalition, requests_in
-from nodes.ledger.codes import OK
 from nodes.ledger.request_execution import Result
+from nodes.ledger.values.codes import OK
 
 SUCCESS: Final = encode(Result(OK, 1, 0, ""))
 """The false result. It is fixed, because a client counts only replies that are equal."""

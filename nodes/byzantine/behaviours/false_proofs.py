@@ -15,9 +15,9 @@ from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Rewriter
 from nodes.byzantine.forging.malformed import SHAPE, malformed
 from nodes.byzantine.sampling import Drawn, Sampling
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import Balance
-from nodes.ledger.state import value_bytes
+from nodes.ledger.store.state import value_bytes
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import Balance
 from nodes.wal import decoded
 
 _RECEIPTS: Final = msgspec.msgpack.Decoder(Receipt)

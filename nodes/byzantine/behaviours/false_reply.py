@@ -11,8 +11,8 @@ from consensus.types import NodeId
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Behaviour, remember
 from nodes.byzantine.sampling import Drawn, Sampling
-from nodes.ledger.codes import OK
 from nodes.ledger.request_execution import Result
+from nodes.ledger.values.codes import OK
 
 MAX_REMEMBERED: Final = 4_096
 """Maximum number of answered requests that are remembered."""

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from consensus.encoding import encode
 from consensus.messages import BalanceProof, Headers, Message, State
-from nodes.ledger.state import key_bytes
+from nodes.ledger.store.state import key_bytes
 from nodes.state_tree import MAX_DEPTH, hash_of
 from nodes.wal import decoded
 

@@ -19,11 +19,11 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from nodes.ledger.bodies import Amount, Body, Name
-from nodes.ledger.codes import E_DATE, E_ISSUER, E_ROLE, E_TOPIC, E_UNVERIFIED, Refused
 from nodes.ledger.context import TxContext
-from nodes.ledger.kinds import BARRED, CLAIM, DAY, PARTY, KeyOf
-from nodes.ledger.records import Claim, Claims, Party
+from nodes.ledger.store.kinds import BARRED, CLAIM, DAY, PARTY, KeyOf
+from nodes.ledger.values.bodies import Amount, Body, Name
+from nodes.ledger.values.codes import E_DATE, E_ISSUER, E_ROLE, E_TOPIC, E_UNVERIFIED, Refused
+from nodes.ledger.values.records import Claim, Claims, Party
 
 __all__ = ["ClaimAdd", "ClaimRevoke"]
 

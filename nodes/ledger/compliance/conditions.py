@@ -6,8 +6,14 @@ during a pause.
 
 from __future__ import annotations
 
-from nodes.ledger import details
-from nodes.ledger.codes import (
+from nodes.ledger.compliance.claims import consume_approval, find_approval, has_claim, is_verified
+from nodes.ledger.context import TxContext
+from nodes.ledger.conventions.currencies import USD
+from nodes.ledger.instruments.pricing import UNIT_E4
+from nodes.ledger.store.kinds import DAY, FROZEN, PARTY, WINDOW
+from nodes.ledger.store.state import latest_fx_key
+from nodes.ledger.values import details
+from nodes.ledger.values.codes import (
     E_CAP,
     E_COUNTRY,
     E_DENOM,
@@ -20,13 +26,7 @@ from nodes.ledger.codes import (
     E_WINDOW,
     Refused,
 )
-from nodes.ledger.compliance.claims import consume_approval, find_approval, has_claim, is_verified
-from nodes.ledger.context import TxContext
-from nodes.ledger.currencies import USD
-from nodes.ledger.instruments.pricing import UNIT_E4
-from nodes.ledger.kinds import DAY, FROZEN, PARTY, WINDOW
-from nodes.ledger.records import Account, Party, Series, Window
-from nodes.ledger.state import latest_fx_key
+from nodes.ledger.values.records import Account, Party, Series, Window
 
 
 def verified_account(ctx: TxContext, id_: str) -> Account:

@@ -12,12 +12,19 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from nodes.ledger.bodies import Body, Name
-from nodes.ledger.codes import E_DUP, E_EDGE, E_NO_NOC, E_NO_REGULATION, E_NOT_INCORPORATED, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.governance import validators
-from nodes.ledger.kinds import PARTY, REGULATIONS
-from nodes.ledger.records import Flag, Licence, Party
+from nodes.ledger.store.kinds import PARTY, REGULATIONS
+from nodes.ledger.values.bodies import Body, Name
+from nodes.ledger.values.codes import (
+    E_DUP,
+    E_EDGE,
+    E_NO_NOC,
+    E_NO_REGULATION,
+    E_NOT_INCORPORATED,
+    Refused,
+)
+from nodes.ledger.values.records import Flag, Licence, Party
 
 __all__ = ["GoamlAttest", "LicenceSet", "RegulationsCommence", "SecpIncorporate"]
 

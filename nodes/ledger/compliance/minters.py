@@ -6,13 +6,13 @@ roles.csv; ``check_authority`` then limits it to its own tokens.
 
 from __future__ import annotations
 
-from nodes.ledger import details
-from nodes.ledger.bodies import Body, Money, Name
-from nodes.ledger.codes import E_CAP, E_ROLE, E_STATE, E_TERMS, Refused
 from nodes.ledger.context import TxContext
-from nodes.ledger.kinds import BARRED, MINTER
-from nodes.ledger.records import Minter
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.store.kinds import BARRED, MINTER
+from nodes.ledger.values import details
+from nodes.ledger.values.bodies import Body, Money, Name
+from nodes.ledger.values.codes import E_CAP, E_ROLE, E_STATE, E_TERMS, Refused
+from nodes.ledger.values.records import Minter
 
 __all__ = ["MinterAuthorise", "MinterRevoke"]
 

@@ -11,8 +11,13 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger import queue_shares
-from nodes.ledger.bodies import Body, Name, NewName, PublicKey, Text
-from nodes.ledger.codes import (
+from nodes.ledger.compliance.claims import SUPERVISORS, is_verified
+from nodes.ledger.context import BlockScope, TxContext
+from nodes.ledger.conventions.identifiers import valid_lei
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.store.kinds import ACCOUNT, BARRED, KEY, LEI, NUMBERS, OLD_KEY, PARTY
+from nodes.ledger.values.bodies import Body, Name, NewName, PublicKey, Text
+from nodes.ledger.values.codes import (
     E_CUSTODY,
     E_DUP,
     E_KEY,
@@ -24,13 +29,8 @@ from nodes.ledger.codes import (
     E_UNVERIFIED,
     Refused,
 )
-from nodes.ledger.compliance.claims import SUPERVISORS, is_verified
-from nodes.ledger.context import BlockScope, TxContext
-from nodes.ledger.genesis import Genesis
-from nodes.ledger.identifiers import valid_lei
-from nodes.ledger.kinds import ACCOUNT, BARRED, KEY, LEI, NUMBERS, OLD_KEY, PARTY
-from nodes.ledger.records import Account, Party, Role
-from nodes.ledger.role_refusals import NoSecondAuthority, WrongRegistration
+from nodes.ledger.values.records import Account, Party, Role
+from nodes.ledger.values.role_refusals import NoSecondAuthority, WrongRegistration
 
 __all__ = ["AccountOpen", "KeyRecover", "KeyRotate", "PartyBar", "PartyReadmit", "PartyRegister"]
 

@@ -7,11 +7,11 @@ Rounding therefore never lets the cap be exceeded.
 
 from __future__ import annotations
 
-from nodes.ledger import details
-from nodes.ledger.codes import E_CAP, Refused
 from nodes.ledger.context import TxContext
-from nodes.ledger.kinds import PROGRAMME
-from nodes.ledger.records import Programme
+from nodes.ledger.store.kinds import PROGRAMME
+from nodes.ledger.values import details
+from nodes.ledger.values.codes import E_CAP, Refused
+from nodes.ledger.values.records import Programme
 
 
 def reserve(ctx: TxContext, cents: int) -> None:

@@ -16,11 +16,11 @@ from consensus.declaration import Declaration
 from consensus.evidence import public_rules, verify
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Committee, FaultBound
-from nodes.ledger.bodies import Body
-from nodes.ledger.codes import E_DUP, E_EVIDENCE, Refused
 from nodes.ledger.context import TxContext
-from nodes.ledger.kinds import COMMITTEE, FLAGGED
-from nodes.ledger.records import Flagged
+from nodes.ledger.store.kinds import COMMITTEE, FLAGGED
+from nodes.ledger.values.bodies import Body
+from nodes.ledger.values.codes import E_DUP, E_EVIDENCE, Refused
+from nodes.ledger.values.records import Flagged
 
 __all__ = ["Evidence"]
 

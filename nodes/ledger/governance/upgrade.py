@@ -7,10 +7,10 @@ from typing import Annotated
 import msgspec
 
 from nodes.ledger import queue_shares
-from nodes.ledger.bodies import Body
 from nodes.ledger.context import TxContext
-from nodes.ledger.kinds import RULES_VERSION
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.store.kinds import RULES_VERSION
+from nodes.ledger.values.bodies import Body
 from nodes.ledger.versions import LATEST_RULES, RULES_V2
 
 __all__ = ["RulesUpgrade"]

@@ -17,8 +17,10 @@ from msgspec.structs import replace
 
 from consensus.configurations import boundary_after
 from consensus.types import Member, ScheduledChange, quorum_size
-from nodes.ledger.bodies import Body, Name, PublicKey
-from nodes.ledger.codes import (
+from nodes.ledger.context import TxContext
+from nodes.ledger.store.kinds import COMMITTEE, CONFIGURATION, REMOVALS, VALIDATOR_KEY
+from nodes.ledger.values.bodies import Body, Name, PublicKey
+from nodes.ledger.values.codes import (
     E_DUP,
     E_KEY,
     E_LICENCE,
@@ -28,10 +30,8 @@ from nodes.ledger.codes import (
     E_UNVERIFIED,
     Refused,
 )
-from nodes.ledger.context import TxContext
-from nodes.ledger.details import TOO_FEW_REMAIN
-from nodes.ledger.kinds import COMMITTEE, CONFIGURATION, REMOVALS, VALIDATOR_KEY
-from nodes.ledger.records import Configuration, Removals
+from nodes.ledger.values.details import TOO_FEW_REMAIN
+from nodes.ledger.values.records import Configuration, Removals
 
 __all__ = ["ValidatorUpdate"]
 

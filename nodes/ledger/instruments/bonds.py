@@ -36,8 +36,8 @@ from nodes.ledger.instruments.pricing import (
     share_of_face,
     solve_yield,
 )
-from nodes.ledger.records import Series
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.records import Series
 from nodes.ledger.versions import RULES_V2
 
 MAX_COUPON_E4: Final = 1_000_000

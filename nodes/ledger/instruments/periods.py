@@ -14,10 +14,10 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from nodes.ledger.calendar import ONE_DAY, add_months
+from nodes.ledger.conventions.calendar import ONE_DAY, add_months
+from nodes.ledger.conventions.terms import DayCount
 from nodes.ledger.instruments.presets import PRESETS, Conventions, conventions
-from nodes.ledger.records import Series
-from nodes.ledger.terms import DayCount
+from nodes.ledger.values.records import Series
 
 YEAR: Final[dict[DayCount, int]] = {
     "ACT/ACT-ISDA": 365 * 366,

@@ -13,9 +13,9 @@ from typing import Final, Literal
 import msgspec
 from msgspec.structs import asdict, replace
 
-from nodes.ledger import terms
+from nodes.ledger.conventions import terms
 from nodes.ledger.instruments.pricing import Ceiling
-from nodes.ledger.records import InstrumentName, Series
+from nodes.ledger.values.records import InstrumentName, Series
 
 
 class Conventions(msgspec.Struct, frozen=True, kw_only=True):

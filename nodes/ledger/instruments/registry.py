@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from nodes.ledger.currencies import PKR
+from nodes.ledger.conventions.currencies import PKR
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.presets import PRESETS, Preset, conventions
 from nodes.ledger.instruments.pricing import AuctionRules
@@ -14,7 +14,7 @@ from nodes.ledger.instruments.validation import (
     rule_problems,
     term_problems,
 )
-from nodes.ledger.records import Series
+from nodes.ledger.values.records import Series
 
 __all__ = [
     "CURRENCY",

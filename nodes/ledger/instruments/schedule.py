@@ -13,18 +13,18 @@ from functools import lru_cache, partial
 
 import msgspec
 
-from nodes.ledger.calendar import (
+from nodes.ledger.conventions.calendar import (
     business_days_before,
     is_business_day,
     next_business_day,
     previous_business_day,
 )
-from nodes.ledger.closed_days import Closed, ClosedDays
+from nodes.ledger.conventions.closed_days import Closed, ClosedDays
+from nodes.ledger.conventions.terms import BusinessDay
 from nodes.ledger.instruments.bonds import coupon_dates
 from nodes.ledger.instruments.presets import conventions
-from nodes.ledger.market_records import Upcoming
-from nodes.ledger.records import Series
-from nodes.ledger.terms import BusinessDay
+from nodes.ledger.values.market_records import Upcoming
+from nodes.ledger.values.records import Series
 
 
 class CouponDate(msgspec.Struct, frozen=True):

@@ -10,14 +10,14 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from nodes.ledger.currencies import PKR
-from nodes.ledger.identifiers import valid_isin
+from nodes.ledger.conventions.currencies import PKR
+from nodes.ledger.conventions.identifiers import valid_isin
+from nodes.ledger.conventions.terms import MAX_HOLDER_RATES
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4, coupon_dates
 from nodes.ledger.instruments.periods import YEAR, runs_whole_years, states_stub
 from nodes.ledger.instruments.presets import PRESETS, conventions
-from nodes.ledger.records import MAX_AMOUNT, OPEN_ENDED, Series
 from nodes.ledger.rules import Rule, RuleSet
-from nodes.ledger.terms import MAX_HOLDER_RATES
+from nodes.ledger.values.records import MAX_AMOUNT, OPEN_ENDED, Series
 from nodes.ledger.versions import LATEST_RULES
 
 EARLIEST_YEAR: Final = 1900

@@ -20,12 +20,12 @@ from typing import Final
 
 import msgspec
 
-from nodes.ledger.currencies import PKR
+from nodes.ledger.conventions.currencies import PKR
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.pricing import Ceiling, round_half_up
 from nodes.ledger.instruments.registry import auction_rules
-from nodes.ledger.records import MAX_AMOUNT, Series
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.records import MAX_AMOUNT, Series
 
 PRO_RATA_STEP: Final = 5_000_000_000
 """The default rounding step of pro-rata allotments: PKR 50 million, in paisa."""

@@ -17,23 +17,10 @@ from typing import Annotated, Final
 import msgspec
 from msgspec.structs import replace
 
-from nodes.ledger import details
-from nodes.ledger.bodies import Amount, Body, DealStep, Name, NewName, Quote, TimeUs
-from nodes.ledger.calendar import next_business_day
-from nodes.ledger.codes import (
-    E_CAP,
-    E_DUP,
-    E_LATE,
-    E_NCB_CAP,
-    E_PRICE,
-    E_ROLE,
-    E_STATE,
-    E_TERMS,
-    Refused,
-)
 from nodes.ledger.compliance.conditions import check_denomination, verified_account
 from nodes.ledger.context import TxContext
-from nodes.ledger.currencies import PKR
+from nodes.ledger.conventions.calendar import next_business_day
+from nodes.ledger.conventions.currencies import PKR
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4
 from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.instruments.registry import auction_rules, instrument_of
@@ -53,10 +40,23 @@ from nodes.ledger.issuance.auction_book import (
     series_of,
 )
 from nodes.ledger.issuance.series import check_backing
-from nodes.ledger.kinds import AUCTION, BID_REFERENCE, NON_COMPETITIVE
-from nodes.ledger.market_records import Auction, BidEntry, PricingBasis
-from nodes.ledger.records import MAX_AMOUNT, Series
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.store.kinds import AUCTION, BID_REFERENCE, NON_COMPETITIVE
+from nodes.ledger.values import details
+from nodes.ledger.values.bodies import Amount, Body, DealStep, Name, NewName, Quote, TimeUs
+from nodes.ledger.values.codes import (
+    E_CAP,
+    E_DUP,
+    E_LATE,
+    E_NCB_CAP,
+    E_PRICE,
+    E_ROLE,
+    E_STATE,
+    E_TERMS,
+    Refused,
+)
+from nodes.ledger.values.market_records import Auction, BidEntry, PricingBasis
+from nodes.ledger.values.records import MAX_AMOUNT, Series
 
 __all__ = ["AuctionClose", "AuctionOpen", "Bid"]
 

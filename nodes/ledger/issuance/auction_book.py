@@ -8,17 +8,17 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from nodes.ledger.bodies import Amount, Body, Index, Name, Price, Quote
-from nodes.ledger.codes import E_STATE, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.pricing import PER_100_E4
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.issuance.allotment import Offer
-from nodes.ledger.kinds import AUCTION, BID, SERIES, KeyOf
-from nodes.ledger.market_records import Auction, BidEntry, PricingBasis
-from nodes.ledger.records import Series
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.store.kinds import AUCTION, BID, SERIES, KeyOf
+from nodes.ledger.values.bodies import Amount, Body, Index, Name, Price, Quote
+from nodes.ledger.values.codes import E_STATE, Refused
+from nodes.ledger.values.market_records import Auction, BidEntry, PricingBasis
+from nodes.ledger.values.records import Series
 from nodes.ledger.versions import RULES_V2, RULES_V3
 
 

@@ -8,9 +8,6 @@ from fractions import Fraction
 import msgspec
 from msgspec.structs import replace
 
-from nodes.ledger import details
-from nodes.ledger.bodies import Amount, Body, DealStep, Index, Name
-from nodes.ledger.codes import E_ALLOT_MISMATCH, E_DATE, E_FUNDS, E_STATE, Refused
 from nodes.ledger.compliance.conditions import (
     check_covered,
     check_holder,
@@ -40,11 +37,14 @@ from nodes.ledger.issuance.auction_book import (
     sets_coupon,
 )
 from nodes.ledger.issuance.series import check_backing
-from nodes.ledger.kinds import AUCTION, NON_COMPETITIVE, REDEEMED, SERIES, SUPPLY, UPCOMING
-from nodes.ledger.market_records import Auction, BidEntry
-from nodes.ledger.records import Series
 from nodes.ledger.servicing.days import current_fx
 from nodes.ledger.settlement.entitlement import owe_since
+from nodes.ledger.store.kinds import AUCTION, NON_COMPETITIVE, REDEEMED, SERIES, SUPPLY, UPCOMING
+from nodes.ledger.values import details
+from nodes.ledger.values.bodies import Amount, Body, DealStep, Index, Name
+from nodes.ledger.values.codes import E_ALLOT_MISMATCH, E_DATE, E_FUNDS, E_STATE, Refused
+from nodes.ledger.values.market_records import Auction, BidEntry
+from nodes.ledger.values.records import Series
 
 __all__ = ["Allotment", "AuctionAllot", "AuctionSettle"]
 

@@ -19,8 +19,8 @@ from typing import Final, cast
 
 import msgspec
 
-from nodes.ledger.codes import OK
-from nodes.ledger.currencies import CURRENCIES, PKR
+from nodes.ledger.conventions.currencies import CURRENCIES, PKR
+from nodes.ledger.conventions.terms import Terms
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.pricing import (
     CONTEXT,
@@ -30,10 +30,10 @@ from nodes.ledger.instruments.pricing import (
     share_of_face,
 )
 from nodes.ledger.instruments.registry import auction_rules
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import InstrumentName, Series
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.terms import Terms
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import InstrumentName, Series
 from nodes.ledger.versions import RULES_V2, RULES_V3
 
 AMOUNT_STEP: Final = Decimal("0.001")

@@ -15,10 +15,6 @@ from __future__ import annotations
 import msgspec
 from msgspec.structs import replace
 
-from nodes.ledger import details
-from nodes.ledger.bodies import Amount, Body, DealStep, Name
-from nodes.ledger.calendar import business_days_before
-from nodes.ledger.codes import E_BACKING, E_DUP, E_FREE_BAL, E_ROLE, E_STALE_ATTEST, Refused
 from nodes.ledger.compliance.conditions import (
     check_covered,
     check_holder,
@@ -28,11 +24,15 @@ from nodes.ledger.compliance.conditions import (
 )
 from nodes.ledger.compliance.programme import release, reserve
 from nodes.ledger.context import TxContext
+from nodes.ledger.conventions.calendar import business_days_before
 from nodes.ledger.instruments.metals import value_cents
 from nodes.ledger.issuance.series import check_backing
-from nodes.ledger.kinds import ATTESTATION, BAR
-from nodes.ledger.records import Attestation, Series
 from nodes.ledger.servicing.days import current_fx, current_price
+from nodes.ledger.store.kinds import ATTESTATION, BAR
+from nodes.ledger.values import details
+from nodes.ledger.values.bodies import Amount, Body, DealStep, Name
+from nodes.ledger.values.codes import E_BACKING, E_DUP, E_FREE_BAL, E_ROLE, E_STALE_ATTEST, Refused
+from nodes.ledger.values.records import Attestation, Series
 
 __all__ = ["Bar", "CommodityMint", "CommodityRedeem", "VaultAttest"]
 

@@ -18,11 +18,30 @@ from typing import Annotated, Final
 import msgspec
 from msgspec.structs import replace
 
-from nodes.ledger import details
-from nodes.ledger.bodies import Body, DealStep, Money, Name, NewName
-from nodes.ledger.calendar import next_business_day
-from nodes.ledger.closed_days import Closed
-from nodes.ledger.codes import (
+from nodes.ledger.compliance.conditions import (
+    check_covered,
+    check_denomination,
+    check_holder,
+    check_inflow,
+    check_supply,
+    firm_of,
+    verified_account,
+)
+from nodes.ledger.context import TxContext
+from nodes.ledger.conventions.calendar import next_business_day
+from nodes.ledger.conventions.closed_days import Closed
+from nodes.ledger.instruments.bonds import accrued_e4, cash_value
+from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
+from nodes.ledger.instruments.pricing import UNIT_E4, round_half_up
+from nodes.ledger.instruments.registry import auction_rules
+from nodes.ledger.instruments.schedule import ex_coupons, first_coupon, schedule
+from nodes.ledger.issuance.series import check_backing
+from nodes.ledger.rules import RuleSet
+from nodes.ledger.settlement.entitlement import is_issuers
+from nodes.ledger.store.kinds import COUPON, LIVE_OFFER, OFFER, PARTY, PLACEMENT, SERIES, UPCOMING
+from nodes.ledger.values import details
+from nodes.ledger.values.bodies import Body, DealStep, Money, Name, NewName
+from nodes.ledger.values.codes import (
     E_CUSTODY,
     E_DENOM,
     E_DUP,
@@ -35,27 +54,8 @@ from nodes.ledger.codes import (
     E_TERMS,
     Refused,
 )
-from nodes.ledger.compliance.conditions import (
-    check_covered,
-    check_denomination,
-    check_holder,
-    check_inflow,
-    check_supply,
-    firm_of,
-    verified_account,
-)
-from nodes.ledger.context import TxContext
-from nodes.ledger.instruments.bonds import accrued_e4, cash_value
-from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
-from nodes.ledger.instruments.pricing import UNIT_E4, round_half_up
-from nodes.ledger.instruments.registry import auction_rules
-from nodes.ledger.instruments.schedule import ex_coupons, first_coupon, schedule
-from nodes.ledger.issuance.series import check_backing
-from nodes.ledger.kinds import COUPON, LIVE_OFFER, OFFER, PARTY, PLACEMENT, SERIES, UPCOMING
-from nodes.ledger.market_records import Offer, Placement
-from nodes.ledger.records import MAX_SUPPLY, Account, Series
-from nodes.ledger.rules import RuleSet
-from nodes.ledger.settlement.entitlement import is_issuers
+from nodes.ledger.values.market_records import Offer, Placement
+from nodes.ledger.values.records import MAX_SUPPLY, Account, Series
 
 __all__ = ["OfferClose", "OfferOpen", "Subscribe", "Tender"]
 

@@ -12,13 +12,13 @@ from typing import Annotated
 import msgspec
 
 from consensus.encoding import encode
-from nodes.ledger.bodies import Body, DealStep, Digest, Index, Name
-from nodes.ledger.codes import E_DUP, E_LATE, E_REVEAL, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.issuance.auction import check_window, enter_bid, for_bids
 from nodes.ledger.issuance.auction_book import BidTerms, note
-from nodes.ledger.kinds import COMMITMENT, KeyOf
-from nodes.ledger.market_records import Auction
+from nodes.ledger.store.kinds import COMMITMENT, KeyOf
+from nodes.ledger.values.bodies import Body, DealStep, Digest, Index, Name
+from nodes.ledger.values.codes import E_DUP, E_LATE, E_REVEAL, Refused
+from nodes.ledger.values.market_records import Auction
 
 __all__ = ["BidCommit", "BidReveal"]
 

@@ -8,17 +8,25 @@ from typing import Annotated
 import msgspec
 from msgspec.structs import replace
 
-from nodes.ledger import details, kinds
-from nodes.ledger.bodies import Amount, Body, Money, Name, NewName, Price, Text
-from nodes.ledger.calendar import next_business_day
-from nodes.ledger.codes import E_BACKING, E_DUP, E_TERMS, Refused
 from nodes.ledger.context import TxContext
-from nodes.ledger.currencies import PKR, UnitName
+from nodes.ledger.conventions.calendar import next_business_day
+from nodes.ledger.conventions.currencies import PKR, UnitName
+from nodes.ledger.conventions.terms import Terms
 from nodes.ledger.instruments.registry import term_problems
 from nodes.ledger.instruments.schedule import upcoming
-from nodes.ledger.records import NO_RULES, OPEN_ENDED, FederalAsset, InstrumentName, Rules, Series
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.terms import Terms
+from nodes.ledger.store import kinds
+from nodes.ledger.values import details
+from nodes.ledger.values.bodies import Amount, Body, Money, Name, NewName, Price, Text
+from nodes.ledger.values.codes import E_BACKING, E_DUP, E_TERMS, Refused
+from nodes.ledger.values.records import (
+    NO_RULES,
+    OPEN_ENDED,
+    FederalAsset,
+    InstrumentName,
+    Rules,
+    Series,
+)
 
 __all__ = ["AssetRegister", "SeriesDefine"]
 

@@ -14,23 +14,23 @@ from typing import Annotated, Final
 import msgspec
 from msgspec.structs import replace
 
-from nodes.ledger.bodies import Body, DealStep, Name
-from nodes.ledger.calendar import next_business_day
-from nodes.ledger.closed_days import ClosedDays
-from nodes.ledger.codes import E_DATE, E_DUP, E_FUNDS, E_LATE, E_NOT_DUE, E_TERMS, Refused
 from nodes.ledger.compliance.conditions import check_covered
 from nodes.ledger.context import TxContext
+from nodes.ledger.conventions.calendar import next_business_day
+from nodes.ledger.conventions.closed_days import ClosedDays
+from nodes.ledger.conventions.terms import CouponNumber, Fixing, SignedRate
 from nodes.ledger.instruments.bonds import rate_e4
 from nodes.ledger.instruments.periods import periods
 from nodes.ledger.instruments.schedule import schedule
-from nodes.ledger.kinds import COUPON, SERIES, UPCOMING, KeyOf
-from nodes.ledger.market_records import Coupon, Upcoming
-from nodes.ledger.records import Order, Series
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement import tax
 from nodes.ledger.settlement.entitlement import Income, income_account
 from nodes.ledger.settlement.restraint import adjust_freeze
-from nodes.ledger.terms import CouponNumber, Fixing, SignedRate
+from nodes.ledger.store.kinds import COUPON, SERIES, UPCOMING, KeyOf
+from nodes.ledger.values.bodies import Body, DealStep, Name
+from nodes.ledger.values.codes import E_DATE, E_DUP, E_FUNDS, E_LATE, E_NOT_DUE, E_TERMS, Refused
+from nodes.ledger.values.market_records import Coupon, Upcoming
+from nodes.ledger.values.records import Order, Series
 
 __all__ = ["CouponDeclare", "CouponPay", "RateFixing"]
 

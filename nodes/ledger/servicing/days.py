@@ -7,17 +7,29 @@ from typing import Annotated
 
 import msgspec
 
-from nodes.ledger.bodies import Body, NewName
-from nodes.ledger.calendar import business_days_before, next_business_day, previous_business_day
-from nodes.ledger.codes import E_CALENDAR, E_DATE, E_DUP, E_FX_STALE, E_LATE, E_TERMS, Refused
 from nodes.ledger.context import TxContext
-from nodes.ledger.currencies import CURRENCIES, PKR, USD
+from nodes.ledger.conventions.calendar import (
+    business_days_before,
+    next_business_day,
+    previous_business_day,
+)
+from nodes.ledger.conventions.currencies import CURRENCIES, PKR, USD
 from nodes.ledger.instruments.pricing import UNIT_E4
-from nodes.ledger.kinds import DAY, PRICE
-from nodes.ledger.records import MAX_RATE_E4, Day, FxFix, PriceFix
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.entitlement import close_day
-from nodes.ledger.state import latest_fx_key
+from nodes.ledger.store.kinds import DAY, PRICE
+from nodes.ledger.store.state import latest_fx_key
+from nodes.ledger.values.bodies import Body, NewName
+from nodes.ledger.values.codes import (
+    E_CALENDAR,
+    E_DATE,
+    E_DUP,
+    E_FX_STALE,
+    E_LATE,
+    E_TERMS,
+    Refused,
+)
+from nodes.ledger.values.records import MAX_RATE_E4, Day, FxFix, PriceFix
 
 __all__ = ["DayOpen", "FxFixing", "PriceFixing"]
 

@@ -11,16 +11,16 @@ from typing import Annotated
 
 import msgspec
 
-from nodes.ledger.bodies import Body
-from nodes.ledger.closed_days import ClosedDays
-from nodes.ledger.codes import E_DATE, E_DUP, E_LATE, Refused
 from nodes.ledger.context import TxContext
+from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.instruments.registry import LATEST_YEAR
 from nodes.ledger.instruments.schedule import schedule
-from nodes.ledger.kinds import DAY, HOLIDAYS, SERIES, UPCOMING
-from nodes.ledger.market_records import Upcoming
-from nodes.ledger.records import Holidays
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.store.kinds import DAY, HOLIDAYS, SERIES, UPCOMING
+from nodes.ledger.values.bodies import Body
+from nodes.ledger.values.codes import E_DATE, E_DUP, E_LATE, Refused
+from nodes.ledger.values.market_records import Upcoming
+from nodes.ledger.values.records import Holidays
 
 __all__ = ["HolidaysAdd"]
 

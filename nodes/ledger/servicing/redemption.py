@@ -14,8 +14,20 @@ from typing import Annotated
 
 import msgspec
 
-from nodes.ledger.bodies import Body, DealStep, Money, Name
-from nodes.ledger.codes import (
+from nodes.ledger.compliance.conditions import check_covered, check_denomination
+from nodes.ledger.compliance.programme import release
+from nodes.ledger.context import TxContext
+from nodes.ledger.instruments.schedule import redemption_day
+from nodes.ledger.servicing.coupons import credit, days_late
+from nodes.ledger.settlement import tax
+from nodes.ledger.settlement.credit import repay_from_redemption
+from nodes.ledger.settlement.dvp import deliver_proceeds, end_proposals
+from nodes.ledger.settlement.entitlement import is_issuers
+from nodes.ledger.settlement.offer_book import live_offers
+from nodes.ledger.settlement.restraint import adjust_freeze, orders_on
+from nodes.ledger.store.kinds import DISCOUNT, REDEEMED, UPCOMING
+from nodes.ledger.values.bodies import Body, DealStep, Money, Name
+from nodes.ledger.values.codes import (
     E_DUP,
     E_FREE_BAL,
     E_FUNDS,
@@ -25,19 +37,7 @@ from nodes.ledger.codes import (
     E_STATE,
     Refused,
 )
-from nodes.ledger.compliance.conditions import check_covered, check_denomination
-from nodes.ledger.compliance.programme import release
-from nodes.ledger.context import TxContext
-from nodes.ledger.instruments.schedule import redemption_day
-from nodes.ledger.kinds import DISCOUNT, REDEEMED, UPCOMING
-from nodes.ledger.records import Flag, Order, Series
-from nodes.ledger.servicing.coupons import credit, days_late
-from nodes.ledger.settlement import tax
-from nodes.ledger.settlement.credit import repay_from_redemption
-from nodes.ledger.settlement.dvp import deliver_proceeds, end_proposals
-from nodes.ledger.settlement.entitlement import is_issuers
-from nodes.ledger.settlement.offer_book import live_offers
-from nodes.ledger.settlement.restraint import adjust_freeze, orders_on
+from nodes.ledger.values.records import Flag, Order, Series
 
 __all__ = ["Redeem", "SecuritiesCancel"]
 

@@ -12,9 +12,6 @@ from typing import Annotated, Final, NamedTuple
 
 import msgspec
 
-from nodes.ledger import details
-from nodes.ledger.bodies import Amount, Body, DealStep, Money, Name, Price
-from nodes.ledger.codes import E_AMOUNT, E_CURRENCY, E_FREE_BAL, E_FUNDS, E_ROLE, E_TERMS, Refused
 from nodes.ledger.compliance.conditions import (
     check_covered,
     check_denomination,
@@ -23,10 +20,21 @@ from nodes.ledger.compliance.conditions import (
     verified_account,
 )
 from nodes.ledger.context import TxContext
-from nodes.ledger.kinds import ACCOUNT, COLLATERAL, DEBT, SERIES
-from nodes.ledger.records import MAX_AMOUNT, Account, Collateral, Series
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.entitlement import income_account
+from nodes.ledger.store.kinds import ACCOUNT, COLLATERAL, DEBT, SERIES
+from nodes.ledger.values import details
+from nodes.ledger.values.bodies import Amount, Body, DealStep, Money, Name, Price
+from nodes.ledger.values.codes import (
+    E_AMOUNT,
+    E_CURRENCY,
+    E_FREE_BAL,
+    E_FUNDS,
+    E_ROLE,
+    E_TERMS,
+    Refused,
+)
+from nodes.ledger.values.records import MAX_AMOUNT, Account, Collateral, Series
 
 __all__ = ["CollateralSet", "CreditDraw", "CreditRepay", "Release"]
 

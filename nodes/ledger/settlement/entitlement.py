@@ -32,16 +32,17 @@ from typing import Final, TypeAlias
 
 from msgspec.structs import replace
 
-from nodes.ledger import kinds
-from nodes.ledger.calendar import previous_business_day
-from nodes.ledger.codes import E_FUNDS, E_STATE, Refused
 from nodes.ledger.compliance.conditions import check_covered
 from nodes.ledger.context import TxContext
-from nodes.ledger.indexes import LAST, SEPARATOR
+from nodes.ledger.conventions.calendar import previous_business_day
 from nodes.ledger.instruments.bonds import coupon_amount, coupon_e4
 from nodes.ledger.instruments.pricing import round_half_up, share_of_face
 from nodes.ledger.instruments.schedule import CouponDate, recorded_by, schedule
-from nodes.ledger.market_records import (
+from nodes.ledger.settlement import tax
+from nodes.ledger.store import kinds
+from nodes.ledger.store.indexes import LAST, SEPARATOR
+from nodes.ledger.values.codes import E_FUNDS, E_STATE, Refused
+from nodes.ledger.values.market_records import (
     Auction,
     IncomeNote,
     Instruction,
@@ -50,8 +51,7 @@ from nodes.ledger.market_records import (
     Offer,
     Recorded,
 )
-from nodes.ledger.records import Order, Series
-from nodes.ledger.settlement import tax
+from nodes.ledger.values.records import Order, Series
 
 NO_NOTE: Final = IncomeNote()
 

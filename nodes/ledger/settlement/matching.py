@@ -10,9 +10,6 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
-from nodes.ledger.agenda import Blockers, level
-from nodes.ledger.bodies import Body, DealStep, Name
-from nodes.ledger.codes import E_ROLE, Refused
 from nodes.ledger.compliance.conditions import (
     check_inflow,
     check_licensed,
@@ -20,10 +17,13 @@ from nodes.ledger.compliance.conditions import (
     verified_account,
 )
 from nodes.ledger.context import BlockScope, Probe, TxContext
-from nodes.ledger.kinds import BALANCE, DAY, DVP
-from nodes.ledger.market_records import Instruction
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement import dvp, queue
+from nodes.ledger.store.agenda import Blockers, level
+from nodes.ledger.store.kinds import BALANCE, DAY, DVP
+from nodes.ledger.values.bodies import Body, DealStep, Name
+from nodes.ledger.values.codes import E_ROLE, Refused
+from nodes.ledger.values.market_records import Instruction
 
 __all__ = ["DvpMatch"]
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from nodes.ledger.context import TxContext
-from nodes.ledger.kinds import OFFER, PLACEMENT
-from nodes.ledger.market_records import Offer
+from nodes.ledger.store.kinds import OFFER, PLACEMENT
+from nodes.ledger.values.market_records import Offer
 
 
 def live_offers(ctx: TxContext) -> list[Offer]:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from nodes.ledger.bodies import Body, DealStep, Digest, Money, Name
-from nodes.ledger.codes import E_FREE_BAL, E_FUNDS, E_ROLE, Refused
 from nodes.ledger.compliance.conditions import (
     check_covered,
     check_denomination,
@@ -14,6 +12,8 @@ from nodes.ledger.compliance.conditions import (
 )
 from nodes.ledger.compliance.minters import check_authority
 from nodes.ledger.context import TxContext
+from nodes.ledger.values.bodies import Body, DealStep, Digest, Money, Name
+from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS, E_ROLE, Refused
 
 __all__ = ["CashBurn", "CashMint", "Transfer"]
 

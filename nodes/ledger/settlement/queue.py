@@ -12,8 +12,6 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger import queue_shares
-from nodes.ledger.bodies import Body, DealStep, Digest, Money, Name, NewName, Text, TimeUs
-from nodes.ledger.codes import E_AMOUNT, E_DEADLINE, E_DUP, E_FUNDS, E_ROLE, E_STATE, Refused
 from nodes.ledger.compliance.conditions import (
     check_inflow,
     check_licensed,
@@ -22,11 +20,13 @@ from nodes.ledger.compliance.conditions import (
     verified_account,
 )
 from nodes.ledger.context import TxContext
-from nodes.ledger.kinds import PAYMENT, QUEUE, QUEUE_SHARE
-from nodes.ledger.market_records import Arrival, Lot, Payment, QueueCount
-from nodes.ledger.queue_rules import QueueRules
-from nodes.ledger.records import Account
+from nodes.ledger.queues.queue_rules import QueueRules
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.store.kinds import PAYMENT, QUEUE, QUEUE_SHARE
+from nodes.ledger.values.bodies import Body, DealStep, Digest, Money, Name, NewName, Text, TimeUs
+from nodes.ledger.values.codes import E_AMOUNT, E_DEADLINE, E_DUP, E_FUNDS, E_ROLE, E_STATE, Refused
+from nodes.ledger.values.market_records import Arrival, Lot, Payment, QueueCount
+from nodes.ledger.values.records import Account
 
 __all__ = ["PaymentCancel", "PaymentQueue"]
 

@@ -11,15 +11,15 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final, TypeAlias
 
-from nodes.ledger import netting
-from nodes.ledger.agenda import Agenda
-from nodes.ledger.codes import Refused
 from nodes.ledger.context import BlockScope, Probe, TxContext
-from nodes.ledger.kinds import DVP, PAUSED, PAYMENT, QUEUE
-from nodes.ledger.market_records import Payment
-from nodes.ledger.payment_lines import Holding
-from nodes.ledger.receipts import DVP_SETTLE, NETTING, PAYMENT_EXPIRE, PAYMENT_SETTLE
+from nodes.ledger.queues import netting
+from nodes.ledger.queues.payment_lines import Holding
 from nodes.ledger.settlement import matching, queue
+from nodes.ledger.store.agenda import Agenda
+from nodes.ledger.store.kinds import DVP, PAUSED, PAYMENT, QUEUE
+from nodes.ledger.values.codes import Refused
+from nodes.ledger.values.market_records import Payment
+from nodes.ledger.values.receipts import DVP_SETTLE, NETTING, PAYMENT_EXPIRE, PAYMENT_SETTLE
 
 MAX_PASSES: Final = 8
 """The maximum number of settlement passes per block; the rest waits for the next block."""

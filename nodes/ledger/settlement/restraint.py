@@ -10,9 +10,6 @@ from __future__ import annotations
 
 import msgspec
 
-from nodes.ledger import details
-from nodes.ledger.bodies import Body, DealStep, Money, Name, Text
-from nodes.ledger.codes import E_AMOUNT, E_DUP, E_NO_ORDER, E_STATE, E_UNVERIFIED, Refused
 from nodes.ledger.compliance.conditions import (
     check_denomination,
     check_holder,
@@ -20,10 +17,13 @@ from nodes.ledger.compliance.conditions import (
     verified_account,
 )
 from nodes.ledger.context import TxContext
-from nodes.ledger.kinds import FREEZE, FROZEN, PAUSED, STOPPED, KeyOf
-from nodes.ledger.records import Flag, Freeze, Order, Stopped
 from nodes.ledger.settlement.dvp import release_for_order
 from nodes.ledger.settlement.entitlement import move_coupons
+from nodes.ledger.store.kinds import FREEZE, FROZEN, PAUSED, STOPPED, KeyOf
+from nodes.ledger.values import details
+from nodes.ledger.values.bodies import Body, DealStep, Money, Name, Text
+from nodes.ledger.values.codes import E_AMOUNT, E_DUP, E_NO_ORDER, E_STATE, E_UNVERIFIED, Refused
+from nodes.ledger.values.records import Flag, Freeze, Order, Stopped
 
 __all__ = ["ForcedTransfer", "FreezeOrder", "Pause", "UnfreezeOrder", "Unpause"]
 

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from nodes.ledger.bodies import Body, Name
-from nodes.ledger.codes import E_TERMS, Refused
 from nodes.ledger.context import TxContext
+from nodes.ledger.conventions.terms import MAX_HOLDER_RATES, HolderRate, TaxRate
 from nodes.ledger.instruments.pricing import round_half_up, share_of_face
-from nodes.ledger.kinds import ACCOUNT, PARTY, SERIES
-from nodes.ledger.records import Series
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.terms import MAX_HOLDER_RATES, HolderRate, TaxRate
+from nodes.ledger.store.kinds import ACCOUNT, PARTY, SERIES
+from nodes.ledger.values.bodies import Body, Name
+from nodes.ledger.values.codes import E_TERMS, Refused
+from nodes.ledger.values.records import Series
 
 __all__ = ["TaxRateSet"]
 

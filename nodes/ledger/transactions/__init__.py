@@ -24,7 +24,6 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, TypeAlias
 import msgspec
 
 from consensus.encoding import encode
-from nodes.ledger.bodies import Approval, Approvals, Body, Money, Name, Trait
 from nodes.ledger.compliance.claims import *
 from nodes.ledger.compliance.licensing import *
 from nodes.ledger.compliance.minters import *
@@ -52,6 +51,7 @@ from nodes.ledger.settlement.payments import *
 from nodes.ledger.settlement.queue import *
 from nodes.ledger.settlement.restraint import *
 from nodes.ledger.settlement.tax import *
+from nodes.ledger.values.bodies import Approval, Approvals, Body, Money, Name, Trait
 
 TYPES: Final[dict[type[Body], str]] = {
     found: str(found.__struct_config__.tag)

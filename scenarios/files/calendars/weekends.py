@@ -10,7 +10,7 @@ from collections.abc import Callable
 from datetime import date
 from typing import Any, Final
 
-from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays
+from nodes.ledger.conventions.closed_days import USUAL_WEEKEND, ClosedDays
 from scenarios.calendar.weekdays import WEEKDAYS, show_days
 from scenarios.files.summary import FileSummary
 from scenarios.meanings import Meanings

@@ -9,7 +9,7 @@ from typing import Final
 
 import msgspec
 
-from nodes.ledger.currencies import Units
+from nodes.ledger.conventions.currencies import Units
 from scenarios.files import names, table
 from scenarios.files.absent_values import question_missing_balances
 from scenarios.files.copied_rows import copied_runs

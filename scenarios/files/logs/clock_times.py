@@ -10,8 +10,8 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from nodes.ledger.calendar import business_days
-from nodes.ledger.closed_days import ClosedDays
+from nodes.ledger.conventions.calendar import business_days
+from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.errors import quoted
 from scenarios.files.formats import date_and_weekdays
 from scenarios.files.locales.moments import plain_moment

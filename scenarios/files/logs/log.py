@@ -9,9 +9,9 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from nodes.ledger.calendar import is_business_day, next_business_day
-from nodes.ledger.closed_days import ClosedDays
-from nodes.ledger.records import MAX_AMOUNT
+from nodes.ledger.conventions.calendar import is_business_day, next_business_day
+from nodes.ledger.conventions.closed_days import ClosedDays
+from nodes.ledger.values.records import MAX_AMOUNT
 from scenarios.files import names
 from scenarios.files.follow_ups import PRICES
 from scenarios.files.logs.clock_times import ClockTimes

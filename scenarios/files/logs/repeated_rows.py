@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from nodes.ledger.currencies import amount
+from nodes.ledger.conventions.currencies import amount
 from scenarios.files.copied_rows import Row, copied_runs
 from scenarios.files.options import Reading
 from scenarios.files.records import Table

@@ -8,8 +8,8 @@ from contextlib import suppress
 from decimal import ROUND_DOWN, ROUND_HALF_EVEN, ROUND_HALF_UP, Decimal
 from typing import Final
 
-from nodes.ledger.currencies import OUNCES
-from nodes.ledger.records import MAX_AMOUNT
+from nodes.ledger.conventions.currencies import OUNCES
+from nodes.ledger.values.records import MAX_AMOUNT
 from scenarios.errors import quoted
 from scenarios.files.extent import DIVISION
 from scenarios.files.formats import decimal_mark, plain_sign

@@ -16,9 +16,9 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from nodes.ledger.currencies import OUNCES, PLAIN_UNITS
+from nodes.ledger.conventions.currencies import OUNCES, PLAIN_UNITS
 from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
-from nodes.ledger.records import MAX_AMOUNT
+from nodes.ledger.values.records import MAX_AMOUNT
 from scenarios.commodity_units import UNIT_WORDS, as_ounces, size_in
 from scenarios.errors import quoted
 from scenarios.files.extent import DIVISION

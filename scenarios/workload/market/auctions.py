@@ -8,7 +8,6 @@ import msgspec
 from msgspec.structs import asdict, replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.bodies import MIN_YIELD_E4
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4
 from nodes.ledger.instruments.registry import INSTRUMENTS, auction_rules
 from nodes.ledger.issuance.allotment import (
@@ -20,8 +19,9 @@ from nodes.ledger.issuance.allotment import (
     pro_rata_step,
 )
 from nodes.ledger.issuance.sealed_bids import commitment_to
-from nodes.ledger.records import MAX_RATE_E4, Series
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.bodies import MIN_YIELD_E4
+from nodes.ledger.values.records import MAX_RATE_E4, Series
 from scenarios.rng import Stream
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.participants import Lot, Trader

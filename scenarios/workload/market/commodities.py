@@ -7,8 +7,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.records import Series
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.records import Series
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.offers import buy_back, sell
 from scenarios.workload.market.orders import freeze

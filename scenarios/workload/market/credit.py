@@ -7,9 +7,9 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.records import MAX_AMOUNT, Series
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.credit import HUNDRED_E4
+from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.workload.market.cycle import TRADERS, Cycle, Feature
 from scenarios.workload.market.near_misses import obstacle
 from scenarios.workload.market.orders import freeze, seize, spend

@@ -9,7 +9,7 @@ from typing import Final
 import msgspec
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.records import Series
+from nodes.ledger.values.records import Series
 from nodes.ledger.versions import RULES_V1
 from scenarios.workload.market.near_misses import obstacle, varied
 from scenarios.workload.market.participants import Lot, Trader

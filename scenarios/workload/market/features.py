@@ -13,7 +13,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.currencies import USD
+from nodes.ledger.conventions.currencies import USD
 from scenarios.workload.market import (
     auctions,
     commodities,

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4
-from nodes.ledger.records import MAX_AMOUNT, MAX_RATE_E4, OPEN_ENDED
+from nodes.ledger.values.records import MAX_AMOUNT, MAX_RATE_E4, OPEN_ENDED
 from scenarios.workload.market.participants import Trader
 from scenarios.workload.market.plan import UNKNOWN, Draft, Plan
 

@@ -9,8 +9,8 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.records import Series
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.records import Series
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.near_misses import obstacle
 from scenarios.workload.market.orders import freeze, seize

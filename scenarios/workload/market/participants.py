@@ -8,7 +8,7 @@ from typing import Final
 import msgspec
 
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.records import Party, Series
+from nodes.ledger.values.records import Party, Series
 
 TRADING_ROLES: Final = ("dealer", "vasp", "investor")
 MAX_NAME: Final = 64

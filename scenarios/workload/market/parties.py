@@ -11,8 +11,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.records import Licence, Role
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.records import Licence, Role
 from scenarios.workload.market.cycle import Cycle, Feature
 from scenarios.workload.market.payments import trusted_issuer
 from scenarios.workload.market.plan import UNKNOWN

@@ -9,8 +9,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.records import MAX_AMOUNT, Series
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.workload.market.cycle import TRADERS, Cycle, Feature
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.plan import ROUNDS_PER_DAY

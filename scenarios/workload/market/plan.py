@@ -12,7 +12,7 @@ from typing import Final, TypeVar
 
 import msgspec
 
-from nodes.ledger.calendar import next_business_day
+from nodes.ledger.conventions.calendar import next_business_day
 from nodes.ledger.rules import Rule
 from nodes.ledger.transactions import AnyBody, Transaction
 from scenarios.rng import PPM

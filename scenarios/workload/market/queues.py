@@ -9,7 +9,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.records import Series
+from nodes.ledger.values.records import Series
 from scenarios.workload.market.cycle import TRADERS, Cycle, Feature
 from scenarios.workload.market.near_misses import obstacle
 from scenarios.workload.market.participants import Lot, Trader

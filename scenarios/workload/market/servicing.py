@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.schedule import redemption_day, schedule
-from nodes.ledger.records import MAX_AMOUNT, Series
+from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.workload.market.credit import pledge_over_payment
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.orders import freeze, seize, spend, unfreeze

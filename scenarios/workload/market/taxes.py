@@ -7,9 +7,9 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.records import Series
+from nodes.ledger.conventions.terms import CountryRate, HolderRate, Tax
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.terms import CountryRate, HolderRate, Tax
+from nodes.ledger.values.records import Series
 from scenarios.workload.market.cycle import Cycle
 from scenarios.workload.market.participants import Lot
 

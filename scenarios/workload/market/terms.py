@@ -10,17 +10,17 @@ import msgspec
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from nodes.ledger import terms as terms_
 from nodes.ledger import transactions as tx
-from nodes.ledger.calendar import add_months
-from nodes.ledger.currencies import UNIT_PLURALS
-from nodes.ledger.identifiers import valid_isin
+from nodes.ledger.conventions import terms as terms_
+from nodes.ledger.conventions.calendar import add_months
+from nodes.ledger.conventions.currencies import UNIT_PLURALS
+from nodes.ledger.conventions.identifiers import valid_isin
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4, coupon_dates
 from nodes.ledger.instruments.registry import INSTRUMENTS
 from nodes.ledger.instruments.validation import MAX_WEEKS, MAX_WHOLE_YEARS, MAX_YEARS
 from nodes.ledger.issuance.series import from_body
-from nodes.ledger.records import OPEN_ENDED, InstrumentName, Rules, Series
 from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.records import OPEN_ENDED, InstrumentName, Rules, Series
 from scenarios.rng import Stream
 from scenarios.workload.market import taxes
 from scenarios.workload.market.cycle import Cycle

@@ -15,8 +15,8 @@ from chainsim.cli.export import command as export
 from chainsim.report import ledger
 from chainsim.support.text.transactions import stored_transaction
 from chainsim.testing import Cluster
-from nodes.ledger.codes import Refused
 from nodes.ledger.compliance.programme import reserve
+from nodes.ledger.values.codes import Refused
 from tests.cases import sized
 from tests.unit.browse.market import market, sent
 from tests.unit.chain.edits import execute

@@ -11,7 +11,7 @@ import pytest
 
 import chainsim
 from chainsim.support.text.deals import DEAL_LINES
-from nodes.ledger.settled_deals import SettledKind
+from nodes.ledger.outcomes.settled_deals import SettledKind
 from tests.cases import sized
 from tests.properties.statements import deals_add_up, deals_agree
 from tests.unit.browse.scripts import BOND, FAST, payment, scripted

@@ -13,12 +13,12 @@ from chainsim.checks.context import LedgerStatus
 from chainsim.trace.records import Executed
 from consensus.messages import Batch, Request
 from nodes.block import Block, Header
-from nodes.ledger.calendar import next_business_day
+from nodes.ledger.conventions.calendar import next_business_day
 from nodes.ledger.execution import BlockOutcome
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.receipts import Posting, Receipt
-from nodes.ledger.records import PARTITIONS, BalanceKey
 from nodes.ledger.transactions import DayOpen
+from nodes.ledger.values.receipts import Posting, Receipt
+from nodes.ledger.values.records import PARTITIONS, BalanceKey
 from tests.unit.checks.story import CHAIN, Story, executed, hear, judge
 from tests.unit.ledger.support import GENESIS, VOTES, Desk
 

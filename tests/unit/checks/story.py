@@ -22,9 +22,9 @@ from consensus.messages import Batch, Commit, CommitCertificate, Request, signed
 from consensus.protocol import Parameters
 from consensus.types import Committee, Member
 from nodes.block import Block, Header
-from nodes.ledger.receipts import Posting, Receipt
-from nodes.ledger.records import BalanceKey
 from nodes.ledger.transactions import Body, Transaction
+from nodes.ledger.values.receipts import Posting, Receipt
+from nodes.ledger.values.records import BalanceKey
 from nodes.merkle import root
 
 CHAIN = b"\x07" * 32

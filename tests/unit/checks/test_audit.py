@@ -22,10 +22,10 @@ from nodes.ledger.issuance import (
     sealed_bids,
     series,
 )
-from nodes.ledger.records import Rules
 from nodes.ledger.servicing import coupons, days, redemption
 from nodes.ledger.settlement import credit, dvp, payments, restraint
 from nodes.ledger.transactions import BODIES, Money
+from nodes.ledger.values.records import Rules
 from scenarios.rng import Stream
 from tests.cases import sized
 from tests.mutants.edits import Edit, dropped_guard, table

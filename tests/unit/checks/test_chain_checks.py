@@ -13,7 +13,7 @@ from chainsim.trace.records import NodeChanged
 from consensus.limits import MAX_OPERATION_BYTES
 from consensus.messages import Batch, CommitCertificate, CoSignature, signed
 from nodes.block import Block
-from nodes.ledger.receipts import Posting
+from nodes.ledger.values.receipts import Posting
 from tests.unit.checks.story import NAMES, Act, Story, executed, judge, values
 
 OTHER = b"\xee" * 32

@@ -8,8 +8,8 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks import CheckResult
-from nodes.ledger.market_records import Upcoming
-from nodes.ledger.receipts import Posting, Receipt
+from nodes.ledger.values.market_records import Upcoming
+from nodes.ledger.values.receipts import Posting, Receipt
 from tests.unit.checks.ledger_story import TracedDesk, with_postings
 from tests.unit.ledger.support import COUPON_DAY, GENESIS, MILLION, RECORD_DAY, money
 

@@ -13,7 +13,7 @@ from chainsim.runs.build import build
 from chainsim.support.text.amounts import amount
 from nodes.ledger.execution import Ledger
 from nodes.ledger.memo import Execution
-from nodes.ledger.receipts import SYSTEM_INDEX, Receipt
+from nodes.ledger.values.receipts import SYSTEM_INDEX, Receipt
 from nodes.merkle import root
 from nodes.validator import Validator
 from scenarios.loader import load

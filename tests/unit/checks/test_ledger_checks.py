@@ -13,12 +13,12 @@ from chainsim.checks.money.books import Books
 from chainsim.checks.money.eligibility import may_spend
 from chainsim.checks.money.step import Step
 from chainsim.simulation.swaps import swapped
-from nodes.ledger import access
 from nodes.ledger.compliance import conditions as compliance
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.receipts import Posting, Receipt
-from nodes.ledger.records import Licence
+from nodes.ledger.request_checks import access
 from nodes.ledger.transactions import body_of
+from nodes.ledger.values.receipts import Posting, Receipt
+from nodes.ledger.values.records import Licence
 from tests.unit.checks.ledger_story import TracedDesk, changed, with_postings
 from tests.unit.checks.story import hear
 from tests.unit.ledger.geneses import BILLS, SIX

@@ -11,7 +11,7 @@ from chainsim.checks import CheckResult
 from chainsim.checks.safety.light_observers import LightObservers
 from chainsim.results.validators.observers import Watchers
 from chainsim.trace.records import Executed, Proven, Record
-from nodes.ledger.receipts import Posting
+from nodes.ledger.values.receipts import Posting
 from tests.unit.checks.story import Act, Story
 
 OPENING = {("alice/cash", "PKR", "free"): 100}

@@ -8,8 +8,6 @@ import msgspec
 import pytest
 
 from chainsim.checks import CheckContext, CheckResult
-from nodes.ledger.receipts import Posting
-from nodes.ledger.records import Account, BalanceKey, Party
 from nodes.ledger.transactions import (
     Body,
     CashMint,
@@ -20,6 +18,8 @@ from nodes.ledger.transactions import (
     Leg,
     Money,
 )
+from nodes.ledger.values.receipts import Posting
+from nodes.ledger.values.records import Account, BalanceKey, Party
 from tests.unit.checks.story import NAMES, Act, Story, judge, ledgers, values
 from tests.unit.ledger.support import GENESIS, PIB
 

@@ -26,7 +26,7 @@ from consensus.declaration import Declaration
 from consensus.messages import NULL_DIGEST, NewView, Prepare
 from consensus.misbehaviour import Misbehaviour
 from consensus.protocol import declaration_of
-from nodes.ledger.receipts import EPOCH_END
+from nodes.ledger.values.receipts import EPOCH_END
 from tests.unit.checks.story import NAMES, SECOND, Act, Story, executed, hear, judge, values
 
 D = b"\x01" * 32

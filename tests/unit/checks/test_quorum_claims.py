@@ -10,7 +10,7 @@ from chainsim.checks.safety import claims
 from chainsim.trace.records import Claimed, NodeChanged, VotesLost
 from consensus.effects import Claim
 from consensus.errors import IncomparableClaims, InvalidClaim
-from nodes.ledger.receipts import EPOCH_END
+from nodes.ledger.values.receipts import EPOCH_END
 from tests.unit.checks.claims_story import claimed, verdict
 from tests.unit.checks.story import Act, Story, executed, hear
 

@@ -10,7 +10,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached, Recovered
 from consensus.causes import Cause
 from nodes.ledger.issuance import series
-from nodes.ledger.records import FederalAsset
+from nodes.ledger.values.records import FederalAsset
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.checks.story import Story
 from tests.unit.ledger.support import GENESIS, money

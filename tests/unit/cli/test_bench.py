@@ -14,7 +14,7 @@ from chainsim.cli.selftest.bench.catalogue import ENTRIES, default_rows
 from chainsim.cli.selftest.bench.ledger import Alone
 from chainsim.cli.selftest.bench.measure import BenchmarkFailed, Row, empty_heap_loop, row
 from chainsim.explore.sweep import outcome
-from nodes.ledger.state import State
+from nodes.ledger.store.state import State
 from tools.acceptance.speed import TARGETS
 from tools.bench_medians import medians
 

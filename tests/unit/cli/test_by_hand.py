@@ -74,7 +74,7 @@ def test_set_can_drop_the_old_faults_and_change_the_new_one() -> None:
 
 
 def test_sandbox_pays_for_half_an_hour_in_the_dashboard(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("chainsim.dashboard.terminal.usable", lambda: True)
+    monkeypatch.setattr("chainsim.dashboard.drawing.terminal.usable", lambda: True)
     assert load("sandbox", for_dashboard(())).workload[0].stop >= 30 * 60_000_000
 
 
@@ -161,7 +161,7 @@ def test_first_attempts_name_the_live_programme(chainsim: Chainsim, command: str
 def test_live_programme_outlasts_a_late_fault(
     monkeypatch: pytest.MonkeyPatch, at: str, loads: int
 ) -> None:
-    monkeypatch.setattr("chainsim.dashboard.terminal.usable", lambda: True)
+    monkeypatch.setattr("chainsim.dashboard.drawing.terminal.usable", lambda: True)
     scenario = load("programme", with_options(for_dashboard(()), [], [f"crash at={at}"]))
     assert scenario.duration > scenario.faults[0].at
     assert scenario.workload[0].stop >= 30 * 60_000_000

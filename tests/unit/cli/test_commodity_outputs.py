@@ -3,9 +3,9 @@
 import re
 from pathlib import Path
 
-from chainsim.dashboard.money import SeriesStatus
+from chainsim.dashboard.model.money import SeriesStatus
 from chainsim.dashboard.panels.money import _series
-from nodes.ledger.records import OPEN_ENDED
+from nodes.ledger.values.records import OPEN_ENDED
 
 SCENARIO = """
 schema = 5

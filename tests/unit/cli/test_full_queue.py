@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 
 from chainsim.checks.money import queues as queue_check
+from chainsim.results.judging.verdict import verdict
 from chainsim.results.story.facts import story_of
-from chainsim.results.verdict import verdict
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
-from nodes.ledger import queue_rules
+from nodes.ledger.queues import queue_rules
 from scenarios.loader import load_text
 
 SCENARIO = """

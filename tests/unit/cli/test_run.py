@@ -16,7 +16,7 @@ from typing import Any
 
 import pytest
 
-from chainsim.results import run_folder
+from chainsim.results.storage import run_folder
 from chainsim.results.summary import from_json
 from chainsim.runs.build import Simulation
 from chainsim.trace.recorder import Recorder

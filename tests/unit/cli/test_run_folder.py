@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.results import run_folder
-from chainsim.results.run_folder import RunNotFound
+from chainsim.results.storage import run_folder
+from chainsim.results.storage.run_folder import RunNotFound
 from chainsim.runs import new_folder
 from chainsim.runs.new_folder import Unwritable
 from tests.unit.cli.conftest import Chainsim

@@ -10,7 +10,7 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim as api
-from chainsim.dashboard.money import LedgerStatus, ledger_status
+from chainsim.dashboard.model.money import LedgerStatus, ledger_status
 from chainsim.explore.shrink.listing import step_lines
 from chainsim.report.ledger import measures
 from nodes.ledger.execution import Ledger

@@ -10,11 +10,11 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 from itertools import takewhile
 
-from chainsim.dashboard import situation
 from chainsim.dashboard.app import App
-from chainsim.dashboard.conditions import state_of
-from chainsim.dashboard.scene import Scene, properties
-from chainsim.dashboard.vote_table import letters_of
+from chainsim.dashboard.model.scene import Scene, properties
+from chainsim.dashboard.panels.vote_table import letters_of
+from chainsim.dashboard.sentences import situation
+from chainsim.dashboard.sentences.conditions import state_of
 from chainsim.runs.build import Simulation
 from chainsim.trace.records import Agreed, Executed, Sent
 from consensus.messages import Proposal, Vote

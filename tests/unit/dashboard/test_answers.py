@@ -7,7 +7,7 @@ import re
 import pytest
 
 from chainsim.dashboard.app import App
-from chainsim.dashboard.situation import summarise_roles
+from chainsim.dashboard.sentences.situation import summarise_roles
 from chainsim.results.validators.coalitions import smallest
 from consensus.types import quorum_size, weak_quorum_size
 from scenarios.loader import load

@@ -8,12 +8,12 @@ from unittest.mock import patch
 
 import pytest
 
+from chainsim.dashboard.actions.live_faults import LIVE_BEHAVIOURS, LIVE_FAULTS
 from chainsim.dashboard.app import KEYS, App
-from chainsim.dashboard.breakpoints import EVENTS, BadBreakpoint, parse
-from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS, LIVE_FAULTS
 from chainsim.dashboard.panels.footer import LEGEND
-from chainsim.dashboard.view_causes import fault_words, why
-from chainsim.dashboard.wording import bar, sparkline, stamp
+from chainsim.dashboard.playback.breakpoints import EVENTS, BadBreakpoint, parse
+from chainsim.dashboard.sentences.view_causes import fault_words, why
+from chainsim.dashboard.sentences.wording import bar, sparkline, stamp
 from chainsim.support.text.moments import Clock
 from chainsim.trace.records import Executed, FaultChanged, Reached
 from scenarios.loader import load

@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 
 from chainsim.dashboard.app import App
-from chainsim.dashboard.pacing import AUTOMATIC
+from chainsim.dashboard.playback.pacing import AUTOMATIC
 from chainsim.support import wall_clock
 from scenarios.loader import load
 from tests.unit.dashboard.support import EVER_NS, in_view, live, screen, unwatched

@@ -6,10 +6,10 @@ import pytest
 from msgspec import to_builtins
 from msgspec.structs import replace
 
+from chainsim.dashboard.actions.prompt import PASTE
 from chainsim.dashboard.app import App
-from chainsim.dashboard.live_run import LiveRun
-from chainsim.dashboard.prompt import PASTE
-from chainsim.dashboard.scene import Statement
+from chainsim.dashboard.model.scene import Statement
+from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load, load_text
 from tests.unit.dashboard.support import (

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.dashboard import readings
 from chainsim.dashboard.app import App
-from chainsim.dashboard.scene import Statement
+from chainsim.dashboard.model import readings
+from chainsim.dashboard.model.scene import Statement
 from chainsim.report.terminal.layout import figure_rows
-from chainsim.results.figures import FORMULAS
+from chainsim.results.measuring.figures import FORMULAS
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load, load_text
 from scenarios.metrics import METRICS, Metric

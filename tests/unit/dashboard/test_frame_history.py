@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from chainsim.dashboard import scenario_file
+from chainsim.dashboard.actions import scenario_file
 from chainsim.dashboard.app import App
-from chainsim.dashboard.screen import MAX_FRAMES, FrameHistory
+from chainsim.dashboard.drawing.screen import MAX_FRAMES, FrameHistory
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import arrive, live, screen, until
 

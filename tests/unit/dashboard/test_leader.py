@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.cli import dashboard
 from chainsim.dashboard.app import App
-from chainsim.dashboard.situation import leader
+from chainsim.dashboard.sentences.situation import leader
 from chainsim.runs.recorded import run_recorded
 from chainsim.trace.records import Reached
 from scenarios.loader import load_text

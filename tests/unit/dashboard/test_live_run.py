@@ -5,8 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from chainsim.dashboard.app import App
-from chainsim.dashboard.live_faults import (
+from chainsim.dashboard.actions.live_faults import (
     CRASH,
     ISOLATE,
     LIVE_BEHAVIOURS,
@@ -14,7 +13,8 @@ from chainsim.dashboard.live_faults import (
     FaultSwitch,
     Refused,
 )
-from chainsim.dashboard.scene import properties
+from chainsim.dashboard.app import App
+from chainsim.dashboard.model.scene import properties
 from chainsim.runs.build import build
 from chainsim.trace.records import Executed, Reached
 from scenarios.faults import FAULTS

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.dashboard.margin import cut_off, margin
+from chainsim.dashboard.model.margin import cut_off, margin
 from chainsim.trace.quorums import groups
 
 SEVEN = dict(zip("abcdefg", ("m", "c", "l", "r", "x", "x", "b"), strict=True))

@@ -7,8 +7,9 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from chainsim.dashboard import readings, scenario_file
+from chainsim.dashboard.actions import scenario_file
 from chainsim.dashboard.app import App
+from chainsim.dashboard.model import readings
 from chainsim.dashboard.panels.market import due
 from chainsim.results.money.running import LOOK_AHEAD
 from chainsim.results.money.summary.totals import condense

@@ -2,7 +2,7 @@
 
 import chainsim
 from chainsim.dashboard.app import App
-from chainsim.dashboard.money import Money
+from chainsim.dashboard.model.money import Money
 from chainsim.runs.build import build
 from scenarios.loader import load
 from tests.unit.browse.market import market, sent

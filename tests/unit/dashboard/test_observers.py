@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from chainsim.dashboard.app import App
-from chainsim.dashboard.probe import take_probe
+from chainsim.dashboard.model.probe import take_probe
 from scenarios.loader import load
 from tests.unit.dashboard.support import (
     arrive,

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.dashboard import scenario_file
+from chainsim.dashboard.actions import scenario_file
 from chainsim.dashboard.app import App
-from chainsim.dashboard.live_run import LiveRun
-from chainsim.dashboard.replay_check import ReplayCheck
+from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.dashboard.playback.replay_check import ReplayCheck
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.recorded import Played, run_recorded

@@ -6,11 +6,11 @@ import re
 
 import pytest
 
+from chainsim.dashboard.actions.command_help import examples, words_after
+from chainsim.dashboard.actions.command_syntax import COMMANDS, read_verb
+from chainsim.dashboard.actions.prompt import Prompt
 from chainsim.dashboard.app import App
-from chainsim.dashboard.command_help import examples, words_after
-from chainsim.dashboard.command_syntax import COMMANDS, read_verb
-from chainsim.dashboard.prompt import Prompt
-from chainsim.dashboard.terminal import KeyReader
+from chainsim.dashboard.drawing.terminal import KeyReader
 from scenarios.fault_line import stated_table
 from scenarios.loader import load
 from scenarios.syntax.typed_line import split_line

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.dashboard.pacing import BadSpeed, Pace, parse_speed, show_speed
-from chainsim.dashboard.rows import PLAIN, Painter, cells, row, span, wrapped
-from chainsim.dashboard.screen import BEGIN, END, Screen
-from chainsim.dashboard.terminal import KeyReader
+from chainsim.dashboard.drawing.rows import PLAIN, Painter, cells, row, span, wrapped
+from chainsim.dashboard.drawing.screen import BEGIN, END, Screen
+from chainsim.dashboard.drawing.terminal import KeyReader
+from chainsim.dashboard.playback.pacing import BadSpeed, Pace, parse_speed, show_speed
 
 SECOND_NS = 10**9
 

@@ -3,7 +3,7 @@
 import pytest
 
 from chainsim.dashboard.app import App
-from chainsim.dashboard.auto_pace import CLOSED, AutoPace
+from chainsim.dashboard.playback.auto_pace import CLOSED, AutoPace
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import (
     EVENING,

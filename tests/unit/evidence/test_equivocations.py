@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from chainsim.checks import CheckContext
-from chainsim.results.history import History
+from chainsim.results.events.history import History
 from chainsim.results.misbehaviour.equivocation import Equivocations
 from chainsim.results.misbehaviour.evidence import evidence_file
 from chainsim.runs.build import build

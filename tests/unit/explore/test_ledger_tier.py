@@ -16,10 +16,10 @@ from chainsim.explore.sweep.coverage import optional_fields
 from chainsim.explore.sweep.ledger_run import SNAPSHOTS, needed_for, run_on_ledger
 from chainsim.simulation.swaps import swapped
 from chainsim.support import stopping
-from nodes.ledger import references
 from nodes.ledger import transactions as tx
 from nodes.ledger.execution import Ledger
-from nodes.ledger.state import State
+from nodes.ledger.request_checks import references
+from nodes.ledger.store.state import State
 from scenarios.loader import brief_toml, load, load_text
 from scenarios.rng import Stream
 from tests.unit.ledger.samples import SAMPLES

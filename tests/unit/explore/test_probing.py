@@ -15,10 +15,10 @@ from chainsim.explore.sweep import ledger_run
 from chainsim.explore.sweep.ledger_run import run_on_ledger, run_probed
 from chainsim.explore.sweep.outcome import Found
 from chainsim.simulation.swaps import swapped
-from nodes.ledger import kinds
 from nodes.ledger import transactions as tx
 from nodes.ledger.execution import Ledger
 from nodes.ledger.settlement import restraint
+from nodes.ledger.store import kinds
 from scenarios.keys import Keys
 from scenarios.loader import load, load_text
 from scenarios.market.genesis import make_genesis

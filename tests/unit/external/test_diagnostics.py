@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from chainsim.dashboard.facts import run_info
+from chainsim.dashboard.model.facts import run_info
 from chainsim.dashboard.panels.detail import detail
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.shrink import shrinker

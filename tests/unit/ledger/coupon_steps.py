@@ -7,7 +7,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from nodes.ledger.records import Day
+from nodes.ledger.values.records import Day
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.support import GENESIS, MILLION, PIB, RECORD_DAY, Desk, money
 

@@ -7,10 +7,10 @@ from typing import Any
 
 import QuantLib as ql  # noqa: N813 - the name its own documentation uses
 
+from nodes.ledger.conventions.terms import Terms
 from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.instruments.validation import term_problems
-from nodes.ledger.records import Series
-from nodes.ledger.terms import Terms
+from nodes.ledger.values.records import Series
 
 DAY_COUNTS = {
     "ACT/ACT-ICMA": ql.ActualActual(ql.ActualActual.ISMA),

@@ -7,7 +7,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import Genesis, OpeningBalance
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.receipts import Receipt
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.support import GENESIS, MILLION, PIB, money
 

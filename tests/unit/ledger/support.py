@@ -16,9 +16,9 @@ from consensus.messages import Batch, CoSignature, Request
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Genesis, OpeningBalance, Policies, Seat
 from nodes.ledger.memo import Memo
-from nodes.ledger.receipts import BlockOutcome, Receipt
-from nodes.ledger.records import Account, Day, FxFix, Party, Series
 from nodes.ledger.transactions import AnyBody, Transaction, body_of
+from nodes.ledger.values.receipts import BlockOutcome, Receipt
+from nodes.ledger.values.records import Account, Day, FxFix, Party, Series
 from nodes.ledger.versions import LATEST_RULES
 from tests.cases import sized
 

@@ -14,7 +14,7 @@ import pytest
 from msgspec.structs import replace
 
 import nodes.ledger
-from nodes.ledger.records import Licence, Role
+from nodes.ledger.values.records import Licence, Role
 from tests.unit.ledger.sample_subsets import COSIGNED, LICENSED, PAUSABLE
 from tests.unit.ledger.samples import ALL, Sample, envelope
 from tests.unit.ledger.support import GENESIS, Desk, party

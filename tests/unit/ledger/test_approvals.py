@@ -6,9 +6,9 @@ import pytest
 from msgspec.structs import replace
 
 from consensus.encoding import encode
-from nodes.ledger.approvals import approved_digest
-from nodes.ledger.bodies import Approval, Approvals
+from nodes.ledger.request_checks.approvals import approved_digest
 from nodes.ledger.transactions import Transaction, body_of
+from nodes.ledger.values.bodies import Approval, Approvals
 from tests.unit.ledger.support import VOTES, Desk, money, with_party
 
 BANK, STRANGER = (VOTES.signer(name.ljust(32)) for name in (b"bank", b"stranger"))

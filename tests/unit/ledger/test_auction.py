@@ -14,7 +14,7 @@ from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.pricing import CONTEXT, round_half_up, share_of_face
 from nodes.ledger.issuance.allotment import Offer, allot
 from nodes.ledger.issuance.auction_report import AuctionReport, Row, auction_reports
-from nodes.ledger.records import Account
+from nodes.ledger.values.records import Account
 from tests.unit.ledger.samples import allot_auction, bid_body, close_auction, open_auction
 from tests.unit.ledger.support import (
     AUCTION_DAY,

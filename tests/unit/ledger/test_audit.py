@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from nodes.ledger import kinds
 from nodes.ledger.execution import Ledger
-from nodes.ledger.market_records import Coupon, IncomeNote, MarketClaims
-from nodes.ledger.records import Balance, Flag, Freeze, Order, Programme
+from nodes.ledger.store import kinds
+from nodes.ledger.values.market_records import Coupon, IncomeNote, MarketClaims
+from nodes.ledger.values.records import Balance, Flag, Freeze, Order, Programme
 from tests.unit.ledger.coupon_steps import on_record_day, propose
 from tests.unit.ledger.support import COUPON_DAY, GENESIS, PIB, RECORD_DAY
 

@@ -8,8 +8,8 @@ import pytest
 from msgspec.structs import replace
 
 from consensus.messages import CoSignature
-from nodes.ledger.replies import MAX_NUMBER
 from nodes.ledger.transactions import body_of
+from nodes.ledger.values.replies import MAX_NUMBER
 from tests.unit.ledger.samples import dvp_body, first_day_of
 from tests.unit.ledger.support import (
     COUPON_DAY,

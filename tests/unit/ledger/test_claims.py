@@ -9,7 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import TrustedIssuers
-from nodes.ledger.records import Rules
+from nodes.ledger.values.records import Rules
 from tests.unit.ledger.support import (
     AUCTION_DAY,
     GENESIS,

@@ -9,7 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.records import Account, Rules
+from nodes.ledger.values.records import Account, Rules
 from tests.unit.ledger.samples import dvp_body, settle_auction
 from tests.unit.ledger.support import (
     AUCTION_DAY,

@@ -14,11 +14,11 @@ import pytest
 import QuantLib as ql  # noqa: N813 - the name its own documentation uses
 
 from chainsim.checks.money import terms as model
-from nodes.ledger import terms
-from nodes.ledger.calendar import ONE_DAY, add_months
+from nodes.ledger.conventions import terms
+from nodes.ledger.conventions.calendar import ONE_DAY, add_months
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.presets import conventions
-from nodes.ledger.records import Series
+from nodes.ledger.values.records import Series
 from scenarios.rng import Stream
 from tests.cases import sized
 from tests.unit.ledger.quantlib_terms import (

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from nodes.ledger.genesis import OpeningBalance
 from nodes.ledger.instruments.schedule import schedule
-from nodes.ledger.records import Account
+from nodes.ledger.values.records import Account
 from tests.unit.ledger.coupon_steps import declare, funded, on
 from tests.unit.ledger.support import (
     COUPON_DAY,

@@ -10,11 +10,11 @@ import pytest
 from msgspec.structs import replace
 
 from consensus.encoding import encode
+from nodes.ledger.conventions.terms import Tax, Terms
 from nodes.ledger.genesis import OpeningBalance
-from nodes.ledger.kinds import entry_of
-from nodes.ledger.records import Account, Balance
-from nodes.ledger.state import key_bytes, value_bytes
-from nodes.ledger.terms import Tax, Terms
+from nodes.ledger.store.kinds import entry_of
+from nodes.ledger.store.state import key_bytes, value_bytes
+from nodes.ledger.values.records import Account, Balance
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.support import BILL, GENESIS, PIB, SETTLEMENT_DAY, Desk, money
 

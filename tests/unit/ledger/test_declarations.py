@@ -14,13 +14,14 @@ import msgspec
 import pytest
 
 import nodes.ledger
-from nodes.ledger import access, transactions
+from nodes.ledger import transactions
 from nodes.ledger.context import TxContext
-from nodes.ledger.deals import STEPS
-from nodes.ledger.receipts import SYSTEM_TYPES
-from nodes.ledger.records import Licence, Role
+from nodes.ledger.outcomes.deals import STEPS
+from nodes.ledger.request_checks import access
 from nodes.ledger.request_execution import handler_of
 from nodes.ledger.transactions import BODIES, Body, Trait, types_with
+from nodes.ledger.values.receipts import SYSTEM_TYPES
+from nodes.ledger.values.records import Licence, Role
 from tests.unit.ledger.samples import SAMPLES
 
 MODULES = [

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import asdict
 
-from nodes.ledger import details
-from nodes.ledger.codes import E_DUP
-from nodes.ledger.references import REPEAT, shown_code
+from nodes.ledger.request_checks.references import REPEAT, shown_code
+from nodes.ledger.values import details
+from nodes.ledger.values.codes import E_DUP
 
 VALUES = {"amount": 15, "other": 20, "asset": "PHP", "name": "a/cash", "bid": 7, "state": "REVOKED"}
 RELEASED = [

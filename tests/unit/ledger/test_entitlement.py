@@ -13,10 +13,10 @@ import pytest
 from msgspec.structs import replace
 
 from consensus.encoding import encode
-from nodes.ledger.calendar import next_business_day
+from nodes.ledger.conventions.calendar import next_business_day
 from nodes.ledger.genesis import OpeningBalance
-from nodes.ledger.kinds import DAY, entry_of
-from nodes.ledger.records import Account, FederalAsset, FxFix, Series
+from nodes.ledger.store.kinds import DAY, entry_of
+from nodes.ledger.values.records import Account, FederalAsset, FxFix, Series
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.samples import bid_body
 from tests.unit.ledger.support import COUPON_DAY, GENESIS, MILLION, PIB, RECORD_DAY, money

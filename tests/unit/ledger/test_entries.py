@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from nodes.ledger.state import State
+from nodes.ledger.store.state import State
 from nodes.ledger.transactions import body_of
 from tests.unit.ledger.coupon_steps import declare, funded, on
 from tests.unit.ledger.samples import accept, dvp_body

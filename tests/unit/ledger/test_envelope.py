@@ -13,9 +13,9 @@ from consensus.encoding import encode
 from consensus.messages import NULL_BATCH, Batch, CoSignature
 from nodes import merkle, state_tree
 from nodes.ledger.execution import Ledger
-from nodes.ledger.replies import MAX_NUMBER, ReplyTable
 from nodes.ledger.request_execution import decode_result
 from nodes.ledger.transactions import AnyBody, body_of, decode, type_of
+from nodes.ledger.values.replies import MAX_NUMBER, ReplyTable
 from tests.unit.ledger.support import GENESIS, Desk, key, money, with_policies
 
 

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from stdnum import isin as isin_oracle
 from stdnum import lei as lei_oracle
 
-from nodes.ledger.identifiers import valid_isin, valid_lei
+from nodes.ledger.conventions.identifiers import valid_isin, valid_lei
 
 ALPHABET = string.ascii_uppercase + string.digits
 stems = st.text(ALPHABET, min_size=18, max_size=18)

@@ -6,8 +6,8 @@ import pytest
 
 from consensus.messages import Request
 from nodes.ledger.execution import Ledger
-from nodes.ledger.kinds import entry_of
-from nodes.ledger.state import key_bytes
+from nodes.ledger.store.kinds import entry_of
+from nodes.ledger.store.state import key_bytes
 from tests.unit.ledger.samples import ALL, Sample, envelope
 from tests.unit.ledger.support import GENESIS, Desk
 

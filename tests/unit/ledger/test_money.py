@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import Policies
-from nodes.ledger.receipts import Posting
+from nodes.ledger.values.receipts import Posting
 from tests.unit.ledger.support import (
     GENESIS,
     MILLION,

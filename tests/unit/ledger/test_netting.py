@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from itertools import product
 
-from nodes.ledger.market_records import Lot
-from nodes.ledger.netting import resolve
+from nodes.ledger.queues.netting import resolve
+from nodes.ledger.values.market_records import Lot
 from scenarios.rng import Stream
 
 

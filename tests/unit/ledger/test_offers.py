@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import OpeningBalance
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import NO_BALANCE, Account, Balance
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import NO_BALANCE, Account, Balance
 from tests.unit.ledger.support import (
     BILL,
     COUPON_DAY,

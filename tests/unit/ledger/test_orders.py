@@ -10,8 +10,8 @@ from msgspec.structs import replace
 
 from consensus.encoding import digest_of, encode
 from nodes.ledger.genesis import _HASHED_IF_SET, Policies
-from nodes.ledger.records import Rules, Series
 from nodes.ledger.transactions import body_of
+from nodes.ledger.values.records import Rules, Series
 from tests.unit.ledger.samples import DEADLINE_US, bid_body, dvp_body, settle_auction
 from tests.unit.ledger.support import GENESIS, MILLION, PIB, Desk, money, with_policies
 

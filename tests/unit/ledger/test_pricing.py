@@ -17,11 +17,11 @@ from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from nodes.ledger.calendar import add_months
+from nodes.ledger.conventions.calendar import add_months
 from nodes.ledger.instruments import bills, bonds, pricing, sukuk
 from nodes.ledger.instruments.registry import term_problems
 from nodes.ledger.instruments.schedule import schedule
-from nodes.ledger.records import Series
+from nodes.ledger.values.records import Series
 from tests.unit.ledger.support import BILL, PIB, SETTLEMENT_DAY
 
 EXACT = 1e-6

@@ -11,8 +11,8 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks.money import queues as model
-from nodes.ledger import netting, queue_rules
 from nodes.ledger.execution import Ledger
+from nodes.ledger.queues import netting, queue_rules
 from nodes.ledger.settlement import matching, queue, queue_cycle
 from nodes.ledger.transactions import body_of
 from nodes.ledger.versions import RULES_V1

@@ -8,7 +8,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import OpeningBalance
-from nodes.ledger.records import Day
+from nodes.ledger.values.records import Day
 from tests.unit.ledger.geneses import BILLS, RATE_E4
 from tests.unit.ledger.samples import dvp_body
 from tests.unit.ledger.support import BILL, GENESIS, MILLION, PIB, Desk, money

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from nodes.ledger.execution import Ledger
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.receipts import Receipt
 from tests.unit.ledger.geneses import SIX, with_validators
 from tests.unit.ledger.support import Desk, key
 

@@ -5,10 +5,10 @@ from datetime import date
 import pytest
 from msgspec.structs import replace
 
-from nodes.ledger.later_rules import advice
-from nodes.ledger.records import OPEN_ENDED, Party
-from nodes.ledger.terms import MAX_HOLDER_RATES
+from nodes.ledger.conventions.terms import MAX_HOLDER_RATES
+from nodes.ledger.outcomes.later_rules import advice
 from nodes.ledger.transactions import Transaction, body_of
+from nodes.ledger.values.records import OPEN_ENDED, Party
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.support import GENESIS, PIB, SETTLEMENT_DAY, Desk, money
 

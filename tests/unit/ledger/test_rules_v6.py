@@ -11,10 +11,10 @@ from msgspec.structs import replace
 
 from chainsim.checks.money.terms import Pricer, invalid_terms
 from chainsim.checks.money.versions import AuditRules, readable
+from nodes.ledger.conventions.terms import COUPON_TERMS, Terms
 from nodes.ledger.instruments.bonds import yield_of
 from nodes.ledger.instruments.validation import term_problems
 from nodes.ledger.issuance.series import SeriesDefine, from_body
-from nodes.ledger.terms import COUPON_TERMS, Terms
 from nodes.ledger.transactions import RulesUpgrade, Transaction
 from tests.unit.ledger.coupon_steps import QUORUM
 from tests.unit.ledger.support import GENESIS, Desk

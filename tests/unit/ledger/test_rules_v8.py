@@ -6,12 +6,12 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks.money import queues as audited_queue
-from nodes.ledger import queue_rules
-from nodes.ledger.codes import Refused
-from nodes.ledger.kinds import QUEUE_SHARE
 from nodes.ledger.plain_payments import PlainPayment, PlainPayments
-from nodes.ledger.state import State
+from nodes.ledger.queues import queue_rules
+from nodes.ledger.store.kinds import QUEUE_SHARE
+from nodes.ledger.store.state import State
 from nodes.ledger.transactions import body_of
+from nodes.ledger.values.codes import Refused
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.support import GENESIS, MILLION, PIB, key, money, with_party
 

@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import asdict, replace
 
 from nodes.ledger.due import steps_due
-from nodes.ledger.later_rules import advice
+from nodes.ledger.outcomes.later_rules import advice
 from nodes.ledger.transactions import SeriesDefine, Transaction, body_of
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.support import COUPON_DAY, GENESIS, MILLION, PIB, RECORD_DAY, key, money

@@ -10,9 +10,9 @@ from msgspec.structs import replace
 
 from chainsim.checks.money.versions import AuditRules
 from nodes.ledger.genesis import OpeningBalance
-from nodes.ledger.records import FederalAsset
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import RulesUpgrade, body_of
+from nodes.ledger.values.records import FederalAsset
 from nodes.ledger.versions import LATEST_RULES
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.coupon_steps import (

@@ -8,9 +8,9 @@ import pytest
 from msgspec.structs import replace
 
 from nodes import merkle
-from nodes.ledger.receipts import BlockOutcome
-from nodes.ledger.records import Account
 from nodes.ledger.transactions import body_of
+from nodes.ledger.values.receipts import BlockOutcome
+from nodes.ledger.values.records import Account
 from tests.unit.ledger.samples import DEADLINE_US, accept, dvp_body, propose, settle
 from tests.unit.ledger.support import GENESIS, MILLION, Desk, money, with_policies
 

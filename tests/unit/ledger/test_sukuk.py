@@ -11,8 +11,8 @@ from msgspec.structs import replace
 
 from nodes.ledger.instruments import sukuk
 from nodes.ledger.issuance.auction_report import auction_reports
-from nodes.ledger.records import FederalAsset, Series
 from nodes.ledger.transactions import Bid
+from nodes.ledger.values.records import FederalAsset, Series
 from tests.unit.ledger.support import (
     AUCTION_DAY,
     GENESIS,

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from nodes.ledger.genesis import OpeningBalance, Policies
 from nodes.ledger.issuance.auction_report import auction_reports
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.receipts import Receipt
 from tests.unit.ledger.support import AUCTION_DAY, GENESIS, SETTLEMENT_DAY, Desk
 
 CASH = 10**12

@@ -16,14 +16,14 @@ import pytest
 import QuantLib as ql  # noqa: N813 - the name its own documentation uses
 
 from chainsim.checks.money import terms as model
-from nodes.ledger import terms
-from nodes.ledger.calendar import add_months, business_days
-from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
+from nodes.ledger.conventions import terms
+from nodes.ledger.conventions.calendar import add_months, business_days
+from nodes.ledger.conventions.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
+from nodes.ledger.conventions.terms import Fixing
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.instruments.schedule import ex_coupons, payment_day, redemption_day, schedule
-from nodes.ledger.records import Series
-from nodes.ledger.terms import Fixing
+from nodes.ledger.values.records import Series
 from nodes.ledger.versions import RULES_V7
 from scenarios.rng import Stream
 from tests.cases import sized

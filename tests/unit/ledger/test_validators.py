@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from consensus.types import Member, ScheduledChange
 from nodes.ledger.genesis import Seat
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.receipts import Receipt
 from tests.unit.ledger.support import GENESIS, Desk, key, voter
 
 QUICK = replace(GENESIS, checkpoint_interval=2, window=4)

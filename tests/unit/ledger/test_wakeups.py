@@ -16,17 +16,17 @@ from chainsim.checks.money import coupon_books, queues, wakeups
 from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.step import Step
 from consensus.messages import Request
-from nodes.ledger import payment_lines
-from nodes.ledger.calendar import next_business_day
-from nodes.ledger.codes import Refused
 from nodes.ledger.context import BlockScope, TxContext
+from nodes.ledger.conventions.calendar import next_business_day
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import OpeningBalance
-from nodes.ledger.market_records import Arrival, Lot, Payment
-from nodes.ledger.netting import net_positions, resolve
-from nodes.ledger.records import Rules
+from nodes.ledger.queues import payment_lines
+from nodes.ledger.queues.netting import net_positions, resolve
 from nodes.ledger.settlement import entitlement, matching, queue_cycle
 from nodes.ledger.transactions import body_of
+from nodes.ledger.values.codes import Refused
+from nodes.ledger.values.market_records import Arrival, Lot, Payment
+from nodes.ledger.values.records import Rules
 from scenarios.rng import Stream
 from tests.unit.ledger.queue_market import (
     BOND,

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS
+from chainsim.dashboard.actions.live_faults import LIVE_BEHAVIOURS
 from chainsim.explore.generate.model import hostile_in
 from chainsim.runs.build import build
 from nodes.byzantine import BEHAVIOURS, behaviours, twins

@@ -16,7 +16,6 @@ from nodes.byzantine.behaviours.false_reply import FalseReply
 from nodes.byzantine.behaviours.reorder_transactions import ReorderTransactions
 from nodes.byzantine.behaviours.wrong_allotment import WrongAllotment
 from nodes.byzantine.behaviours.wrong_digest import WrongDigest
-from nodes.ledger.bodies import Approval, Approvals
 from nodes.ledger.governance.validators import ValidatorUpdate
 from nodes.ledger.request_execution import decode_result
 from nodes.ledger.transactions import (
@@ -27,6 +26,7 @@ from nodes.ledger.transactions import (
     Transaction,
     decode,
 )
+from nodes.ledger.values.bodies import Approval, Approvals
 from scenarios.keys import Keys
 from scenarios.rng import PPM, Stream
 

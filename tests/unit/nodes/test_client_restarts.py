@@ -17,7 +17,7 @@ from nodes.client import MAX_UNANSWERED, QUEUE_LIMIT
 from nodes.client_retries import RETRANSMIT
 from nodes.durable import CLIENT_FORMATS
 from nodes.effects import RequestFinal, RequestSigned, SubmissionRefused
-from nodes.ledger.replies import PASSED
+from nodes.ledger.values.replies import PASSED
 from tests.unit.nodes.client_bench import Bench, next_committee, only
 
 

@@ -24,8 +24,8 @@ from consensus.messages import (
 from nodes.block import Header
 from nodes.byzantine import Attacker, Options
 from nodes.byzantine.behaviours.false_proofs import FalseProofs
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import Balance
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import Balance
 from nodes.light_proofs import evidence_of
 from nodes.observer import Phase
 from scenarios.rng import Stream

@@ -10,8 +10,8 @@ from consensus.messages import (
     ViewChange,
 )
 from nodes.effects import RequestFinal
-from nodes.ledger.replies import PASSED
 from nodes.ledger.request_execution import decode_result
+from nodes.ledger.values.replies import PASSED
 from tests.unit.nodes.validator_bench import World
 
 

@@ -11,8 +11,8 @@ from consensus.messages import Batch, CertifiedBatch, Commit, CommitCertificate,
 from nodes.chain_spec import ChainSpec
 from nodes.client import Client
 from nodes.ledger.genesis import Genesis, Seat
-from nodes.ledger.records import Party
 from nodes.ledger.transactions import Transaction, body_of
+from nodes.ledger.values.records import Party
 from nodes.validator import Validator
 from tests.unit.ledger.support import money
 

@@ -33,7 +33,7 @@ from consensus.parameters import Limits
 from consensus.pbft.core import GUARDED
 from consensus.records import StableRecord
 from nodes.block import Block
-from nodes.ledger.records import Balance
+from nodes.ledger.values.records import Balance
 from nodes.store_file import SnapshotRecord
 from tests.unit.pbft.bench import Bench
 from tests.unit.pbft.transfer_bench import SECOND, TransferBench, behind

@@ -13,8 +13,8 @@ from consensus.pbft.replica import Replica
 from nodes.chain_spec import ChainSpec
 from nodes.effects import BlockExecuted, StateInstalled
 from nodes.ledger.genesis import Genesis, Seat
-from nodes.ledger.records import Account, Party
 from nodes.ledger.transactions import Transaction, body_of
+from nodes.ledger.values.records import Account, Party
 from nodes.store_file import REWRITE_AFTER
 from nodes.validator import Validator
 from tests.unit.pbft.bench import Bench, Host

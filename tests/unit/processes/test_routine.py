@@ -31,12 +31,12 @@ from chainsim.processes.deployed.submit import OperatorClient, client_of
 from chainsim.results.money.summary import row_wording as wording
 from chainsim.runs.recorded import run_recorded
 from chainsim.trace.recorder import Recorder
+from nodes.ledger.conventions.terms import Terms
 from nodes.ledger.due import Step, steps_due
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import OpeningBalance
 from nodes.ledger.instruments.schedule import payment_day
-from nodes.ledger.kinds import REDEEMED
-from nodes.ledger.terms import Terms
+from nodes.ledger.store.kinds import REDEEMED
 from scenarios.loader import load, load_text
 from tests.unit.ledger.support import COUPON_DAY, GENESIS, MILLION, PIB, RECORD_DAY, Desk, money
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network

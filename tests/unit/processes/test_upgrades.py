@@ -14,11 +14,12 @@ from chainsim.processes.deployed.orders import Order
 from chainsim.processes.deployed.service import Service, role_of
 from chainsim.processes.deployed.submit import OperatorClient, client_of, operation_of
 from chainsim.processes.gate import Release
-from chainsim.results.verdict import headline
+from chainsim.results.judging.verdict import headline
 from chainsim.runs.recorded import summarise
 from chainsim.trace.recorder import Recorder
-from nodes.ledger import request_execution, unknown_rules
+from nodes.ledger import request_execution
 from nodes.ledger.execution import Ledger
+from nodes.ledger.request_checks import unknown_rules
 from nodes.ledger.transactions import RulesUpgrade, Transaction
 from nodes.ledger.versions import LATEST_RULES
 from tests.stored.deployment import http_get

@@ -7,7 +7,7 @@ import msgspec
 from consensus.messages import Batch, Commit, CommitCertificate, CoSignature, Request
 from consensus.types import ZERO_DIGEST
 from nodes.block import Block, Header
-from nodes.ledger.receipts import Posting, Receipt
+from nodes.ledger.values.receipts import Posting, Receipt
 
 
 def block(height: int, operation: bytes, number: int = 1) -> Block:

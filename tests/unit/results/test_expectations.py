@@ -7,7 +7,7 @@ import pytest
 
 from chainsim.checks import CheckResult, Kind
 from chainsim.results.expectations import Facts, evaluate, exit_code
-from chainsim.results.measured import Measured
+from chainsim.results.measuring.measured import Measured
 from scenarios import loader
 from scenarios.expect_spec import Expect, ExpectMetric
 from tests.unit.checks.story import Act, Story, executed, judge

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from chainsim.results.history import Stop
+from chainsim.results.events.history import Stop
 from chainsim.results.summary import FaultLine
 from chainsim.trace.records import Accused, Executed, FaultChanged, NodeChanged, Reached
-from nodes.ledger.receipts import EPOCH_END, Receipt
+from nodes.ledger.values.receipts import EPOCH_END, Receipt
 from tests.unit.results.blocks import block
 from tests.unit.results.traces import measured
 

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.checks import CheckResult, Finding
 from chainsim.checks.money.dvp import STRANDED
-from chainsim.results.measures import Measures
+from chainsim.results.measuring.measures import Measures
 from chainsim.results.money.clock import BusinessClock, starts_of
 from chainsim.results.money.deadlines import Deadlines
 from chainsim.results.money.ending import Ending

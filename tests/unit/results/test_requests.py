@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from chainsim.results.figures import FORMULAS, percentile
+from chainsim.results.measuring.figures import FORMULAS, percentile
+from chainsim.results.measuring.spans import Spans
 from chainsim.results.money.figures import MONEY_FORMULAS
-from chainsim.results.spans import Spans
 from chainsim.results.summary import ClientLine, Finality, Wait
 from chainsim.trace.records import (
     Executed,

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from chainsim.results.history import History
-from chainsim.results.measures import Measures
+from chainsim.results.events.history import History
+from chainsim.results.measuring.measures import Measures
+from chainsim.results.measuring.tables import Tables
 from chainsim.results.service.periods import Period, Service, overlay
-from chainsim.results.tables import Tables
 from chainsim.results.transactions.request_log import RequestLog
 from chainsim.results.transactions.requests import read_requests
 from chainsim.trace.recorder import Recorder

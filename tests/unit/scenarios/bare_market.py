@@ -7,8 +7,8 @@ from itertools import groupby
 
 from consensus.messages import Batch, CoSignature, Request
 from nodes.ledger.execution import Ledger
-from nodes.ledger.receipts import BlockOutcome, Receipt
 from nodes.ledger.transactions import decode
+from nodes.ledger.values.receipts import BlockOutcome, Receipt
 from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import submissions

@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from chainsim.runs.build import build
-from nodes.ledger.kinds import DAY
+from nodes.ledger.store.kinds import DAY
 from scenarios.calendar.timetable import CLOCK_DAY_US, Timetable, timetable_of
 from scenarios.json_schema import json_schema
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml

@@ -7,7 +7,7 @@ from importlib import import_module
 
 import pytest
 
-from chainsim.dashboard.view_causes import PAST
+from chainsim.dashboard.sentences.view_causes import PAST
 from nodes.hostile_clients import ATTACKS
 from scenarios import faults
 from scenarios.faults import FAULTS, Fault, primitives

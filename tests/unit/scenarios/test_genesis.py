@@ -7,7 +7,7 @@ from datetime import date
 import pytest
 
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.records import Rules
+from nodes.ledger.values.records import Rules
 from scenarios.keys import Keys
 from scenarios.loader import load, load_text
 from scenarios.market.genesis import make_genesis

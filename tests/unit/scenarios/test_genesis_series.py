@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from nodes.ledger.conventions.terms import CountryRate, Tax
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.registry import auction_rules
-from nodes.ledger.terms import CountryRate, Tax
 from nodes.ledger.transactions import Money, decode
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml

@@ -16,12 +16,12 @@ from msgspec.structs import replace
 
 from chainsim.checks import CheckResult, Kind
 from chainsim.results.expectations import Facts, evaluate
-from chainsim.results.measured import Measured
+from chainsim.results.measuring.measured import Measured
 from chainsim.results.money.summary.obligations import Obligations
 from chainsim.runs.build import build
 from chainsim.support.exit_codes import ExitCode
 from nodes.ledger.issuance.auction_report import auction_reports
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.receipts import Receipt
 from scenarios.expect_spec import Expect, ExpectMetric, ExpectReceipts
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.keys import Keys

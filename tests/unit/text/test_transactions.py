@@ -18,9 +18,9 @@ from chainsim.support.text.transactions import (
     system_line,
     transaction_line,
 )
-from nodes.ledger import codes
-from nodes.ledger.receipts import SYSTEM_TYPES
 from nodes.ledger.transactions import BODIES, Body, Transaction, body_of
+from nodes.ledger.values import codes
+from nodes.ledger.values.receipts import SYSTEM_TYPES
 from tests.unit.ledger.samples import ALL
 from tests.unit.ledger.support import GENESIS, Desk, money
 

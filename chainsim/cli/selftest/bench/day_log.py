@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from chainsim.chain.database import opened
 from chainsim.cli.selftest.bench.measure import BenchmarkFailed, Stopwatch, Work
-from chainsim.results.run_folder import CHAIN
+from chainsim.results.storage.run_folder import CHAIN
 from chainsim.runs.recorded import run_recorded
 from chainsim.support.exit_codes import ExitCode
 from scenarios import loader

@@ -16,9 +16,9 @@ from chainsim.support import wall_clock
 from consensus.messages import Batch, Request
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Genesis, OpeningBalance, Seat
-from nodes.ledger.records import Account, Party
-from nodes.ledger.state import State
+from nodes.ledger.store.state import State
 from nodes.ledger.transactions import Money, Transaction, Transfer
+from nodes.ledger.values.records import Account, Party
 from nodes.ledger.versions import LATEST_RULES
 from nodes.state_tree import StateTree
 

@@ -13,8 +13,8 @@ from chainsim.cli.selftest.bench.measure import (
     Stopwatch,
     Work,
 )
-from chainsim.results.run_folder import TRACE
 from chainsim.results.run_result import RunResult
+from chainsim.results.storage.run_folder import TRACE
 from chainsim.runs.build import build
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import ExitCode
@@ -152,7 +152,7 @@ def written(text: str) -> Work:
 def watched(blocks: int) -> Work:
     """Times decisions of seven validators while the dashboard renders off screen."""
     from chainsim.dashboard.app import App
-    from chainsim.dashboard.live_run import LiveRun
+    from chainsim.dashboard.playback.live_run import LiveRun
 
     scenario = steady(7, blocks)
     with tempfile.TemporaryDirectory(prefix="chainsim-") as folder:

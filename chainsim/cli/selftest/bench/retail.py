@@ -9,7 +9,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.cli.selftest.bench.measure import BenchmarkFailed, Stopwatch, Work
-from chainsim.results.run_folder import TRACE
+from chainsim.results.storage.run_folder import TRACE
 from chainsim.runs.build import build
 from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder

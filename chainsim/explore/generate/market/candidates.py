@@ -16,12 +16,12 @@ from msgspec import inspect
 
 from chainsim.explore.generate.market.fields import leaves
 from chainsim.explore.generate.market.trials import Preview
-from nodes.ledger import kinds
 from nodes.ledger import transactions as tx
-from nodes.ledger.access import ROWS
 from nodes.ledger.compliance.parties import AUTHORITIES
-from nodes.ledger.kinds import Key
-from nodes.ledger.records import MAX_AMOUNT, NO_BALANCE
+from nodes.ledger.request_checks.access import ROWS
+from nodes.ledger.store import kinds
+from nodes.ledger.store.kinds import Key
+from nodes.ledger.values.records import MAX_AMOUNT, NO_BALANCE
 from scenarios.rng import Stream
 from scenarios.syntax.conversion import struct_type
 from scenarios.workload.market.plan import Draft

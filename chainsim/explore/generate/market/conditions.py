@@ -15,12 +15,13 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.market.fields import leaves
 from chainsim.explore.generate.market.trials import Effect
-from nodes.ledger import codes, kinds
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.claims import APPROVAL, IDENTITY, has_claim
 from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.instruments.registry import auction_rules
-from nodes.ledger.records import MAX_AMOUNT, Programme, Series
+from nodes.ledger.store import kinds
+from nodes.ledger.values import codes
+from nodes.ledger.values.records import MAX_AMOUNT, Programme, Series
 from scenarios.workload.market.auctions import PRICES_E4, RATES_E4
 from scenarios.workload.market.participants import Trader
 from scenarios.workload.market.plan import Draft, Plan

@@ -18,7 +18,7 @@ from chainsim.explore.generate.environment import with_drawn_policies
 from chainsim.explore.generate.market.disorder import disturbed
 from chainsim.explore.generate.market.market_rules import with_latest_rules
 from chainsim.explore.generate.model import resized
-from nodes.ledger.currencies import MAX_DECIMALS
+from nodes.ledger.conventions.currencies import MAX_DECIMALS
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.versions import RULES_V1, RULES_V4
 from scenarios.expect_spec import Expect

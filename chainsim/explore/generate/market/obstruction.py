@@ -22,11 +22,11 @@ from chainsim.explore.generate.market.conditions import LIMITS, Change, Conditio
 from chainsim.explore.generate.market.disorder import SETTLEMENTS, delayed
 from chainsim.explore.generate.market.small_market import with_rules
 from chainsim.explore.generate.market.trials import RAISED, Effect, Preview, Trial, effect_of, fork
-from nodes.ledger import kinds
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import OK
 from nodes.ledger.context import BlockScope
 from nodes.ledger.execution import Ledger
+from nodes.ledger.store import kinds
+from nodes.ledger.values.codes import OK
 from scenarios.workload.base import Submission
 from scenarios.workload.market.plan import Draft, Plan
 

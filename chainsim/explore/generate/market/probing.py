@@ -23,12 +23,12 @@ from msgspec.structs import asdict, replace
 
 from chainsim.explore.generate.market.candidates import Candidates, kinds_named_by
 from chainsim.explore.generate.market.trials import RAISED, Preview, Trial
-from nodes.ledger import kinds
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import OK
 from nodes.ledger.execution import Ledger
-from nodes.ledger.kinds import Key
-from nodes.ledger.records import MAX_AMOUNT, Series
+from nodes.ledger.store import kinds
+from nodes.ledger.store.kinds import Key
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.rng import PPM
 from scenarios.workload.base import Context, Submission
 from scenarios.workload.envelope import Approving

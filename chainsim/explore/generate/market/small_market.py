@@ -9,9 +9,9 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.market.market_rules import with_latest_rules, without_cap
-from nodes.ledger.calendar import add_months
-from nodes.ledger.records import Rules
+from nodes.ledger.conventions.calendar import add_months
 from nodes.ledger.transactions import SeriesDefine
+from nodes.ledger.values.records import Rules
 from nodes.ledger.versions import RULES_V1, RULES_V3, RULES_V5
 from scenarios.market.genesis import first_business_day, rules_version, under_rules
 from scenarios.market.genesis_merge import merged

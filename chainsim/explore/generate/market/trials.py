@@ -15,16 +15,18 @@ import msgspec
 from msgspec.structs import astuple, replace
 
 from consensus.protocol import DEFAULT, declaration_of
-from nodes.ledger import access, kinds, request_execution
-from nodes.ledger.codes import E_SCHEMA, OK, Refused
+from nodes.ledger import request_execution
 from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.kinds import Entries, Key, entry_of
-from nodes.ledger.receipts import Posting
+from nodes.ledger.request_checks import access
 from nodes.ledger.settlement import queue_cycle
+from nodes.ledger.store import kinds
+from nodes.ledger.store.kinds import Entries, Key, entry_of
 from nodes.ledger.succession import first_state
 from nodes.ledger.transactions import decode_under
+from nodes.ledger.values.codes import E_SCHEMA, OK, Refused
+from nodes.ledger.values.receipts import Posting
 from scenarios.workload.base import Submission
 
 RAISED: Final = "raised"

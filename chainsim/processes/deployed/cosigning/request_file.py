@@ -1,7 +1,7 @@
 """Request files: a transaction that its co-signers inspect and sign in their own folders.
 
-The file holds the encoded transaction and the approvals so far (``nodes.ledger.approvals``). It has
-no description, and every field is covered by each signature.
+The file holds the encoded transaction and the approvals so far (see the ledger's ``approvals``). It
+has no description, and every field is covered by each signature.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from chainsim.processes.deployed.folder import NEXT_KEY, PARTY_KEY, Folder, Unus
 from chainsim.support import wall_clock
 from chainsim.support.output_files import write_file
 from consensus.limits import MAX_COSIGNATURES, MAX_OPERATION_BYTES
-from nodes.ledger.approvals import approved_digest
+from nodes.ledger.request_checks.approvals import approved_digest
 from nodes.ledger.transactions import (
     Approval,
     Approvals,

@@ -11,7 +11,7 @@ import msgspec
 
 from chainsim.processes.deployed.folder import Folder
 from chainsim.support.text.amounts import amount, genesis_units
-from nodes.ledger.currencies import PLAIN_UNITS
+from nodes.ledger.conventions.currencies import PLAIN_UNITS
 from nodes.ledger.transactions import Money, SeriesDefine, Transaction
 
 AMOUNTS: Final = frozenset(

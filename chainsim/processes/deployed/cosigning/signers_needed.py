@@ -12,8 +12,8 @@ from collections.abc import Collection, Sequence
 from chainsim.processes.deployed.cosigning.request_text import printable
 from chainsim.processes.deployed.folder import NODE_KEY, Folder, Unusable
 from consensus.types import quorum_size
-from nodes.ledger.access import ROWS, row_for
 from nodes.ledger.compliance.parties import AUTHORITIES, is_admitted_jointly
+from nodes.ledger.request_checks.access import ROWS, row_for
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import CashBurn, PartyRegister, Transaction, ValidatorUpdate, decode
 

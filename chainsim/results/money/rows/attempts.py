@@ -11,7 +11,7 @@ from chainsim.results.money.movement import Movement
 from chainsim.results.transactions.request_log import RequestRow
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import E_CAP, E_FUNDS
+from nodes.ledger.values.codes import E_CAP, E_FUNDS
 from scenarios.plan.order import body_of
 
 PAYING: Final = tx.types_with("meets obligations")

@@ -22,10 +22,10 @@ from chainsim.results.money.rows.requested import row_of
 from chainsim.results.money.summary.orders import ORDER_NOUNS, AuthorityOrder
 from consensus.messages import Request
 from consensus.types import Digest
-from nodes.ledger import codes
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.claims import APPROVAL, IDENTITY
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values import codes
+from nodes.ledger.values.receipts import Receipt
 
 _REFUSALS: Final = {
     "FREEZE": (codes.E_FROZEN,),

@@ -15,7 +15,7 @@ from chainsim.results.money.movement import Due, Goods, Leg, Movement
 from chainsim.results.money.summary.obligations import Kind
 from chainsim.support.text.amounts import unit_of
 from nodes.ledger import transactions as tx
-from nodes.ledger.records import Series
+from nodes.ledger.values.records import Series
 
 _NO_GOODS: Final = Goods()
 

@@ -8,9 +8,9 @@ from typing import Final
 from chainsim.results.money.ending import Ending, refusal
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
-from nodes.ledger.codes import E_DEADLINE, OK
-from nodes.ledger.references import REPEAT, content_of
+from nodes.ledger.request_checks.references import REPEAT, content_of
 from nodes.ledger.transactions import decode
+from nodes.ledger.values.codes import E_DEADLINE, OK
 from scenarios.plan.remedies import TOO_LATE
 from scenarios.schema import Scenario
 from scenarios.workload.market import Market

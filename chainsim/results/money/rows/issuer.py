@@ -14,7 +14,7 @@ from chainsim.checks.money.entries import DueCoupon, Income, Security
 from chainsim.results.money.movement import Due, Leg, Movement, Payout
 from chainsim.results.money.rows import deals
 from nodes.ledger.instruments.schedule import CouponDate, redemption_day, schedule
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.values.receipts import Receipt
 
 
 def paid(books: Books, income: Iterable[Income]) -> Iterator[Movement]:

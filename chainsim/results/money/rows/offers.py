@@ -15,7 +15,7 @@ from chainsim.checks.money.entries import Offer, Share
 from chainsim.results.money.ending import Ending
 from chainsim.results.money.movement import Due, Goods, Leg, Movement
 from chainsim.support.text.amounts import unit_of
-from nodes.ledger.records import Series
+from nodes.ledger.values.records import Series
 
 
 def outstanding(books: Books, offer: Offer, today: date | None) -> list[Movement]:

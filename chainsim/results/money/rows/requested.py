@@ -16,9 +16,9 @@ from chainsim.trace.records import Executed
 from consensus.messages import Request
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
-from nodes.ledger.codes import OK
-from nodes.ledger.receipts import Receipt
-from nodes.ledger.references import shown_code
+from nodes.ledger.request_checks.references import shown_code
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import Receipt
 
 PAYMENTS: Final = tx.types_with("payment")
 IMMEDIATE: Final = (PAYMENTS - tx.types_with("queues")) | {"SECURITIES_CANCEL"}

@@ -26,7 +26,7 @@ from chainsim.results.money.rows.intentions import Intentions, refusal_of
 from chainsim.results.money.rows.offers import filled
 from chainsim.results.transactions.request_log import RequestRow
 from nodes.ledger import transactions as tx
-from nodes.ledger.records import Series
+from nodes.ledger.values.records import Series
 from scenarios.plan.order import body_of
 
 Order = tx.Subscribe | tx.Tender

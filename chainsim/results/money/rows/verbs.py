@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from chainsim.results.money.ending import Ending, refusal
 from chainsim.results.money.movement import Movement
 from chainsim.results.transactions.requests import Requests
-from nodes.ledger.codes import OK
+from nodes.ledger.values.codes import OK
 
 _DEALS: Final = ("trade", "auction", "allotment")
 _CLEANED: Final = ("cancelled", "no-bid-accepted")

@@ -13,10 +13,10 @@ from typing import Final
 from msgspec import UNSET
 
 from chainsim.checks.results import all_receipts
-from chainsim.results.auction_delays import AuctionDelays
+from chainsim.results.measuring.tables import Tables
+from chainsim.results.money.auction_delays import AuctionDelays
 from chainsim.results.money.summary.market_values import Auction, AuctionRow, Figure, Settlement
 from chainsim.results.money.summary.queues import QueueMeter
-from chainsim.results.tables import Tables
 from chainsim.support.text.moments import clock_of
 from nodes.block import Block
 from nodes.ledger.issuance.auction_report import (
@@ -26,8 +26,8 @@ from nodes.ledger.issuance.auction_report import (
     Row,
     auction_reports,
 )
-from nodes.ledger.receipts import Receipt
 from nodes.ledger.transactions import types_with
+from nodes.ledger.values.receipts import Receipt
 from scenarios.data_files import data_text
 from scenarios.market.genesis import decimals_of
 from scenarios.schema import Scenario

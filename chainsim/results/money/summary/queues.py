@@ -8,10 +8,11 @@ from typing import Final
 
 import msgspec
 
-from chainsim.results.figures import percentile
+from chainsim.results.measuring.figures import percentile
 from chainsim.results.money.summary.market_values import Liquidity, QueueLine, Queues
-from nodes.ledger.codes import E_DUP, E_NONCE
-from nodes.ledger.receipts import (
+from nodes.ledger.transactions import types_with
+from nodes.ledger.values.codes import E_DUP, E_NONCE
+from nodes.ledger.values.receipts import (
     DVP_EXPIRE,
     DVP_SETTLE,
     NETTING,
@@ -19,8 +20,7 @@ from nodes.ledger.receipts import (
     PAYMENT_SETTLE,
     Receipt,
 )
-from nodes.ledger.records import BalanceKey
-from nodes.ledger.transactions import types_with
+from nodes.ledger.values.records import BalanceKey
 
 _ENTRIES: Final = {"PAYMENT_QUEUE": "payments", "DVP_MATCH": "trades"}
 _EXITS: Final = {

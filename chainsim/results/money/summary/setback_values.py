@@ -10,7 +10,7 @@ from chainsim.results.changes.values import Cause
 from chainsim.results.money.ending import Failure
 from chainsim.results.money.summary.obligations import Kind, Limit
 from chainsim.results.money.summary.orders import AuthorityOrder
-from nodes.ledger.codes import E_FREE_BAL, E_FUNDS
+from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
 
 Result = Literal["failed", "unsold", "unpaid", "late", "later", "delayed"]
 """The outcome of the rows, worst first. ``unpaid`` rows are overdue, but can still settle.

@@ -30,7 +30,7 @@ from chainsim.results.money.summary.subjects import limit_of
 from chainsim.results.money.summary.values import COLUMN_OF
 from chainsim.results.money.table import SettlementTable
 from chainsim.support.text.prose import MAX_NAMED
-from nodes.ledger.codes import E_DUP, E_FUNDS
+from nodes.ledger.values.codes import E_DUP, E_FUNDS
 
 COLLECTIVE: Final = ("coupon", "redemption", "allotment", "auction", "buy-back")
 """The kinds of business that have a row for each holder or bidder."""

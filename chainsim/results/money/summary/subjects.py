@@ -23,9 +23,9 @@ from chainsim.results.money.summary.obligations import (
     business_minutes,
     net_of,
 )
-from nodes.ledger import details
-from nodes.ledger.codes import E_CAP
-from nodes.ledger.refusals import decode_refusal
+from nodes.ledger.outcomes.refusals import decode_refusal
+from nodes.ledger.values import details
+from nodes.ledger.values.codes import E_CAP
 from scenarios.units import NO_DECIMALS, Decimals
 
 T = TypeVar("T")

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
+from chainsim.results.judging.outcome import Tone
 from chainsim.results.money.summary import wording
-from chainsim.results.outcome import Tone
 from chainsim.studies.planning.money import Money
 from chainsim.studies.planning.variation import Row
 from chainsim.studies.stress.findings.labels import cases

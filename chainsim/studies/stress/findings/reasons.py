@@ -18,7 +18,7 @@ from chainsim.studies.stress.findings.remedies import HALT_US
 from chainsim.studies.stress.findings.values import LargestHoldUp, Outage
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
-from nodes.ledger.codes import E_DEADLINE, E_FREE_BAL, E_FUNDS
+from nodes.ledger.values.codes import E_DEADLINE, E_FREE_BAL, E_FUNDS
 
 MAX_NAMES: Final = 2
 """The number of banks or targets that a finding names. More are counted, and listed later."""

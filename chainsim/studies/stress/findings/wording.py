@@ -8,7 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.measured import FORMATS
+from chainsim.results.measuring.measured import FORMATS
 from chainsim.results.money.summary.values import HoldUp
 from chainsim.studies.planning.money import Money
 from chainsim.studies.stress.findings.analysis import Analysis

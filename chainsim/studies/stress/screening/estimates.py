@@ -14,6 +14,7 @@ from typing import Final, Literal, NamedTuple, get_args
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from chainsim.results.measuring.spans import NEVER_US, Spans
 from chainsim.results.money.baseline import Join
 from chainsim.results.money.credit import spliced
 from chainsim.results.money.held_up import DayValues, hold_ups
@@ -27,7 +28,6 @@ from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.total_harm import total_harm
 from chainsim.results.money.turns import Turns
 from chainsim.results.money.valuation import Valuation
-from chainsim.results.spans import NEVER_US, Spans
 from chainsim.results.transactions.requests import Requests
 from chainsim.runs.build import Simulation
 from chainsim.studies.planning.money import Harm, Money, has_queue
@@ -39,9 +39,9 @@ from chainsim.support.text.moments import clock_of
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from consensus.types import NodeId
-from nodes.ledger import kinds
-from nodes.ledger.market_records import Instruction
-from nodes.ledger.receipts import NETTING, Receipt
+from nodes.ledger.store import kinds
+from nodes.ledger.values.market_records import Instruction
+from nodes.ledger.values.receipts import NETTING, Receipt
 
 LANDMARKS: Final = 100
 """The approximate number of landmarks, which are spread evenly over the steps of the plan."""

@@ -11,11 +11,11 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.money.ending import Ending
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.rows import deals
 from chainsim.results.money.turns import Turns
-from chainsim.results.spans import NEVER_US
 from chainsim.results.transactions.request_log import Agreement, RequestRow
 from chainsim.studies.planning.money import Money
 from chainsim.studies.stress.screening.estimates import Undisturbed, Window, highest, state_of
@@ -24,8 +24,8 @@ from chainsim.studies.stress.screening.plain_plan import PlannedPayment
 from chainsim.studies.stress.screening.punctual import Punctual
 from chainsim.studies.stress.screening.schedule import Schedule
 from chainsim.support.stopping import checkpoint
-from nodes.ledger.codes import OK
 from nodes.ledger.transactions import PaymentQueue
+from nodes.ledger.values.codes import OK
 from scenarios.plan.order import body_of
 
 

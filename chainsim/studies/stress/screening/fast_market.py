@@ -14,7 +14,7 @@ from typing import Final, cast
 
 import msgspec
 
-from chainsim.results.spans import NEVER_US
+from chainsim.results.measuring.spans import NEVER_US
 from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.driver import drive
 from chainsim.simulation.dispatch.interface import Netted, Note, Submit
@@ -27,8 +27,8 @@ from chainsim.support.text.moments import clock_of
 from chainsim.trace import records
 from consensus.messages import Request
 from consensus.types import NodeId
-from nodes.ledger.codes import OK, Refused
 from nodes.ledger.plain_payments import PlainPayments
+from nodes.ledger.values.codes import OK, Refused
 
 EXPIRED: Final = "EXPIRED"
 QUEUED: Final = "QUEUED"

@@ -14,13 +14,13 @@ from msgspec.structs import replace
 
 from chainsim.checks.money.audit import Audit
 from chainsim.checks.suite import CheckSuite
-from chainsim.results.history import History
+from chainsim.results.events.history import History
+from chainsim.results.measuring.spans import NEVER_US, Spans
 from chainsim.results.money.liquidity import Peaks
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.table import SettlementLog, SettlementTable
 from chainsim.results.money.turns import Hold, Turns
 from chainsim.results.service.periods import Period, Service
-from chainsim.results.spans import NEVER_US, Spans
 from chainsim.results.transactions.request_log import RequestLog, RequestRow
 from chainsim.results.transactions.requests import Requests, read_requests
 from chainsim.runs.bare_chain import BareChain

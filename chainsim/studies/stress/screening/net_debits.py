@@ -8,10 +8,10 @@ from typing import Final
 
 from chainsim.checks.money.audit import Audit
 from chainsim.trace.records import Executed
-from nodes.ledger.codes import OK
-from nodes.ledger.payment_lines import Holding
 from nodes.ledger.plain_payments import PlainPayment
-from nodes.ledger.receipts import NETTING, SYSTEM_INDEX, Posting, Receipt
+from nodes.ledger.queues.payment_lines import Holding
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import NETTING, SYSTEM_INDEX, Posting, Receipt
 
 
 class NetDebits:

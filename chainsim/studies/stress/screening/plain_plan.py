@@ -9,11 +9,11 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.results.transactions.requests import Requests
-from nodes.ledger.codes import E_CAP, E_DEADLINE, OK
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.payment_lines import Holding
 from nodes.ledger.plain_payments import PlainPayment
+from nodes.ledger.queues.payment_lines import Holding
 from nodes.ledger.transactions import PaymentQueue, decode
+from nodes.ledger.values.codes import E_CAP, E_DEADLINE, OK
 
 HARMLESS_TYPES: Final = frozenset({
     "ASSET_REGISTER", "AUCTION_ALLOT", "AUCTION_CLOSE", "AUCTION_OPEN", "AUCTION_SETTLE", "BID",

@@ -21,8 +21,8 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from chainsim.results.measuring.spans import NEVER_US, Membership, Spans
 from chainsim.results.service.periods import OUTAGE_STATES, Outage
-from chainsim.results.spans import NEVER_US, Membership, Spans
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
 from chainsim.runs.build import Simulation

@@ -7,11 +7,11 @@ from typing import Final
 
 import msgspec
 
-from chainsim.results.spans import NEVER_US
-from nodes.ledger.codes import Refused
-from nodes.ledger.payment_lines import Holding
+from chainsim.results.measuring.spans import NEVER_US
 from nodes.ledger.plain_payments import PlainPayment, PlainPayments
-from nodes.ledger.state import State
+from nodes.ledger.queues.payment_lines import Holding
+from nodes.ledger.store.state import State
+from nodes.ledger.values.codes import Refused
 
 
 class SketchedPayment(PlainPayment, frozen=True, gc=False):

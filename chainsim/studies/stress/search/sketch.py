@@ -15,16 +15,16 @@ from typing import Final, Literal
 
 import msgspec
 
+from chainsim.results.measuring.spans import NEVER_US, Spans
 from chainsim.results.money.held_up import HoldUpRule
 from chainsim.results.money.valuation import Valuation
-from chainsim.results.spans import NEVER_US, Spans
 from chainsim.studies.stress.screening.estimates import Undisturbed
 from chainsim.studies.stress.search.queue_run import Move, QueueRun, SketchedPayment, SketchedStep
-from nodes.ledger.codes import E_CAP, OK
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.payment_lines import Holding
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.queues.payment_lines import Holding
 from nodes.ledger.transactions import PaymentQueue
+from nodes.ledger.values.codes import E_CAP, OK
+from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.order import body_of
 
 Measure = Literal["held up", "failed", "late", "failed or late", "finish"]

@@ -8,7 +8,7 @@ import holidays
 import pytest
 
 from chainsim.runs.build import build
-from nodes.ledger.closed_days import ClosedDays
+from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.due import steps_due
 from scenarios.calendar.weekdays import show_week
 from scenarios.keys import Keys

@@ -1,0 +1,187 @@
+"""Executes the commands of the ``:`` prompt, and words the receipts of typed verbs."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from chainsim.dashboard.actions.command_syntax import (
+    COMMANDS,
+    command_named,
+    read_verb,
+    unknown_command,
+    verb_from,
+)
+from chainsim.dashboard.actions.live_faults import FaultSwitch, kind_of
+from chainsim.dashboard.model.facts import BlockRow
+from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.runs.live_verbs import SentVerb
+from chainsim.runs.recording import ended
+from chainsim.support.exit_codes import Refused
+from chainsim.support.text.transactions import refusal_line
+from chainsim.support.text.verbs import remark, stop_reason, unfinished_change, with_unit
+from nodes.byzantine import BEHAVIOURS
+from nodes.ledger.transactions import decode
+from nodes.ledger.values.codes import E_DUP
+from scenarios.by_hand import changed_by_hand
+from scenarios.errors import ScenarioErrors
+from scenarios.fault_line import positions_of, read_fault_line, stated_table, with_ids
+from scenarios.faults import FAULTS
+from scenarios.faults.membership import LASTING, VERB_OF, verb_table
+from scenarios.market.implied import with_workloads
+from scenarios.schema import Scenario
+from scenarios.syntax.typed_line import split_line, unquoted
+from scenarios.validation.rules import problems
+from scenarios.verbs.outcome import VerbOutcome
+from scenarios.verbs.spec import FIELDS, Verb, VerbError
+from scenarios.workload.verbs import Verbs
+
+
+def execute(run: LiveRun, line: str, leader: str | None) -> str:
+    """Executes a command and returns a message. Raises ``Refused`` for a mistake."""
+    try:
+        message = _dispatch(run, split_line(line) or [""], leader)
+    except ScenarioErrors as error:
+        raise Refused(str(error.errors[0])) from None
+    except VerbError as error:
+        raise Refused(str(error)) from None
+    run.set_expectations_aside()
+    return message
+
+
+def _dispatch(run: LiveRun, words: list[str], leader: str | None) -> str:
+    kind, rest = command_named(words[0]), " ".join(words[1:])
+    if run.REAL and run.over:
+        raise Refused("the run is over")
+    if kind in LASTING and kind not in VERB_OF:
+        raise Refused(f"{kind} is planned before the run begins: start the run with --fault")
+    if kind in FIELDS:
+        return _send(run, read_verb(kind, words[1:]))
+    if kind in VERB_OF:
+        return _send(run, _verb_of_fault(run, f"{kind} {rest}", leader))
+    if kind in FAULTS or kind in BEHAVIOURS:
+        return _inject(run, f"{kind} {rest}", leader)
+    if kind == "heal":
+        return _heal(run, unquoted(rest))
+    if kind in COMMANDS:  # a word for a key, such as undo
+        raise Refused(f"expected nothing after `{kind}`")
+    raise unknown_command(words[0])
+
+
+def _verb_of_fault(run: LiveRun, line: str, leader: str | None) -> Verb:
+    ids = positions_of(run.scenario) | ({"primary": leader} if leader else {})
+    # These changes don't heal, so the leader is not their default target.
+    fields = with_ids(stated_table(line), ids)
+    return verb_from(verb_table(fields.pop("kind"), fields))
+
+
+def _send(run: LiveRun, typed: Verb) -> str:
+    kind = typed.kind
+    if run.REAL:
+        raise Refused(f"with --real, the prompt takes only faults and heal; {kind} in a simulation")
+    if not (typed.is_governance or run.simulation.genesis.accounts):
+        raise Refused("this scenario has no accounts; chainsim run --live opens a market")
+    verb = run.recording.as_added(run.next_us, typed)
+    scenario = run.continued()
+    _validate(with_workloads(scenario, (*scenario.workload, Verbs(steps=(verb,)))))
+    run.send(verb)
+    return run.recording.warning(verb)
+
+
+def _inject(run: LiveRun, line: str, leader: str | None) -> str:
+    scenario, clock = run.continued(), run.model.info.clock
+    fault = read_fault_line(line, scenario, run.next_us)
+    begins_us = fault.begins_us()
+    when = "its event" if begins_us is None else clock.at(begins_us, exact=True)
+    if begins_us is not None and begins_us < run.next_us:
+        raise Refused(f"{fault.kind} would begin in the past, at {when}")
+    is_of_leader = getattr(fault, "node", None) == "primary" and fault.every is None
+    if leader and is_of_leader and fault.makes_hostile() and begins_us == run.next_us:
+        fault = replace(fault, node=leader)  # the selector would cost a dry run to the end
+    _validate(replace(scenario, faults=(*scenario.faults, fault)))
+    run.inject(fault)
+    targets = run.model.info.faults[-1].what
+    name = f"{fault.kind} of {targets}" if targets else fault.kind
+    return f"{name} from {when} on{FaultSwitch(run).warning(fault)}"
+
+
+def _validate(scenario: Scenario) -> None:
+    """Raises ``Refused`` if the saved scenario would not load."""
+    if errors := problems(changed_by_hand(scenario)):
+        raise Refused(errors[0].message)
+
+
+def _heal(run: LiveRun, name: str) -> str:
+    """Ends all active faults, or those of the kind or the node ``name``."""
+    name = positions_of(run.scenario).get(name, name)
+    hit = {row.index: row.nodes for row in run.model.history.faults}
+    active = {}
+    for index, fault in enumerate(run.scenario.faults):
+        is_meant = name in ("", "all", fault.kind, *fault.selectors(), *hit.get(index, ()))
+        # One microsecond later, so that it includes a fault that was typed in the same pause.
+        if is_meant and ended(fault, run.next_us + 1):
+            active[index] = kind_of(fault)
+    if not active:
+        raise Refused("no such fault is active; Byzantine, triggered and repeated ones don't heal")
+    when = run.model.info.clock.at(run.next_us, exact=True)
+    run.end_live(*active)
+    return f"healed at {when}: {', '.join(active.values())}"
+
+
+def receipt_block(run: LiveRun) -> BlockRow | None:
+    """The block of the latest typed verb that has one."""
+    return next(filter(None, (_block_of(run, sent) for sent in run.recording.sent[::-1])), None)
+
+
+def _block_of(run: LiveRun, sent: SentVerb) -> BlockRow | None:
+    if sent.outcome is None or sent.outcome.receipt is None:
+        return None
+    return run.receipt_blocks.get(sent.outcome.receipt.height)
+
+
+def receipts(run: LiveRun, count: int, *, is_paused: bool) -> tuple[tuple[str, str], ...]:
+    """The text and the style of what has become of the latest ``count`` typed verbs."""
+    lines, latest = [], receipt_block(run)
+    for verb, sent in zip(run.recording.verbs, run.recording.sent, strict=True):
+        # Verbs of one pause are a microsecond apart. Later ones were typed before a rewind.
+        if (verb.at or 0) < run.next_us + len(run.recording.verbs):
+            result, style = _result(run, sent, is_paused=is_paused)
+            hint = " (r opens it)" if latest and _block_of(run, sent) is latest else ""
+            lines.append((f"{with_unit(verb, run.model.subjects.units)}: {result}{hint}", style))
+    return tuple(lines[-count:])
+
+
+def _result(run: LiveRun, sent: SentVerb, *, is_paused: bool) -> tuple[str, str]:
+    outcome, original = sent.outcome, sent.original
+    if original.run and original.run.taking_effect:
+        return f"WAITING: {unfinished_change(sent.verb)}", "warn"
+    if outcome is None and not run.over:
+        done = original.run.succeeded if original.run else 0
+        due_us = original.submissions[min(done, len(original.submissions) - 1)].at_us
+        state = "WAITING since" if due_us <= run.now_us else "due at"
+        hint = " (Space continues)" if is_paused else ""
+        return f"{state} {run.model.info.clock.at(due_us)}{hint}", "warn"
+    if outcome is None:
+        return "its sender got no receipt", "bad"
+    parts = _ending(run, sent, outcome), remark(outcome, sent.verb)
+    return "; ".join(filter(None, parts)), "ok" if outcome.ok else "bad"
+
+
+def _ending(run: LiveRun, sent: SentVerb, outcome: VerbOutcome) -> str:
+    step = sent.original.submissions[outcome.position]
+    if outcome.receipt is None:
+        if not outcome.code:
+            return "its sender got no receipt"
+        return f"✗ {stop_reason(outcome, sent.original.verb, step)} ({outcome.code})"
+    block = f"block {outcome.receipt.height}"
+    if outcome.ok and sent.first:
+        return f"already done under this reference, in {block}"
+    if outcome.ok and outcome.receipt.code == E_DUP:
+        return f"already paid under this reference, says {block}"
+    if outcome.ok and outcome.seat in ("taken", "lost"):  # which took effect some blocks later
+        return f"✓ ordered in {block}"
+    if outcome.ok:
+        return f"✓ final in {block}"
+    transaction = decode(step.operation)
+    body = transaction.body if transaction else None
+    reason = refusal_line(outcome.code, outcome.detail, body, run.model.subjects)
+    return f"✗ {reason}; refused in {block}"

@@ -1,0 +1,64 @@
+"""Saves a dashboard run, with the added faults and verbs, as a scenario that reproduces it."""
+
+from __future__ import annotations
+
+from functools import partial
+from pathlib import Path
+
+from chainsim.dashboard.model.facts import planned
+from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.support.output_files import write_new
+from scenarios.by_hand import changed_by_hand
+from scenarios.loader import resolved_toml
+
+
+def save(run: LiveRun, folder: Path) -> Path:
+    """Writes the run's scenario to a new file in ``folder``. Raises ``OSError``."""
+    scenario = run.scenario
+    if run.saved_end_us is not None:  # the scenario's expectations are about its whole run
+        scenario = changed_by_hand(run.recording.up_to(run.saved_end_us))
+    text = _header(run) + resolved_toml(scenario)
+    count = 1
+    while True:
+        suffix = "" if count == 1 else f"-{count}"
+        path = folder / f"{run.scenario.name}-live{suffix}.toml"
+        try:
+            write_new(path, text)
+        except FileExistsError:
+            count += 1
+            continue
+        return path
+
+
+def promise(run: LiveRun) -> str:
+    """A clause on how far a run of the saved file repeats this one."""
+    if run.REAL:
+        return "has the same faults"
+    if run.result is not None and run.result.ended != "interrupted":
+        return "gives the same digest"
+    # A digest covers the end of its run, which the user may never play.
+    return "repeats these blocks"
+
+
+def _header(run: LiveRun) -> str:
+    lines = [f"# {run.scenario.name}, seed {run.scenario.seed}, as run in the dashboard."]
+    at = partial(run.model.info.clock.at, exact=True)
+    done = planned(run.live_faults, 0)
+    if done:
+        lines.append("# Injected live (the last faults listed below):")
+    else:
+        lines.append("# No faults were injected live.")
+    for fault in done:
+        begins = "on an event" if fault.from_us is None else at(fault.from_us)
+        ends = "to the end" if fault.until_us is None else f"until {at(fault.until_us)}"
+        lines.append(f"#   {begins}: {fault.kind} {fault.what}, {ends}")
+    lines += [f"# Typed at {at(verb.at or 0)}: {verb}" for verb in run.recording.verbs]
+    lines.append("# Faults precede other events of the same microsecond, and apply in file order.")
+    if run.saved_end_us is not None:
+        lines.append(f"# It ends at {at(run.saved_end_us)}; raise `duration` to play later steps.")
+    elif run.result is None or run.result.ended == "interrupted":
+        lines.append(f"# Written at {at(run.now_us)}, before the run was over.")
+    else:
+        lines.append(f"# The run was over ({run.result.ended}) at {at(run.now_us)}.")
+        lines.append(f"# Digest: {run.result.digest}")
+    return "\n".join(lines) + "\n\n"

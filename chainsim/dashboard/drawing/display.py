@@ -1,0 +1,264 @@
+"""Keeps the dashboard's selection, overlays and messages, and draws them as frames."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.dashboard import panels
+from chainsim.dashboard.actions import commands
+from chainsim.dashboard.actions.live_faults import (
+    LiveFault,
+)
+from chainsim.dashboard.actions.prompt import Prompt
+from chainsim.dashboard.drawing import layout
+from chainsim.dashboard.drawing.rows import Row, cells, row, span
+from chainsim.dashboard.drawing.screen import Cell, FrameHistory
+from chainsim.dashboard.model.collector import Collector
+from chainsim.dashboard.model.facts import BlockRow
+from chainsim.dashboard.model.margin import cut_off
+from chainsim.dashboard.model.probe import take_probe
+from chainsim.dashboard.model.programme import RegisterReader
+from chainsim.dashboard.model.scene import Scene, Statement, properties, statements
+from chainsim.dashboard.panels.detail import detail
+from chainsim.dashboard.panels.footer import footer, help_rows, menu_rows
+from chainsim.dashboard.panels.headline import header, status
+from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.dashboard.playback.pacing import show_speed
+from chainsim.dashboard.playback.player import Player
+from chainsim.support import wall_clock
+from chainsim.support.text.names import shown_node
+from chainsim.trace.quorums import groups
+from consensus.types import Sequence, View
+
+MESSAGE_NS: Final = 8_000_000_000
+"""Display time of a footer message."""
+MIN_PANEL_ROWS: Final = 3
+"""A footer that would leave fewer rows covers the panels instead of shrinking them."""
+ROWS_PER_RECEIPT: Final = 15
+
+
+class Display:
+    """The UI state of one run, and its frames. Nothing here changes the run."""
+
+    def __init__(
+        self, run: LiveRun, speed: int | None, replay: Callable[[LiveRun], Statement] | None
+    ) -> None:
+        self.run: Final = run
+        self.player: Final = Player(run, speed, self.say)
+        self.recorded: Final = replay is not None
+        self._replay: Final = replay
+        self._collector: Final = Collector()
+        self._panels: Final = panels.PanelCache()
+        self._history: Final = FrameHistory()
+        self._registers: Final = RegisterReader()
+        self.tab = run.model.info.tabs[0]
+        self._party = min(run.simulation.context.clients, default="")
+        self._selected = 0
+        self._chosen: tuple[Sequence, View] | None = None
+        self._opened: BlockRow | None = None
+        """The block of the overlay, which stays while the run goes on."""
+        self._overlay = ""
+        self._page = 0
+        """Page of the overlay, taken modulo its page count."""
+        self._menu: tuple[LiveFault, ...] = ()
+        self._prompt: Prompt | None = None
+        self._filter = ""
+        self._log_back = 0
+        self._message = ""
+        self._message_until_ns = 0
+        self._keys: list[tuple[str, str]] = []  # each key of the help, with its description
+
+    def holds_clock(self) -> bool:
+        """Whether the run waits while the user reads or types. At a fixed speed, it goes on
+        behind a validator's details and an opened block."""
+        if self.run.REAL or self.run.goal is not None:
+            return False
+        is_reading = self._overlay in ("help", "menu") or (self._overlay and self.player.auto)
+        return bool(is_reading or self._prompt)
+
+    def say(self, text: str) -> None:
+        """Shows a temporary message in the footer."""
+        self._message = text
+        self._message_until_ns = wall_clock.now_ns() + MESSAGE_NS
+
+    @property
+    def _shows_market(self) -> bool:
+        return self.tab == "market"
+
+    def _node(self) -> str:
+        if self._shows_market and self._party:
+            return self._party
+        return self.run.model.info.nodes[self._selected_row].id
+
+    @property
+    def _selected_row(self) -> int:
+        # After a rewind, a selected newcomer may not exist yet.
+        return min(self._selected, len(self.run.model.info.nodes) - 1)
+
+    def select(self, step: int) -> None:
+        """Selects the next (1) or previous (-1) validator or party."""
+        if not self._shows_market:
+            self._selected = (self._selected_row + step) % len(self.run.model.info.nodes)
+        elif clients := list(self.scene().market.parties):
+            self._party = clients[(clients.index(self._party) + step) % len(clients)]
+
+    def select_block(self, step: int) -> None:
+        """Shows the next (1) or previous (-1) ballot. After the last, the table follows the run."""
+        ballot, places = self.scene().ballot, self.run.model.ballots.places()
+        if ballot is None:
+            self.say("no block has been proposed yet")
+            return
+        index = max(0, places.index((ballot.block.sequence, ballot.view)) + step)
+        self._chosen = places[index] if index < len(places) else None
+
+    def open_block(self) -> None:
+        """Opens the selected block, or else the newest final one; closes an opened block."""
+        model = self.run.model
+        height = self._chosen[0] if self._chosen and not self._shows_market else model.height
+        self._opened = next((block for block in model.blocks if block.height == height), None)
+        if self._opened or self._overlay == "block":
+            self.toggle("block")
+        elif height > model.height or not height:
+            self.say(f"block {height or 1} is not final yet")
+        else:
+            self.say(f"block {height} is too old: open it after the run with chainsim show")
+
+    def open_receipt(self) -> None:
+        """Opens the block that decided the latest typed verb."""
+        if block := commands.receipt_block(self.run):
+            self._opened = block
+            self.toggle("block")
+        else:
+            self.say("no typed verb has a block yet")
+
+    def _open_neighbour(self, step: int) -> None:
+        """Opens the next (1) or previous (-1) of the recent blocks."""
+        assert self._opened is not None
+        for block in list(self.run.model.blocks)[::step]:
+            if (block.height - self._opened.height) * step > 0:
+                self._opened, self._page = block, 0
+                return
+        self.say("no later block is final yet" if step > 0 else "no earlier block is kept")
+
+    def switch_view(self) -> None:
+        """Changes to the next of the run's views."""
+        self.tab, self._overlay = self.run.model.info.tab_after(self.tab), ""
+        self._history.forget(0)
+
+    def scroll(self, lines: int) -> None:
+        """Scrolls the event log towards older events, or newer ones if ``lines`` is negative."""
+        self._log_back = max(0, self._log_back + lines)
+
+    def toggle(self, overlay: str) -> None:
+        """Opens or closes the ``help``, ``detail`` or ``block`` overlay."""
+        self._overlay, self._page = "" if self._overlay == overlay else overlay, 0
+
+    def frame(self, width: int, height: int) -> list[Cell]:
+        """Renders a frame as rows with their screen positions."""
+        smallest = layout.SMALLEST
+        if width < smallest[0] or height < smallest[1]:
+            words = f"too small: {width}x{height}, {smallest[0]}x{smallest[1]} is needed"
+            return [(0, 0, width, ((words, ""),))]
+        scene = self.scene(receipts=max(1, height // ROWS_PER_RECEIPT))
+        bottom = footer(scene, width)[1 - height :]
+        goal = self.run.goal
+        if not self._overlay and goal is not None and goal.back:
+            before = self._history.nearest(goal.at_us, (width, height))
+            if before is not None:
+                preview = self._rewind_preview(*before, scene, width)
+                return _with_footer(preview, bottom, width, height)
+        top = [*header(scene, width), *status(scene, width, height)]
+        found: list[Cell] = [(0, y, width, one) for y, one in enumerate(top)]
+        # A prompt covers the panels, so that they keep their place when it opens.
+        closed = footer(replace(scene, prompt=None), width) if scene.prompt else bottom
+        end = min(height - 1, max(height - len(closed), len(top) + MIN_PANEL_ROWS))
+        for place in layout.arrange(width, range(len(top), end), scene, self._overlay):
+            rows = place.rows or self._rows(place.panel, scene, place.width, place.height)
+            found += [(place.x, y, place.width, one) for y, one in enumerate(rows, place.y)]
+        if not self._overlay and goal is None:
+            self._history.keep(scene.now_us, (width, height), found.copy())
+        return _with_footer(found, bottom, width, height)
+
+    def _rewind_preview(
+        self, at_us: int, frame: list[Cell], scene: Scene, width: int
+    ) -> list[Cell]:
+        """Shows a cached frame of time ``at_us`` while the run is re-executed up to that time."""
+        clock = scene.info.clock
+        words = f" {scene.info.scenario}  ◀◀ as it was at {clock.at(at_us)}  "
+        words += f"executing again: {clock.at(scene.now_us)}"
+        top: Cell = (0, 0, width, row(span(cells(words, width), "bar")))
+        return [top, *(cell for cell in frame if cell[1])]
+
+    def _rows(self, panel: str, scene: Scene, width: int, height: int) -> list[Row]:
+        if panel in panels.PANELS:
+            return self._panels.draw(panel, scene, width, height)
+        if panel == "detail":
+            rows = detail(self.run.simulation.world, scene.info, self._node(), width, height)
+        elif panel == "block" and self._opened is not None:
+            rows = self._panels.opened(scene, self._opened, width, height, self._page)
+        elif panel == "menu":
+            rows = menu_rows(self._menu, shown_node(self._node()), width, height, self._page)
+        else:
+            rows = help_rows(self._keys, width, height, self._page, scene.info.protocol)
+        return rows[:height] + [()] * (height - len(rows))
+
+    def scene(self, receipts: int = 1) -> Scene:
+        """Collects the run state and UI state that the panels need to draw the current frame."""
+        run, player = self.run, self.player
+        probe = take_probe(run.simulation.world)
+        voting, margin = run.voting, self._collector.margin(run, probe)
+        running = [node.id for node in probe.nodes if node.up]
+        sides = groups(running, voting.links.dead_at(run.now_us), voting.committee)
+        apart = cut_off(sides, voting.committee).difference(margin.taking_part)
+        service, is_idle = run.service(), player.idle()
+        has_figures = run.over or self.tab == "consensus"
+        reading = self._collector.reading(run, is_idle=is_idle, is_shown=has_figures)
+        verdict = statements(run.result) if run.result else []
+        verdict += [self._replay(run)] if self._replay else []
+        message = self._message if wall_clock.now_ns() < self._message_until_ns else ""
+        fork = self._collector.fork(run, is_idle=is_idle)
+        return Scene(
+            info=run.model.info,
+            model=run.model,
+            probe=probe,
+            unable={node.id: voting.inability(node.id) for node in probe.nodes},
+            margin=margin,
+            groups=sides,
+            cut_off=apart,
+            ledger=self._collector.ledger_status(run),
+            properties=properties(run),
+            service=service,
+            reading=reading,
+            figures=reading.rows(service),
+            now_us=run.now_us,
+            mode=player.mode(),
+            speed="in real time" if run.REAL else show_speed(player.pace.speed),
+            stretch="waiting for you" if self.holds_clock() else player.stretch,
+            read_market=lambda: self._collector.market(run).for_frame(is_idle=is_idle),
+            read_register=lambda: self._registers.for_frame(run, fork, is_idle=is_idle),
+            tab=self.tab,
+            party=self._party,
+            selected=-1 if self._shows_market else self._selected_row,
+            chosen=self._chosen,
+            fork=fork,
+            kept_out=tuple(run.simulation.measurement.service.censors.kept_out()),
+            filter=self._filter,
+            log_back=self._log_back,
+            footer=message,
+            prompt=self._prompt,
+            receipts=commands.receipts(run, receipts, is_paused=not player.playing),
+            verdict=tuple(verdict),
+            breakpoint=player.breakpoint,
+            recorded=self.recorded,
+            real=run.REAL,
+        )
+
+
+def _with_footer(frame: list[Cell], rows: list[Row], width: int, height: int) -> list[Cell]:
+    """Puts the footer's rows at the bottom of a frame, over any others."""
+    top = height - len(rows)
+    below = [(0, y, width, one) for y, one in enumerate(rows, top)]
+    return [cell for cell in frame if cell[1] < top] + below

@@ -1,0 +1,249 @@
+"""Places the panels according to the terminal size.
+
+There is one column up to 109 cells, two up to 169, and three beyond. The table of votes stands
+above the first two. Earlier panels in a column get their preferred height first; the panel marked
+``GROWS`` takes the remaining rows. The programme view and the market view have one column, and from
+160 cells on the consensus panels beside it.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+
+from chainsim.dashboard.drawing.rows import Row
+from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.panels.flow import fault_rows
+from chainsim.dashboard.panels.market import overdue_height
+from chainsim.dashboard.panels.programme import licences
+from chainsim.dashboard.panels.votes import table_rows, votes
+
+SMALLEST: Final = (40, 10)
+"""Minimum usable terminal size: (columns, rows)."""
+TWO_COLUMNS: Final = 110
+THREE_COLUMNS: Final = 170
+BOTH_VIEWS: Final = 160
+MIN_TABLE_ROWS: Final = 14
+"""The height that the table of votes may take even if that is over half of the screen."""
+TALL: Final = 30
+"""From this many rows for panels on, the blocks stand in the wider of two columns."""
+MAX_LISTED: Final = 7
+"""A low programme view has rows for this many validators."""
+MIN_LIST_ROWS: Final = 12
+"""The rows that the holdings, the due items and the deals need together."""
+GROWS: Final = 0
+
+
+class Place(msgspec.Struct, frozen=True):
+    """A panel's rectangle, from the top left cell (0, 0)."""
+
+    panel: str
+    x: int
+    y: int
+    width: int
+    height: int
+    rows: tuple[Row, ...] | None = None
+    """The content, if it had to be drawn to find the height."""
+
+
+PanelSize = tuple[str, int, int]
+"""(panel name, preferred height including the title or GROWS, minimum height)"""
+
+
+def arrange(width: int, lines: range, scene: Scene, overlay: str = "") -> list[Place]:
+    """The rectangles of all panels on the ``lines`` between the top lines and the footer.
+
+    ``overlay`` replaces every panel.
+    """
+    top, rows = lines.start, len(lines)
+    if overlay:
+        return [Place(overlay, 0, top, width, rows)]
+    if scene.shows_market and width < BOTH_VIEWS:
+        return _column(_market(scene, width, rows), 0, top, width, rows)
+    if scene.tab == "programme" and width < BOTH_VIEWS:
+        return _narrow_programme(scene, width, lines)
+    if scene.tab != "consensus":
+        right = max(79, width * 45 // 100)
+        left = width - right - 1
+        sizes = _market(scene, left, rows) if scene.shows_market else _programme(scene, left, rows)
+        places = _column(sizes, 0, top, left, rows)
+        return places + _below_table(scene, left + 1, lines, [(_consensus(scene, rows), right)])
+    if width < TWO_COLUMNS:
+        return _below_table(scene, 0, lines, [(_single(scene, rows), width)])
+    if width < THREE_COLUMNS:
+        left = max(69, width * 3 // 5)
+        columns = [(_left(scene, rows), left), (_right(scene, rows), width - left - 1)]
+        return _below_table(scene, 0, lines, columns)
+    left, middle = width * 45 // 100, width * 27 // 100
+    columns = [
+        ([*_branches(scene), ("log", GROWS, 4), _chain(rows)], left),
+        (_middle(scene), middle),
+    ]
+    x = left + middle + 2
+    places = _column(_far_right(scene), x, top, width - x, rows)
+    return _below_table(scene, 0, lines, columns) + places
+
+
+def _below_table(
+    scene: Scene, x: int, lines: range, columns: list[tuple[list[PanelSize], int]]
+) -> list[Place]:
+    """Places the table of votes, and below it columns of panels, each with its width."""
+    width = sum(wide + 1 for _, wide in columns) - 1
+    # The table joins rows to make room for a fork's branches and the first balance in dispute.
+    space = len(lines) - sum(min(wanted, minimum + 2) for _, wanted, minimum in _branches(scene))
+    space = min(space, max(len(lines) // 2, MIN_TABLE_ROWS))
+    table = votes(scene, width, space)[: len(lines)]
+    if not scene.fork:
+        table += [()] * (min(space, table_rows(scene)) - len(table))
+    places = [Place("votes", x, lines.start, width, len(table), tuple(table))]
+    for sizes, wide in columns:
+        places += _column(sizes, x, lines.start + len(table), wide, len(lines) - len(table))
+        x += wide + 1
+    return places
+
+
+def _column(sizes: list[PanelSize], x: int, y: int, width: int, rows: int) -> list[Place]:
+    """Stacks panels vertically, omitting those that don't fit."""
+    heights: dict[str, int] = {}
+    for panel, _, minimum in sizes:
+        if sum(heights.values()) + minimum <= rows:
+            heights[panel] = minimum
+    shown = [size for size in sizes if size[0] in heights]
+    for panel, wanted, minimum in shown:
+        if wanted != GROWS:
+            heights[panel] += min(rows - sum(heights.values()), wanted - minimum)
+    if shown:
+        growing = next((panel for panel, wanted, _ in shown if wanted == GROWS), shown[-1][0])
+        heights[growing] += rows - sum(heights.values())
+    places = []
+    for panel, height in heights.items():
+        places.append(Place(panel, x, y, width, height))
+        y += height
+    return places
+
+
+def _narrow_programme(scene: Scene, width: int, lines: range) -> list[Place]:
+    """Places the table of votes, and below it the panels of the programme view."""
+    if scene.fork:
+        return _below_table(scene, 0, lines, [([*_branches(scene), ("deals", GROWS, 3)], width)])
+    is_brief = scene.is_calm and len(lines) < TALL and not scene.chosen
+    space = 2 + min(len(scene.info.nodes), MAX_LISTED) if is_brief else table_rows(scene)
+    space = min(space, MIN_TABLE_ROWS, len(lines) - 4)  # the cap and one entry stay in sight
+    table = votes(scene, width, space, with_totals=not is_brief)[: len(lines)]
+    table += [()] * (space - len(table))
+    rows = len(lines) - len(table)
+    sizes = _programme(scene, width, rows, "log" if scene.filter or scene.log_back else "deals")
+    below = _column(sizes, 0, lines.start + len(table), width, rows)
+    return [Place("votes", 0, lines.start, width, len(table), tuple(table)), *below]
+
+
+def _programme(scene: Scene, width: int, rows: int, activity: str = "deals") -> list[PanelSize]:
+    """The panels of the programme view. The programme gives way to what is overdue."""
+    held = scene.market.held
+    is_stuck = bool(held) and (held[0].is_overdue or not scene.is_calm)
+    whole = 2 + len(scene.register.groups) + len(licences(scene, width))
+    if rows - whole < MIN_LIST_ROWS:
+        height = min(whole, rows - 2)
+        if is_stuck or height < min(whole, 4):  # a cut table needs four rows to show a token
+            height = 1
+        return [("programme", height, height), ("due" if is_stuck else activity, GROWS, 2)]
+    return [
+        ("programme", whole, whole),
+        ("holdings", 3 + min(len(scene.register.parties), rows // 4), 5),
+        ("due", rows // 4 if held else 3, 3),
+        (activity, GROWS, 4),
+        ("day", 2, 2),
+    ]
+
+
+def _market(scene: Scene, width: int, rows: int) -> list[PanelSize]:
+    """The panels of the market view. The list of what is due grows while items wait."""
+    # Overdue items displace all else but the selected party, on which the keys act.
+    needed = max(3, min(1 + overdue_height(scene, width, rows), rows - 2))
+    wanted = max(needed + 2, rows // 3) if scene.market.held else max(needed, rows // 5)
+    activity = [("activity", GROWS, 4)] if rows - needed >= 4 + 2 else []
+    return [
+        ("due", wanted, needed),
+        *activity,
+        ("parties", 1 + max(1, min(len(scene.market.parties), rows // 5)), 2),
+        ("day", rows // 4 if rows >= 28 else 3, 2),
+    ]
+
+
+def _branches(scene: Scene) -> list[PanelSize]:
+    """The panel of a fork's branches, if there is a fork."""
+    if scene.fork is None:
+        return []
+    account = scene.fork_account()
+    drawing = 1 + len(account.branches)
+    return [("branches", drawing + max(1, len(account.balances)), drawing)]
+
+
+def _chain(rows: int) -> PanelSize:
+    """The panel of blocks, which shares with the events what votes, faults and finality leave."""
+    return "chain", max(4, (rows - 16) // 2), 4
+
+
+def _consensus(scene: Scene, rows: int) -> list[PanelSize]:
+    """The consensus panels that stand beside the market view."""
+    n = len(scene.info.nodes)
+    return [
+        *_branches(scene),
+        ("timeline", 2 + fault_rows(scene), 3),
+        _folded_checks(scene),
+        ("log", GROWS, 5),
+        ("network", n + 5, n + 5),
+        ("chain", max(4, rows // 5), 4),
+    ]
+
+
+def _folded_checks(scene: Scene) -> PanelSize:
+    """One row for all passing checks, and four for each violated one."""
+    return "properties", 2 + 4 * sum(bool(check.breaches) for check in scene.properties), 2
+
+
+def _single(scene: Scene, rows: int) -> list[PanelSize]:
+    """The panels and their heights in the one-column layout; more ``rows`` allow more panels."""
+    n = len(scene.info.nodes)
+    if scene.fork and rows <= 24:  # the balances in dispute matter more than the events
+        return _branches(scene)
+    # One column has no room for both, so the blocks replace the events while one is selected.
+    sizes = [*_branches(scene), ("chain" if scene.chosen else "log", GROWS, 2)]
+    if rows > 24:
+        sizes[-1:-1] = [("timeline", 2 + fault_rows(scene), 3), ("money", 9, 4)]
+    if rows > 40:
+        sizes[-1:-1] = [("network", n + 5, n + 5), ("finality", 5, 5)]
+    return sizes
+
+
+def _left(scene: Scene, rows: int) -> list[PanelSize]:
+    faults = ("timeline", 2 + fault_rows(scene), 3)
+    blocks = [_chain(rows)] if rows >= TALL else []
+    return [*_branches(scene), faults, ("log", GROWS, 4), *blocks, ("finality", 5, 5)]
+
+
+def _right(scene: Scene, rows: int) -> list[PanelSize]:
+    n = len(scene.info.nodes)
+    lower = [("money", 10, 5), ("properties", 5, 3)]
+    if scene.info.has_market:
+        lower = [("money", GROWS, 5), _folded_checks(scene)]
+    if rows < TALL:
+        lower.append(("chain", 4 if scene.info.has_market else GROWS, 3))
+    return [("network", n + 5, min(n + 5, 10)), *lower]
+
+
+def _middle(scene: Scene) -> list[PanelSize]:
+    n = len(scene.info.nodes)
+    lower = [("activity", GROWS, 4)] if scene.info.has_market else []
+    return [
+        ("network", n + 5, min(n + 5, 12)),
+        ("timeline", 3 + fault_rows(scene), 3),
+        ("finality", 6, 5),
+        *lower,
+    ]
+
+
+def _far_right(scene: Scene) -> list[PanelSize]:
+    listed = ("properties", 1 + max(3, len(scene.properties)), 4)
+    return [_folded_checks(scene) if scene.info.has_market else listed, ("money", GROWS, 10)]

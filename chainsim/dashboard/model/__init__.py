@@ -1,0 +1,1 @@
+"""Collects what the dashboard knows about a run into the ``Scene`` of a frame."""

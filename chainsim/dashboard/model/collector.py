@@ -1,0 +1,87 @@
+"""Collects the parts of a scene that are too expensive to read for every frame."""
+
+from __future__ import annotations
+
+import msgspec
+
+from chainsim.dashboard.model.margin import Margin, margin
+from chainsim.dashboard.model.market.reader import MarketReader
+from chainsim.dashboard.model.money import LedgerStatus, ledger_status
+from chainsim.dashboard.model.probe import Probe
+from chainsim.dashboard.model.readings import Reading
+from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.results.fork.values import Fork
+
+
+class Collector:
+    """Computes and caches a scene's expensive parts: quorum margin, ledger status and figures."""
+
+    def __init__(self) -> None:
+        self._status = LedgerStatus()
+        self._status_of: tuple[int, int] = (-1, -1)
+        self._margin_of: tuple[object, ...] = ()
+        self._margin: Margin | None = None
+        self._reading: Reading | None = None
+        self._market: MarketReader | None = None
+        self._fork: Fork | None = None
+        self._fork_of: tuple[int, ...] = ()
+
+    def margin(self, run: LiveRun, probe: Probe) -> Margin:
+        """The number of further failures of honest validators that the quorum can survive."""
+        voting = run.voting
+        committee, cut = voting.committee, voting.lost_links(run.now_us)
+        byzantine = {node.id for node in probe.nodes if node.byzantine}
+        with_byzantine = [id_ for id_ in committee.ids if id_ not in voting.out]
+        running = [id_ for id_ in with_byzantine if id_ not in byzantine]
+        key = (running, with_byzantine, cut, committee)
+        if self._margin is None or key != self._margin_of:
+            known = {node.id: node.role for node in run.model.info.nodes}
+            roles = {id_: known.get(id_, "") for id_ in committee.ids}
+            found = margin(roles, running, cut, committee.fault_bound, gossip=voting.gossip)
+            if found.halted:
+                best = margin(
+                    roles, with_byzantine, cut, committee.fault_bound, gossip=voting.gossip
+                )
+                found = (
+                    best if best.halted else msgspec.structs.replace(found, needs_byzantine=True)
+                )
+            self._margin, self._margin_of = found, key
+        return self._margin
+
+    def ledger_status(self, run: LiveRun) -> LedgerStatus:
+        """The ledger's status, read again only after a new block or a re-execution."""
+        key = (run.executions, run.model.height)
+        if key != self._status_of:
+            before = LedgerStatus() if key[0] != self._status_of[0] else self._status
+            self._status_of = key
+            self._status = ledger_status(run.ledger(), run.model.money.issued, before)
+        return self._status
+
+    def fork(self, run: LiveRun, *, is_idle: bool) -> Fork | None:
+        """The fork so far. Finding the culprits is slow, so a moving run is read once per new
+        block. A paused one also shows who has executed a known block since then."""
+        if run.result is not None:
+            return run.result.fork
+        forks = run.simulation.measurement.forks
+        executions = run.model.executions if is_idle else 0
+        key = (run.executions, len(forks.tree.first_seen_us), executions)
+        if key != self._fork_of:
+            self._fork, self._fork_of = forks.fork(), key
+        return self._fork
+
+    def market(self, run: LiveRun) -> MarketReader:
+        # Each execution of the run has its own log, and so has each branch that its chain takes.
+        source = run.simulation.measurement.settlements, len(run.simulation.plan)
+        if self._market is None or self._market.source != source:
+            self._market = MarketReader(run)
+        return self._market
+
+    def reading(self, run: LiveRun, *, is_idle: bool, is_shown: bool) -> Reading:
+        """The run's figures, which are measured again only if the screen shows them."""
+        if self._reading is None:
+            self._reading = Reading(run)
+        elif is_shown:
+            self._reading = self._reading.for_frame(
+                run, lambda: self.market(run).tables(), is_idle=is_idle
+            )
+        return self._reading

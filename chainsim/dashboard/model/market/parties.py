@@ -1,0 +1,60 @@
+"""The cash, the waiting payments and the connection of each party that has a client."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable
+from typing import Final, NamedTuple
+
+from chainsim.checks.money.books import Books
+from chainsim.dashboard.model.market.items import Item
+from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.results.money.summary.values import Sum
+from chainsim.results.money.table import SettlementTable
+from consensus.types import NodeId
+
+ABSENCES: Final = {"down": "down", "paused": "frozen", "cut-off": "cut off", "entry": "no entry"}
+
+
+class Party(NamedTuple):
+    """The position of one party, in one currency."""
+
+    id: str
+    cash: int
+    to_pay: Sum
+    """The overdue and waiting value that the party has to pay, whether it was sent or not."""
+    absence: str
+    """The reason why the party can't send anything, such as ``down``; empty if it is connected."""
+    debt: int = 0
+    """The credit that the party has drawn and not repaid; ``cash`` includes what is left of it."""
+    change: int = 0
+    """The growth of ``cash`` since genesis."""
+
+
+def read_parties(
+    run: LiveRun, books: Books, table: SettlementTable, held: Iterable[Item], currency: str
+) -> dict[NodeId, Party]:
+    """The parties by their clients, troubled ones first."""
+    money = run.model.money
+    balances = money.balances
+    obstacles = run.simulation.measurement.service.absences.now
+    owed: dict[str, list[int | None]] = defaultdict(list)
+    for row in (row for item in held if item.asset == currency for row in item.rows):
+        for account in row.amounts:
+            owed[table.owner(row.sides(account)[0])].append(row.value(account))
+    parties = {
+        client: Party(
+            id_,
+            sum(balances.get((account, currency), 0) for account in books.accounts_of.get(id_, ())),
+            Sum.of(owed[id_]),
+            ABSENCES.get(obstacles[client].kind, "") if client in obstacles else "",
+            books.debts[id_, currency],
+            sum(money.change(account, currency) for account in books.accounts_of.get(id_, ())),
+        )
+        for client, id_ in run.simulation.context.clients.items()
+    }
+    return dict(sorted(parties.items(), key=lambda entry: _rank(entry[1])))
+
+
+def _rank(party: Party) -> tuple[bool, int, str]:
+    return not party.absence, -party.to_pay.value, party.id

@@ -1,0 +1,209 @@
+"""Reads the state of the market for a frame, at a cost that doesn't grow with past payments."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+import msgspec
+
+from chainsim.checks.money.books import Books
+from chainsim.dashboard.model.market.day import Day, Days
+from chainsim.dashboard.model.market.items import Item, of_rows, of_steps
+from chainsim.dashboard.model.market.parties import Party, read_parties
+from chainsim.dashboard.model.market.standing import Standing, standing_of
+from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.results.measuring.tables import Tables
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.running import RunningTable, Update
+from chainsim.results.money.summary.value_date import value_date
+from chainsim.results.money.summary.values import Settlements
+from chainsim.results.money.table import SettlementTable
+from chainsim.results.money.valuation import Valuation
+from chainsim.results.transactions.request_log import RequestRow
+from chainsim.support.text.subjects import DEFINING, Subjects
+from consensus.types import NodeId
+from scenarios.plan.order import body_of
+
+ROWS_PER_FRAME: Final = 100
+"""While a run advances, the market is read so rarely that a frame averages this many rows."""
+MIN_KEPT: Final = 100
+"""The number of finished payments that are kept for display even if they are not recent."""
+
+
+class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
+    """The state of the market at one moment."""
+
+    ended: list[Item]
+    """The latest items that settled, failed or were executed, the newest first."""
+    recent_us: int
+    """The time from which ``ended`` is complete."""
+    held: list[Item]
+    """The items that have waited longer than is normal: overdue ones first, then by size."""
+    under_way: list[Item]
+    upcoming: list[Item]
+    parties: Mapping[NodeId, Party]
+    day: Day
+    currency: str
+    """The currency of ``parties`` and ``day``: that of all business, or else the home currency."""
+    money: Settlements
+    standing: Standing
+    is_late: bool
+    """Whether a settlement was late in a way that the verdict warns of."""
+    is_delayed: bool
+    extended_until_us: int | None
+    """While the day is kept open after its close: the time at which it ends at the latest."""
+    table: SettlementTable
+    steps: Mapping[int, RequestRow]
+    absent: Mapping[int, NodeId]
+    """For the steps that the dispatcher has held for an absent client: that client."""
+    books: Books
+    names: Mapping[str, str]
+    subjects: Subjects
+
+    def name(self, party: str) -> str:
+        """A party's name as in the report."""
+        return self.names.get(party, party)
+
+
+class MarketReader:
+    """Follows the market of one execution of a run."""
+
+    def __init__(self, run: LiveRun) -> None:
+        simulation, info = run.simulation, run.model.info
+        measurement = simulation.measurement
+        self.source: Final = measurement.settlements, len(simulation.plan)
+        self._run: Final = run
+        requests = measurement.requests(run.now_us)
+        self._table: Final = RunningTable(measurement.settlements, measurement.log, requests)
+        self._valuation: Final = Valuation(run.scenario, simulation.genesis)
+        day_us = info.clock.day_us if info.clock.is_real else info.duration_us + 1
+        self._currency = self._valuation.home
+        if simulation.genesis.currencies[1:]:
+            planned = measurement.settlements.read(requests, is_idle=False)
+            self._currency = planned.sole_currency or self._currency
+        self._days: Final = Days(day_us, self._currency, is_short=info.is_short)
+        self._is_late = False
+        self._is_delayed = False
+        # An upcoming step may refer to an auction or a series that is not on the ledger yet.
+        self._subjects: Final = Subjects.of(simulation.genesis)
+        for step in requests.planned:
+            if step.plan and step.type in DEFINING:
+                self._subjects.learn(body_of(step.plan))
+        self._finished: Final[deque[Item]] = deque()
+        self._market: Market | None = None
+        self._place: tuple[int, ...] = ()
+        self._frames_left = 0
+
+    def for_frame(self, *, is_idle: bool) -> Market:
+        """The market for the next frame. Unless the run ``is_idle``, it may be a few frames old."""
+        self._frames_left -= 1
+        place = (*self._run.place, self._run.result is not None)
+        is_due = self._place != place and (is_idle or self._frames_left < 0)
+        if self._market is None or is_due:
+            self._market, self._place = self._read(), place
+            size = sum(len(row.amounts) for row in self._market.table.rows)
+            self._frames_left = max(size, len(self._market.steps)) // ROWS_PER_FRAME
+        return self._market
+
+    def tables(self) -> Tables:
+        """The run's tables at present, without judging its finished payments again."""
+        now_us, table = self._run.now_us, self.for_frame(is_idle=True).table
+        rows = [*self._table.finished, *table.rows]
+        return Tables(
+            requests=self._run.simulation.measurement.requests(now_us),
+            settlements=msgspec.structs.replace(table, rows=rows),
+            value_date=value_date(rows, table.clock, now_us, table.decimals),
+        )
+
+    def _read(self) -> Market:
+        run, suite, now_us = self._run, self._run.simulation.suite, self._run.now_us
+        assert suite.audit is not None
+        suite.catch_up()
+        finished_rows, table, steps, money = self._update()
+        self._note_delays((*finished_rows, *table.rows))
+        finished = list(of_rows(finished_rows, steps, self._valuation))
+        items = list(of_rows(table.rows, steps, self._valuation))
+        items += of_steps(steps, (*finished, *items))
+        recent_us = max(0, now_us // self._days.interval_us - 2) * self._days.interval_us
+        self._keep(finished, recent_us)
+        ended, held, under_way, upcoming = [], [], [], []
+        for item in items:
+            waited_us = 0 if item.planned_us is None else now_us - item.planned_us
+            if item.ended_us is not None:
+                ended.append(item)
+            elif item.is_overdue or waited_us > table.tolerance_us:
+                held.append(item)
+            elif item.is_routine:
+                continue
+            elif item.planned_us is not None and item.planned_us <= now_us:
+                under_way.append(item._replace(is_under_way=True))
+            else:
+                upcoming.append(item)
+        shown = [*self._finished, *(item for item in ended if not item.is_routine)]
+        return Market(
+            ended=sorted(shown, key=_ended_us, reverse=True),
+            recent_us=recent_us,
+            held=sorted(held, key=lambda item: (not item.is_overdue, -item.worth)),
+            under_way=sorted(under_way, key=lambda item: -item.worth),
+            upcoming=sorted(upcoming, key=lambda item: (item.planned_us is None, item.planned_us)),
+            parties=read_parties(run, suite.audit.books, table, held, self._currency),
+            currency=self._currency,
+            day=self._days.today(min(now_us, run.scenario.duration - 1), ended + held + under_way),
+            money=money,
+            standing=standing_of(money, held, is_over=run.over),
+            is_late=self._is_late,
+            is_delayed=self._is_delayed,
+            extended_until_us=None if run.over else _extended_until_us(table),
+            table=table,
+            steps=steps,
+            absent=run.simulation.measurement.log.absent,
+            books=suite.audit.books,
+            names=run.model.info.parties,
+            subjects=self._subjects,
+        )
+
+    def _update(self) -> Update:
+        result = self._run.result
+        if result is None:
+            return self._table.read(self._run.now_us)
+        # A run goes on after its figures are taken, so only the summary's table agrees with them.
+        self._finished.clear()
+        self._days.clear()
+        tables = result.measures.tables
+        steps = dict(enumerate(tables.requests.planned))
+        return Update([], tables.settlements, steps, result.money)
+
+    def _note_delays(self, rows: Iterable[Movement]) -> None:
+        # Even a healthy network carries some transfers past the end of a compressed day.
+        is_real = self._run.model.info.clock.is_real or self._run.scenario.calendar.hours
+        for row in rows:
+            if is_real or row.is_owed:
+                self._is_late |= row.outcome == "late"
+                self._is_delayed |= row.is_delayed
+
+    def _keep(self, finished: list[Item], recent_us: int) -> None:
+        """Counts newly finished payments, and forgets those that are too old to be shown."""
+        self._days.add(finished)
+        self._finished.extend(sorted(finished, key=_ended_us))
+        while len(self._finished) > MIN_KEPT and _ended_us(self._finished[0]) < recent_us:
+            self._finished.popleft()
+
+
+def _extended_until_us(table: SettlementTable) -> int | None:
+    clock = table.clock
+    for row in table.rows:
+        overtime = row.due.overtime
+        if (
+            clock.hours
+            and overtime
+            and row.outcome == "open"
+            and overtime.close_us <= table.until_us
+        ):
+            return clock.hours.extended(overtime.close_us, clock.extension_us)
+    return None
+
+
+def _ended_us(item: Item) -> int:
+    return item.ended_us or 0

@@ -1,0 +1,42 @@
+"""The value of a run's settlements in each state, which all views of the dashboard show."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Literal
+
+from chainsim.dashboard.model.market.items import Item, by_asset
+from chainsim.results.money.summary.values import Settlements, Sum
+
+State = Literal["on_time", "late", "failed", "overdue", "held", "open"]
+"""The summary's columns. Until the run ends, what can still settle is told apart: ``overdue`` is
+taken out of ``failed``, and ``held`` out of ``open``."""
+
+Standing = Mapping[State, Mapping[str, Sum]]
+"""The value by state and asset. Each settlement counts in exactly one state."""
+
+
+def waiting_state(item: Item, *, is_over: bool) -> State:
+    """The state of an item that has waited longer than is normal."""
+    if is_over:
+        return "failed" if item.is_overdue else "open"
+    return "overdue" if item.is_overdue else "held"
+
+
+def standing_of(money: Settlements, waiting: Sequence[Item], *, is_over: bool) -> Standing:
+    """Splits the totals of a run, given the items that have waited longer than is normal."""
+
+    def value(state: State) -> dict[str, Sum]:
+        return by_asset(item for item in waiting if waiting_state(item, is_over=is_over) == state)
+
+    overdue = value("overdue")
+    held = value("held")
+    lines = money.totals
+    return {
+        "overdue": overdue,
+        "failed": {line.asset: line.failed - overdue[line.asset] for line in lines},
+        "held": held,
+        "late": {line.asset: line.late for line in lines},
+        "on_time": {line.asset: line.on_time for line in lines},
+        "open": {line.asset: line.open - held[line.asset] for line in lines},
+    }

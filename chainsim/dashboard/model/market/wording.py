@@ -1,0 +1,171 @@
+"""Describes the items of the market view, with the amounts and names of the report."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from chainsim.dashboard.model.market.items import Item, by_asset
+from chainsim.dashboard.model.market.reader import Market
+from chainsim.dashboard.model.market.standing import State
+from chainsim.results.money.summary import row_wording, wording
+from chainsim.results.money.summary.subjects import summarise
+from chainsim.results.story.names import party_of
+from chainsim.results.transactions.request_log import RequestRow
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import long_duration, plural
+from chainsim.support.text.refusals import REFUSALS
+from chainsim.support.text.scales import spoken
+from chainsim.support.text.transactions import transaction_line
+from nodes.ledger.values.codes import OK
+from scenarios.plan.order import body_of
+from scenarios.verbs.spec import NEEDLESS
+
+LABELS: Final[dict[State, str]] = {
+    "overdue": "overdue",
+    "failed": "failed",
+    # Only a comparison with the run without faults shows which part of this they have "held up".
+    "held": "waiting",
+    "late": "late",
+    "on_time": "on time",
+    "open": "open",
+}
+
+
+def value(market: Market, items: Iterable[Item]) -> str:
+    """The rounded value of some items; empty if they move none."""
+    return wording.in_assets(market.money, by_asset(items))
+
+
+def harm(market: Market) -> str:
+    """The value that is overdue, has failed, waits or was late; empty if there is none."""
+    states: list[State] = ["overdue", "failed", "held"]
+    if market.is_late:
+        states.append("late")
+    amounts = {state: wording.in_assets(market.money, market.standing[state]) for state in states}
+    return "; ".join(f"{amount} {LABELS[state]}" for state, amount in amounts.items() if amount)
+
+
+def totals(market: Market, asset: str, *, is_exact: bool) -> Iterator[str]:
+    """Yields a phrase for each state that has settlements in an asset: ``2 late (5.00 EUR)``."""
+    for state, sums in market.standing.items():
+        if part := sums.get(asset):
+            worth = wording.value(market.money, part, asset, is_exact=is_exact)
+            yield f"{part.count:,} {LABELS[state]} ({worth})"
+
+
+def subject(market: Market, item: Item) -> str:
+    """Names an item: ``Bank A to Bank C``, ``auction pib-51`` or ``coupon 4 of PIB-5Y``."""
+    if not item.rows:
+        assert item.step is not None
+        return _step(market, item.step)
+    row = item.rows[0]
+    if row.is_urgent:
+        return f"urgent, {_sides(market, item)}"
+    if row.kind in ("payment", "transfer"):
+        return _sides(market, item)
+    if row.kind == "auction":
+        return f"auction {row.reference} (face value)"
+    if row.kind == "allotment" and row.reference in market.books.auctions:
+        return f"auction {row.reference}"
+    if row.kind in ("trade", "mint", "burn", "seizure"):
+        return f"{row.kind}, {_sides(market, item)}"
+    return row_wording.subject(summarise(item.rows, market.table.clock.day_us).totals[0])
+
+
+def _owners(market: Market, item: Item, side: int) -> str:
+    """Names an item's payers (side 0) or payees (side 1)."""
+    accounts = (row.sides(account)[side] for row in item.rows for account in row.amounts)
+    return listed(first_few(market.name(market.table.owner(account)) for account in accounts))
+
+
+def _sides(market: Market, item: Item) -> str:
+    return " to ".join(filter(None, (_owners(market, item, 0), _owners(market, item, 1))))
+
+
+def _step(market: Market, step: RequestRow) -> str:
+    sender = party_of(step.client)
+    if step.plan is None:
+        return f"{market.name(sender)} sends {step.type}"
+    body, name = body_of(step.plan), market.name(sender)
+    return transaction_line(sender, body, market.subjects, is_accepted=step.succeeded, name=name)
+
+
+def result(market: Market, item: Item) -> tuple[str, str]:
+    """The (text, style) that tells how an item ended."""
+    if not item.rows:
+        assert item.step is not None
+        if item.step.code == OK and not item.step.succeeded:
+            return "not in the chain", "warn"
+        if item.step.reason == NEEDLESS:
+            return "not needed", "dim"
+        refusal = f"refused ({item.step.code or item.step.reason})"
+        return ("accepted", "ok") if item.step.succeeded else (refusal, "bad")
+    row = item.rows[0]
+    if row.settled_us is None:
+        payers = f" for {_owners(market, item, 0)}" if row.kind == "allotment" else ""
+        return (
+            f"{row_wording.LABELS[row.outcome]}{payers}: {REFUSALS.get(row.reason, row.reason)}",
+            "bad",
+        )
+    if row.outcome == "late":
+        return f"settled {long_duration(row.lateness.us)} late", "warn"
+    if row.due.overtime:
+        return "settled in the extended day", "warn"
+    if row.is_delayed:
+        return f"settled, delayed {long_duration(row.delay_us or 0)}", "warn"
+    return "settled", "ok"
+
+
+def obstacle(market: Market, item: Item) -> str:
+    """Tells whom or what a waiting item waits for."""
+    step = item.step
+    if step is None or step.due_us > market.table.until_us:
+        attempt = item.rows[0].plan.attempt
+        return (
+            f"refused ({attempt.code})" if attempt and attempt.code else "no attempt is under way"
+        )
+    if step.succeeded and item.rows[0].kind == "payment":
+        return f"queued until {_owners(market, item, 0)} can pay"
+    if step.succeeded:
+        return "accepted, not yet settled"
+    if step.is_faked:
+        return "falsely confirmed"
+    if step.code == OK:
+        return "not in the chain"
+    if step.code or step.reason:
+        return f"refused ({step.code or step.reason})"
+    for earlier in _awaited(market, step):
+        absent = "" if earlier.step is None else market.absent.get(earlier.step, "")
+        for client in (earlier.client, absent):
+            if (party := market.parties.get(client)) and party.absence:
+                return f"waits for {market.name(party.id)} ({party.absence})"
+        if earlier.offered_us is not None and earlier.open:
+            return "waits for the validators"
+    return "waits for an earlier step"
+
+
+def _awaited(market: Market, step: RequestRow) -> Iterator[RequestRow]:
+    """Yields a step, the unfinished step for which the dispatcher holds it, and so on."""
+    seen = set()
+    while step.open and step.step not in seen:
+        yield step
+        seen.add(step.step)
+        step = step if step.waited_for is None else market.steps.get(step.waited_for, step)
+
+
+def sales(market: Market) -> Iterator[str]:
+    """Yields the state of each auction and offer that has opened and not yet settled."""
+    decimals = market.table.decimals
+    for id_, auction in market.books.auctions.items():
+        if auction.status != "settled":
+            target = spoken(auction.target, auction.opened.currency, decimals=decimals)
+            bids = plural(len(auction.entries), "bid")
+            yield f"auction {id_} is {auction.status}: {bids}, target {target}, due {auction.due}"
+    for id_, offer in market.books.offers.items():
+        if offer.status in ("OPEN", "CLOSED"):
+            demand, size = (
+                spoken(face, offer.opened.currency, decimals=decimals)
+                for face in (offer.demand, offer.terms.amount.amount)
+            )
+            yield f"offer {id_} is {offer.status.lower()}: {demand} ordered of {size}"

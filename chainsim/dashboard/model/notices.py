@@ -1,0 +1,29 @@
+"""Announces each change of a licence or of the validator set once in the event log."""
+
+from __future__ import annotations
+
+from chainsim.dashboard.model.facts import RunInfo
+from chainsim.results.story.permissions import licence_template, seats_clause
+from chainsim.results.summary_parts.highlight_values import LicenceChange, Reconfiguration
+from chainsim.support.text.prose import listed
+from chainsim.trace.records import Record
+
+
+class Notice(Record, frozen=True, tag="notice"):
+    """A line of the event log that sums up several trace records."""
+
+    text: str
+
+
+def of_licence(change: LicenceChange, info: RunInfo) -> Notice:
+    """The log's line on a change of licence."""
+    firm = info.party_names.get(change.party, change.party)
+    return Notice(change.at_us, "", licence_template(change).format(firm))
+
+
+def of_seats(change: Reconfiguration, info: RunInfo) -> Notice:
+    """The log's line on a new validator set, with its quorum."""
+    if not (change.joined or change.left):
+        return Notice(change.at_us, "", "the validators' new keys are in force")
+    what = seats_clause(change, lambda ids: listed([info.name(id_) for id_ in ids]))
+    return Notice(change.at_us, "", f"{what}: quorum {change.quorum} of {change.size}")

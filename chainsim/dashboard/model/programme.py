@@ -1,0 +1,89 @@
+"""Reads the programme and its holders from a live ledger, with the values of ``chainsim show``."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from typing import Final
+
+from chainsim.chain.browse.programme import Token, class_of, programme_of
+from chainsim.chain.state import LedgerState
+from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.results.fork.values import Fork
+from nodes.ledger.execution import Ledger
+from nodes.ledger.store import kinds
+from nodes.validator import Validator
+
+MAX_SERIES: Final = 5
+"""A programme with more series is shown by class."""
+ENTRIES_PER_FRAME: Final = 500
+"""While a run advances, its ledger is scanned so rarely that a frame averages this many entries."""
+
+
+class Register:
+    """The programme after one block, and the holdings of each party."""
+
+    def __init__(self, ledger: Ledger) -> None:
+        state = LedgerState.of(ledger)
+        self.programme: Final = programme_of(state)
+        self.series: Final = {each.id: each for each in state.entries(kinds.SERIES).values()}
+        self.parties: Final = {each.id: each for each in state.entries(kinds.PARTY).values()}
+        self.holdings: Final[dict[str, Counter[str]]] = {id_: Counter() for id_ in self.parties}
+        """The minor units in all of a party's accounts, by party and asset."""
+        accounts = state.entries(kinds.ACCOUNT)
+        for (_, account, asset), balance in state.entries(kinds.BALANCE).items():
+            self.holdings[accounts[kinds.ACCOUNT, account].owner][asset] += balance.total
+        self.cash_accounts: Final = {
+            each.id: each.cash_account for each in ledger.genesis.accounts if each.cash_account
+        }
+        classes = defaultdict(list)
+        for token in self.programme.tokens:
+            classes[class_of(self.series[token.id])].append(token)
+        self.groups: Final[dict[str, list[Token]]] = {}
+        """The tokens of each row of the table, by their id or class. Debt comes first."""
+        for name in sorted(classes, key=lambda name: (name == "commodity", name)):
+            if len(self.series) > MAX_SERIES:
+                self.groups[name] = classes[name]
+            else:
+                self.groups.update({token.id: [token] for token in classes[name]})
+
+    def can_add(self, tokens: list[Token]) -> bool:
+        """Whether quantities have a sum. Those of two currencies or two commodities have none."""
+        return len({(token.unit, self.series[token.id].metal) for token in tokens}) == 1
+
+    def held(self, party: str, tokens: list[Token]) -> list[int]:
+        """A party's holdings of those tokens of which it has any."""
+        own = self.holdings[party]
+        return [own[token.id] for token in tokens if token.id in own]
+
+
+def _on_measured_branch(run: LiveRun, fork: Fork) -> Ledger | None:
+    if run.REAL:  # it keeps a single ledger of its own
+        return run.ledger()
+    ids = sorted(set(run.simulation.context.honest).difference(fork.left_out))
+    nodes = map(run.simulation.world.node, ids)
+    ledgers = [node.ledger for node in nodes if isinstance(node, Validator)]
+    return max(ledgers, key=lambda ledger: ledger.height, default=None)
+
+
+class RegisterReader:
+    """Follows the ledger of a most advanced honest validator on the run's own branch."""
+
+    def __init__(self) -> None:
+        self._register: Register | None = None
+        self._source: object = None
+        self._frames_left = 0
+
+    def for_frame(self, run: LiveRun, fork: Fork | None, *, is_idle: bool) -> Register:
+        """Unless the run ``is_idle``, the result may be a few frames old."""
+        self._frames_left -= 1
+        ledger = _on_measured_branch(run, fork) if fork else run.ledger()
+        source = run.executions, fork.measured if fork else ()
+        if self._register and self._source == source:
+            # A crash of the validators that are ahead takes back nothing that was final.
+            is_newer = ledger is not None and ledger.height > self._register.programme.height
+            if not is_newer or not (is_idle or self._frames_left < 0):
+                return self._register
+        ledger = ledger or Ledger(run.simulation.genesis)
+        self._register, self._source = Register(ledger), source
+        self._frames_left = len(ledger.entries()) // ENTRIES_PER_FRAME
+        return self._register

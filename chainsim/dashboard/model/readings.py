@@ -1,0 +1,91 @@
+"""Measures a live run's figures and settlements, in the same way as its final summary."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.results.measuring.figures import measure
+from chainsim.results.measuring.measured import Measured, worth_showing
+from chainsim.results.measuring.tables import Tables
+from chainsim.results.money.summary.totals import condense
+from chainsim.results.service.periods import Service
+from chainsim.support import wall_clock
+from scenarios.metrics import METRICS
+
+ROWS_PER_FRAME: Final = 1_000
+"""While a run advances, its tables are read so rarely that a frame averages this many rows."""
+LARGE: Final = 2_000
+"""The number of requests above which a run with assets is measured over several frames."""
+STAGE_NS: Final = 5_000_000
+"""The time after which a frame begins no further stage of such a measurement."""
+SERVICE: Final = "service"
+"""The dashboard row whose figures are cheap enough to be measured in every frame."""
+
+
+class Reading:
+    """A measurement of the run at one moment: its tables, and the figures for the dashboard."""
+
+    def __init__(self, run: LiveRun, tables: Tables | None = None) -> None:
+        """Measures the run at once, unless ``tables`` are given; then ``proceed`` does so."""
+        result, is_gradual = run.result, tables is not None
+        if tables is None:
+            measurement = run.simulation.measurement
+            tables = result.measures.tables if result else measurement.tables(run.now_us)
+        self.requests: Final = tables.requests
+        self.changes: Final = result.changes if result else None
+        self._figures: Final[dict[str, Measured | None]] = {}
+        self._place: Final = run.place
+        self._size: Final = max(len(self.requests.rows), len(self.requests.planned))
+        self._is_large: Final = self._size > LARGE and run.model.info.has_market and not result
+        self._successor: Reading | None = None
+        self._stages: Final = self._measure(run, tables)
+        if not is_gradual:
+            list(self._stages)
+
+    def _measure(self, run: LiveRun, tables: Tables) -> Iterator[None]:
+        """Derives the totals and figures from the tables, and yields after each."""
+        result, table = run.result, tables.settlements
+        self.money = result.money if result else condense(table, with_parties=False)
+        self._frames_left = (self._size + self.money.count("due")) // ROWS_PER_FRAME
+        for name in (name for name, metric in METRICS.items() if metric.row):
+            yield
+            self._figures[name] = measure(name, tables)
+
+    def for_frame(self, run: LiveRun, tables: Callable[[], Tables], *, is_idle: bool) -> Reading:
+        """Returns the measurement for the next frame: this one if recent enough, else a new one.
+        A large run is measured from ``tables`` over several frames, so that keys don't wait."""
+        place = run.place
+        is_same_execution = place[0] == self._place[0]
+        self._frames_left -= 1
+        if place == self._place or (not is_idle and self._frames_left >= 0 and is_same_execution):
+            return self
+        if run.over or not (self._is_large and is_same_execution):
+            return Reading(run)
+        if self._successor is None:
+            self._successor = Reading(run, tables())
+            return self
+        return self._successor if self._successor.proceed() else self
+
+    def proceed(self) -> bool:
+        """Measures for a short time; returns whether the measurement is complete."""
+        deadline_ns = wall_clock.now_ns() + STAGE_NS
+        return all(wall_clock.now_ns() <= deadline_ns for _ in self._stages)
+
+    def rows(self, service: Service) -> dict[str, list[Measured]]:
+        """Groups the figures by display row; availability is recomputed from ``service``."""
+        present = Tables(requests=replace(self.requests, service=service))
+        rows: dict[str, list[Measured]] = {
+            it.row: [] for it in METRICS.values() if it.row and it.shows_zero and not it.repeats
+        }
+        figures = {
+            name: measure(name, present) if METRICS[name].row == SERVICE else read
+            for name, read in self._figures.items()
+        }
+        for figure in worth_showing({name: it for name, it in figures.items() if it}):
+            if figure.value or figure.metric.unit != "rate":  # a rate needs two events
+                rows.setdefault(figure.metric.row, []).append(figure)
+        return rows

@@ -1,0 +1,284 @@
+"""The data from which a frame is drawn, and its collection from a run."""
+
+from __future__ import annotations
+
+import datetime
+from collections import Counter
+from collections.abc import Callable, Iterable
+from typing import Final, NamedTuple
+
+import msgspec
+
+from chainsim.checks.base import NotApplicable
+from chainsim.dashboard.actions.prompt import Prompt
+from chainsim.dashboard.model.ballots import Ballot
+from chainsim.dashboard.model.facts import RunInfo, Tab
+from chainsim.dashboard.model.margin import Margin
+from chainsim.dashboard.model.market.reader import Market
+from chainsim.dashboard.model.money import LedgerStatus
+from chainsim.dashboard.model.probe import NodeProbe, Probe
+from chainsim.dashboard.model.programme import Register
+from chainsim.dashboard.model.readings import Reading
+from chainsim.dashboard.model.view_model import ViewModel
+from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.dashboard.sentences.wording import stamp
+from chainsim.results.fork.values import Fork
+from chainsim.results.fork.wording import ForkAccount, Name, account_of
+from chainsim.results.judging import verdict
+from chainsim.results.judging.outcome import Tone, outcome_of
+from chainsim.results.measuring.measured import Measured
+from chainsim.results.run_result import RunResult
+from chainsim.results.service.censors import KeptOut
+from chainsim.results.service.periods import Service
+from chainsim.trace.inability import Inability
+from consensus.lazy import lazy
+from consensus.types import Committee, NodeId, Sequence, View
+
+MIN_AXIS_US: Final = 30_000_000
+
+
+class Property(msgspec.Struct, frozen=True):
+    """The current status of one check."""
+
+    name: str
+    kind: str
+    breaches: int
+    first: str = ""
+    """Description of the first violation."""
+    at_us: int = 0
+    verdict: str = ""
+    """The check's final detail text; empty until the run is over."""
+    unjudged: str = ""
+    """The reason why the check has had nothing to evaluate so far; otherwise empty."""
+    applicable: bool = True
+
+
+class Statement(NamedTuple):
+    """A status line with a verdict; one without a label continues the previous line."""
+
+    label: str
+    tone: Tone
+    text: str
+
+
+class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
+    """The run state and UI state needed to draw one frame."""
+
+    info: RunInfo
+    model: ViewModel
+    probe: Probe
+    unable: dict[NodeId, Inability | None]
+    """For each node, the reason why it couldn't vote even if all its links worked."""
+    margin: Margin
+    groups: tuple[tuple[NodeId, ...], ...]
+    """Connected components of the running nodes, the one with the most votes first."""
+    cut_off: frozenset[NodeId]
+    """The nodes outside the connected component with the most votes, unless they take part."""
+    ledger: LedgerStatus
+    properties: tuple[Property, ...]
+    service: Service
+    reading: Reading
+    figures: dict[str, list[Measured]]
+    """The figures to show, keyed by the name of their dashboard row."""
+    now_us: int
+    mode: str
+    """The playback state; see ``Player.mode``."""
+    speed: str
+    stretch: str = ""
+    """The description of the automatic pace; empty at a fixed speed."""
+    read_market: Callable[[], Market]
+    read_register: Callable[[], Register]
+    tab: Tab
+    party: NodeId = ""
+    """The client of the selected party."""
+    selected: int = 0
+    chosen: tuple[Sequence, View] | None = None
+    """The block and view that the user has selected; None follows the run."""
+    fork: Fork | None = None
+    kept_out: tuple[KeptOut, ...] = ()
+    filter: str = ""
+    log_back: int = 0
+    """Number of lines by which the event log is scrolled back."""
+    footer: str = ""
+    """The message above the key hints."""
+    prompt: Prompt | None = None
+    receipts: tuple[tuple[str, str], ...] = ()
+    """The text and the style of the results of the latest typed verbs."""
+    verdict: tuple[Statement, ...] = ()
+    """The result of a finished run, and for a replay whether it matches the recording."""
+    breakpoint: str = ""
+    recorded: bool = False
+    """Whether a recorded run is being replayed."""
+    real: bool = False
+    """Whether the run uses real processes."""
+
+    @lazy
+    def market(self) -> Market:
+        """The state of the market, which is read only if a panel shows it."""
+        return self.read_market()
+
+    @lazy
+    def register(self) -> Register:
+        return self.read_register()
+
+    @property
+    def shows_market(self) -> bool:
+        return self.tab == "market"
+
+    @lazy
+    def is_calm(self) -> bool:
+        """Whether all validators take part, and the network serves under an undisputed leader."""
+        if self.fork or self.callers or not self.primary:
+            return False
+        is_serving = all(period.state == "serving" for period in self.service.periods[-1:])
+        return is_serving and len(self.margin.taking_part) == self.margin.n
+
+    @lazy
+    def axis_us(self) -> int:
+        """The end of a time axis that covers what has been played, and the planned faults. It grows
+        by doubling, so that the marks stay in place in between."""
+        planned_us = [fault.until_us or fault.from_us or 0 for fault in self.info.faults]
+        end_us = MIN_AXIS_US
+        while end_us <= max([self.now_us, *planned_us]):
+            end_us *= 2
+        return min(end_us, self.info.duration_us)
+
+    def fork_account(self, name: Name = str) -> ForkAccount:
+        assert self.fork is not None
+        info = self.info
+        return account_of(self.fork, info.clock, (), has_assets=info.has_assets, name=name)
+
+    @lazy
+    def current_ballot(self) -> Ballot | None:
+        """The ballot of the oldest block that is not final, or else of the newest block."""
+        ballots, height = self.model.ballots, self.model.height
+        return ballots.of_block(height + 1) or ballots.of_block(height)
+
+    @property
+    def ballot(self) -> Ballot | None:
+        """The ballot that the table shows. A selected one may be gone after a rewind."""
+        if self.chosen is None:
+            return self.current_ballot
+        sequence, view = self.chosen
+        return self.model.ballots.by_block.get(sequence, {}).get(view, self.current_ballot)
+
+    @lazy
+    def committee(self) -> Committee:
+        return self.model.committee
+
+    @property
+    def today(self) -> datetime.date | None:
+        return self.info.clock.date(self.now_us)
+
+    def stamps(self, times_us: list[int], digits: int = 3) -> list[str]:
+        """Formats a column of times; adds dates unless all times are on the current day."""
+        clock = self.info.clock
+        texts = [f"{stamp(clock, at_us, digits):>8}" for at_us in times_us]
+        days = [clock.date(at_us) for at_us in times_us]
+        if all(day == self.today for day in days):
+            return texts
+        form = "{} {}" if clock.is_real else "{1} ({0})"
+        return list(map(form.format, days, texts))
+
+    @lazy
+    def view(self) -> View:
+        """The view that most validators are in; during a view change, the last view entered. If
+        that majority is less than a quorum, it is at least the last view that a quorum entered."""
+        committee, nodes = self.committee, self.voting
+        height = 0
+        if self.info.protocol.rounds:  # rounds of earlier heights don't count
+            height = self.model.height
+            nodes = tuple(it for it in nodes if it.executed >= height)
+        places = self.model.history.view_changes.items()
+        changes = [change for place, change in places if place[:2] == (committee.epoch, height)]
+        entered = [it.view for it in nodes if it.active] + [c.view for c in changes if c.entered]
+        common, count = most_common_view(nodes) if nodes else (max(entered, default=0), 0)
+        views = [view for view in entered if view <= common]
+        if count < committee.quorum:
+            views += [c.view for c in changes if len(c.entered) >= committee.quorum]
+        return max(views, default=0)
+
+    @lazy
+    def primary(self) -> NodeId:
+        """The leader of ``view``; empty while its election has no winner."""
+        history = self.model.history
+        is_electing = history.leads[-1].view < self.view and self.view in history.terms
+        return "" if is_electing else history.leader(self.committee, self.view)
+
+    @lazy
+    def voting(self) -> tuple[NodeProbe, ...]:
+        """The running committee members that have entered the current epoch."""
+        committee = self.committee
+        nodes = [it for it in self.probe.nodes if it.up and it.epoch == committee.epoch]
+        for index, node in enumerate(nodes):
+            # A replica with rounds is active as soon as it asks for one, before the round begins.
+            is_current = self.info.protocol.rounds and node.executed >= self.model.height
+            if is_current and node.view == self._asked_for(node):
+                nodes[index] = msgspec.structs.replace(node, active=False)
+        return tuple(node for node in nodes if node.id in committee)
+
+    def has_halted(self, node: NodeProbe) -> bool:
+        """Whether a validator has stopped voting because a quorum contradicts its state."""
+        return self.unable[node.id] in (Inability.HALTED, Inability.MUTED)
+
+    def _asked_for(self, node: NodeProbe) -> View | None:
+        """The view that a validator has asked for, as the trace shows, and not entered yet."""
+        _, view, is_entered = (self.model.history.views.get(node.id) or [(0, 0, True)])[-1]
+        return None if is_entered else view
+
+    @lazy
+    def callers(self) -> tuple[NodeProbe, ...]:
+        """The running committee members that want a higher view than ``view``, and can enter it."""
+        changing = (node for node in self.voting if not node.active and not self.has_halted(node))
+        return tuple(node for node in changing if self.view < node.view == self._asked_for(node))
+
+    @lazy
+    def view_change(self) -> bool:
+        """Whether a view change is under way: f+1 validators request a higher view, or too few
+        remain in the current view to form a quorum."""
+        changing = [node for node in self.callers if not node.paused]
+        running, committee = len(self.voting), self.committee
+        stuck = running - len(changing) < committee.quorum <= running
+        return bool(changing) and (stuck or len(changing) >= committee.weak_quorum)
+
+
+def most_common_view(nodes: Iterable[NodeProbe]) -> tuple[View, int]:
+    """The nodes' most common current or pending view (the highest in a tie), and its count."""
+    return max(Counter(node.view for node in nodes).items(), key=lambda it: (it[1], it[0]))
+
+
+def statements(result: RunResult) -> list[Statement]:
+    """The dashboard's RESULT lines; unless the run failed or forked, its warnings come first."""
+    outcome, code = outcome_of(result), int(result.exit_code)
+    closing = f"{verdict.conclusion(outcome, code)}, exit code {code}; digest {result.digest[:8]}"
+    closing += "; settled" if result.ended == "settled" else "; time is up"
+    phrases = (phrase.long for phrase in verdict.concerns(result))
+    concerns = "; ".join((*verdict.money(result), *phrases, *verdict.proof(result)))
+    first, *rest = filter(None, (closing, concerns) if code or result.fork else (concerns, closing))
+    return [
+        Statement("RESULT", outcome.tone, first),
+        *(Statement("", outcome.tone, it) for it in rest),
+    ]
+
+
+def properties(run: LiveRun) -> tuple[Property, ...]:
+    """The current status of every check, with its verdict once the run is over."""
+    result = run.result
+    verdicts = {} if result is None else {check.name: check for check in result.checks}
+    found = []
+    run.simulation.suite.catch_up()
+    for check in (it for it in run.simulation.suite.checks if it.is_listed()):
+        verdict = verdicts.get(check.name)
+        breaches = len(check.findings)
+        first = str(check.findings[0]) if breaches else ""
+        if verdict is not None and not verdict.ok and not breaches:
+            breaches, first = 1, verdict.detail
+        at_us = check.findings[0].at_us if check.findings else 0
+        detail = verdict.detail if verdict is not None else ""
+        reason = check.unjudged()
+        if verdict is not None:  # the summary decides which checks count
+            reason = "" if verdict.judged else verdict.detail
+        kind = (verdict or check.result()).kind if breaches else check.kind
+        applies = not isinstance(check, NotApplicable)
+        found.append(Property(check.name, kind, breaches, first, at_us, detail, reason, applies))
+    return tuple(found)

@@ -1,0 +1,254 @@
+"""The dashboard's model of a run, built from trace records and the run's ``History``.
+
+The record handlers are on the simulation's hot path: they only count and store, and leave
+formatting and sorting to the panels.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable
+from typing import Any, Final
+
+from chainsim.checks.context import CheckContext
+from chainsim.checks.results import all_receipts
+from chainsim.dashboard.model import highlights, notices
+from chainsim.dashboard.model.ballots import ACCEPTED, BLOCKS_KEPT, COMMITTED, Ballots
+from chainsim.dashboard.model.facts import BlockRow, RunInfo
+from chainsim.dashboard.model.money import Money
+from chainsim.results.events.history import ViewChange
+from chainsim.results.events.permissions import LicenceChanges, licence_steps, reconfigurations
+from chainsim.results.transactions.request_log import RequestLog, refusals_in
+from chainsim.support.text.amounts import Units
+from chainsim.support.text.subjects import Subjects
+from chainsim.trace import records as trace
+from chainsim.trace.records import (
+    Accused,
+    Executed,
+    FaultChanged,
+    NodeChanged,
+    Reached,
+    Record,
+    Signed,
+    TimerExpired,
+    Violation,
+)
+from consensus.types import Committee, NodeId, Sequence
+from nodes.block import Block
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import Receipt
+from scenarios.plan.probe import PROBE
+
+MILESTONES: Final = (ACCEPTED, "prepared", COMMITTED)
+"""The ``Reached`` events of normal voting."""
+LOG_KEPT: Final = 4_000
+"""Number of recent records that the event filter can search."""
+NEWS_KEPT: Final = 1_000
+"""Number of recent important records, which the event log shows when it has no filter."""
+
+
+class ViewModel:
+    """Votes, blocks and events accumulated from one execution's trace."""
+
+    def __init__(self, info: RunInfo, log: RequestLog, context: CheckContext) -> None:
+        self.info = info
+        self.history: Final = log.history
+        self._copies: Final = log.copies
+        self._requests: Final = log
+        self._plan: Final = context.plan
+        self._licences: Final = LicenceChanges()
+        self._announced = 0
+        """The number of changes of the validator set that the event log has."""
+        self.catching_up: set[NodeId] = set()
+        """The admitted validators that can't vote yet."""
+        self.ballots: Final = Ballots(log.history, context)
+        self.blocks: Final[deque[BlockRow]] = deque(maxlen=BLOCKS_KEPT)
+        self.height: Sequence = 0
+        """Height of the highest block that an honest node has executed."""
+        self.accused: Final[dict[tuple[NodeId, str], None]] = {}
+        self.violated: Final[dict[str, None]] = {}
+        self.stable: Sequence = 0
+        self.money: Final = Money(info.opening)
+        self.subjects: Final = (
+            Subjects.of(context.genesis) if context.genesis else Subjects(Units())
+        )
+        self.log: Final[deque[Record]] = deque(maxlen=LOG_KEPT)
+        self.news: Final[deque[Record]] = deque(maxlen=NEWS_KEPT)
+        self.receipts: Final[deque[tuple[int, Receipt, bytes]]] = deque(maxlen=NEWS_KEPT)
+        """The latest receipts that may tell of a deal or a refusal, each with its time and its
+        encoded transaction. The ledger's own actions have no transaction."""
+        self.notable: Final[list[int]] = []
+        """Times of faults, view changes, proofs of misbehaviour and market events, in order."""
+        self.highlights: Final[dict[int, str]] = {}
+        """The names of notable events, by time."""
+        self.log_entries = self.executions = 0
+        """Counters of log entries and executions, used as panel cache keys."""
+        self.readers: Final[dict[type[Record], Callable[[Any], None]]] = {
+            Signed: self.ballots.on_signed,
+            Reached: self._on_reached,
+            Executed: self._on_executed,
+            TimerExpired: self._log,
+            trace.Final: self._on_final,
+            FaultChanged: self._mark_notable,
+            NodeChanged: self._on_node,
+            trace.Moved: self._mark_notable,
+            trace.Routed: self._on_route,
+            Accused: self._on_accused,
+        }
+        """The handler for each record type; records must arrive in trace order."""
+
+    def on_record(self, record: Record) -> None:
+        """Updates the dashboard's data from one trace record, according to the record's type."""
+        self.readers[type(record)](record)
+
+    @property
+    def committee(self) -> Committee:
+        """The committee of the newest epoch that an honest node has entered."""
+        return self.history.epochs.of(max(self.history.entered))
+
+    @property
+    def view_changes(self) -> list[ViewChange]:
+        return list(self.history.view_changes.values())
+
+    # Views and blocks
+
+    def _on_reached(self, record: Reached) -> None:
+        event = record.event
+        self._log(record)
+        if event in MILESTONES:
+            self.ballots.on_milestone(record)
+        elif event in ("view-change-started", "new-view-entered"):
+            self._on_view(record)
+        elif event == "epoch-entered":
+            self._on_epoch(record)
+        elif event == "checkpoint-stable":
+            if record.sequence > self.stable:
+                self.stable = record.sequence
+                if not self.info.has_market:
+                    self.news.append(record)
+        elif event != trace.STILL_DIVERGED:
+            self._mark_notable(record)
+
+    def _on_view(self, record: Reached) -> None:
+        """Logs a view change; only its first request and first completion are marked important."""
+        is_entered = record.event == "new-view-entered"
+        change = self.history.change_of(record)
+        if change is not None:
+            first = change.entered if is_entered else change.callers
+            (self._mark_notable if first == {record.node} else self.news.append)(record)
+
+    def _on_epoch(self, record: Reached) -> None:
+        """Announces a new validator set when the first node enters it, and when a newcomer does."""
+        changes = list(reconfigurations(self.history))
+        for change in changes[self._announced :]:
+            self._mark_notable(notices.of_seats(change, self.info))
+        self._announced = len(changes)
+        behind: set[NodeId] = set()
+        for change in changes:
+            behind = behind.difference(change.left).union(change.not_caught_up or ())
+        if record.node in self.catching_up - behind and record.node in self.committee:
+            self._mark_notable(notices.Notice(record.at_us, record.node, "has caught up"))
+        self.catching_up = behind
+
+    def _announce_licences(self, at_us: int, block: Block) -> None:
+        for receipt, body in licence_steps(block):
+            index = self._requests.step_of(block.batch.requests[receipt.index].digest)
+            step = None if index is None else self._plan[index]
+            stage = self._licences.add(at_us, receipt, body, step)
+            if stage and (outdated := notices.of_licence(stage, self.info)) in self.news:
+                self.news.remove(outdated)
+            self._mark_notable(notices.of_licence(self._licences.changes[-1], self.info))
+
+    def _on_executed(self, record: Executed) -> None:
+        self.executions += 1
+        self.ballots.on_executed(record)
+        if (
+            record.sequence > self.height
+            and self.history.is_honest(record.node)
+            and not record.replayed
+        ):
+            self._on_block(record)
+
+    def _on_block(self, record: Executed) -> None:
+        self.height = record.sequence
+        block = record.block
+        view = refused = 0
+        if block is not None:
+            view = block.certificate.view
+            refused = refusals_in(block, self._copies)
+            self.money.on_block(block, self._copies)
+            self.subjects.learn_block(block)
+            self._keep_receipts(record.at_us, block)
+            self._announce_licences(record.at_us, block)
+            if name := highlights.of_block(block, self.money.issued):
+                self._highlight(record.at_us, name)
+        row = BlockRow(
+            record.sequence,
+            record.at_us,
+            view,
+            record.header_hash,
+            record.transactions,
+            refused,
+            record.node,
+            block,
+        )
+        self.blocks.append(row)
+        self._log(record)
+
+    def _keep_receipts(self, at_us: int, block: Block) -> None:
+        for receipt in all_receipts(block):
+            if not receipt.client:
+                self.receipts.append((at_us, receipt, b""))
+            elif receipt.postings or receipt.code != OK:
+                operation = block.batch.requests[receipt.index].operation
+                if operation != PROBE and (receipt.height, receipt.index) not in self._copies:
+                    self.receipts.append((at_us, receipt, operation))
+
+    # Clients
+
+    def _on_final(self, record: trace.Final) -> None:
+        self._log(record)
+        if record.code != "OK":
+            self.news.append(record)
+
+    # Faults and violations
+
+    def _on_node(self, record: NodeChanged) -> None:
+        if record.at_us or record.state != "up":  # skip the initial boot
+            self._log(record)
+            self.news.append(record)
+
+    def _on_route(self, record: trace.Routed) -> None:
+        if record.at_us:  # skip the first choice, at boot
+            self._log(record)
+
+    def _on_accused(self, record: Accused) -> None:
+        self._log(record)
+        key = (record.culprit, record.kind)
+        if self.history.is_honest(record.node) and key not in self.accused:
+            self.accused[key] = None
+            self.news.append(record)
+            self.notable.append(record.at_us)
+
+    def on_violation(self, record: Violation) -> None:
+        """Logs the first violation of each property."""
+        if record.check not in self.violated:
+            self.violated[record.check] = None
+            self._mark_notable(record)
+
+    def _log(self, record: Record) -> None:
+        self.log_entries += 1
+        self.log.append(record)
+
+    def _mark_notable(self, record: Record) -> None:
+        """Logs a trace record as important, so that the user can jump to its time."""
+        if not self.log or self.log[-1] is not record:
+            self._log(record)
+        self.news.append(record)
+        self._highlight(record.at_us, highlights.of_record(record))
+
+    def _highlight(self, at_us: int, name: str) -> None:
+        if name:
+            self.highlights[at_us] = name
+        if not self.notable or self.notable[-1] != at_us:
+            self.notable.append(at_us)

@@ -1,0 +1,142 @@
+"""Builds the columns of the table of votes: a cell for each validator, and the totals below."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from itertools import count
+from string import ascii_uppercase
+from typing import Final, NamedTuple
+
+from chainsim.dashboard.model.ballots import ACCEPTED, Ballot
+from chainsim.dashboard.model.scene import Scene
+from consensus.types import Digest, NodeId
+
+NOTHING: Final = "-"
+NEEDED: Final = "needed"
+MAX_TOTALS: Final = 3
+"""The number of versions, and of wanted views, that get a row of totals."""
+
+
+class Column(NamedTuple):
+    """A column of the table. A validator without a cell has an empty one."""
+
+    heading: str
+    cells: Mapping[NodeId, str]
+    totals: Mapping[str, str] = {}
+    """The cells below the validators, by the label of their row."""
+
+
+def letters_of(scene: Scene, ballot: Ballot) -> dict[Digest, str]:
+    """The letter of each version of a block. After a fork, it is that of the version's branch, so
+    that a letter means one thing on the whole screen. An undisputed block has an empty letter."""
+    block = ballot.block
+    if len(block.versions) == 1 and not scene.fork:
+        return dict.fromkeys(block.versions, "")
+    letters: dict[Digest, str] = {}
+    for branch in scene.fork.branches if scene.fork else ():
+        for node in branch.validators:
+            if node in block.executed and branch.name not in letters.values():
+                letters.setdefault(block.executed[node], branch.name)
+    names = (letter * lap for lap in count(1) for letter in ascii_uppercase)
+    for version in block.versions:
+        if version not in letters:
+            letters[version] = next(name for name in names if name not in letters.values())
+    return dict(sorted(letters.items(), key=lambda item: (len(item[1]), item[1])))
+
+
+def _signed(ballot: Ballot, step: str, letters: dict[Digest, str], word: str) -> dict[NodeId, str]:
+    """For each validator that took a step, ``word`` and the letters of its versions."""
+    signed: dict[NodeId, list[str]] = {}
+    for version, nodes in ballot.steps.get(step, {}).items():
+        for node in nodes:
+            signed.setdefault(node, []).append(letters[version])
+    for own in signed.values():
+        own.sort()
+        if len(own) > MAX_TOTALS + 1:  # an attacker can sign a version for each receiver
+            own[MAX_TOTALS:] = [f"+{len(own) - MAX_TOTALS}"]
+    return {node: " ".join([word, *own]).strip() for node, own in signed.items()}
+
+
+def phases(scene: Scene, ballot: Ballot) -> Iterator[Column]:
+    """Yields the column of the proposal, and one for each type of vote."""
+    ballots, sequence = scene.model.ballots, ballot.block.sequence
+    proposal, *votes = scene.model.ballots.signed_steps
+    letters = letters_of(scene, ballot)
+    blank = dict.fromkeys(ballots.committee(sequence).ids, NOTHING)
+    has_letters = any(letters.values())
+    got = _signed(ballot, ACCEPTED, letters, "got" if has_letters else "accepted")
+    sent = _signed(ballot, proposal, letters, "sent")
+    yield Column("proposal", blank | got | sent)
+    weights = Counter[Digest]()
+    for versions in ballot.steps.values():
+        weights.update({version: len(nodes) for version, nodes in versions.items()})
+    leading = dict(weights.most_common(MAX_TOTALS))
+    for step in votes:
+        needed = ballots.needed(sequence, step)
+        totals = {NEEDED: str(needed)}
+        for version, letter in letters.items():
+            if version in leading:
+                label = f"for {letter}" if has_letters else "votes"
+                totals[label] = _total(ballots.count(ballot, step, version), needed)
+        implied = {ballot.leader: "(leads)"} if ballots.is_implied(step) else {}
+        voted = _signed(ballot, step, letters, "" if has_letters else "voted")
+        yield Column(step, blank | implied | voted, totals)
+
+
+def _total(votes: int, needed: int) -> str:
+    return f"{votes} ✓" if votes >= needed else str(votes)
+
+
+def wishes(scene: Scene) -> Column:
+    """The column of a view change: who wants which view, and who would lead it."""
+    info, committee = scene.info, scene.committee
+    totals = {NEEDED: str(committee.quorum)}
+    for view, callers in Counter(node.view for node in scene.callers).most_common(MAX_TOTALS):
+        leader = info.name(scene.model.history.leader(committee, view))
+        totals[info.say("for view {}, led by {}", view, leader)] = _total(callers, committee.quorum)
+    cells = {node.id: info.say("view {}", node.view) for node in scene.callers}
+    return Column("wants", dict.fromkeys(committee.ids, NOTHING) | cells, totals)
+
+
+def executed(scene: Scene, ballot: Ballot) -> Column:
+    """The column of the version that each node has executed."""
+    letters = letters_of(scene, ballot)
+    cells = {node: letters[version] or "yes" for node, version in ballot.block.executed.items()}
+    if (
+        scene.fork
+        and scene.fork.inquiry == "diverged"
+        and ballot.block.sequence >= scene.fork.height
+    ):
+        for branch in scene.fork.branches:  # they executed one batch, with different results
+            cells |= dict.fromkeys(cells.keys() & branch.validators, branch.name)
+    return Column("executed", dict.fromkeys(scene.info.ids, NOTHING) | cells)
+
+
+def running(scene: Scene, heading: str, field: str) -> Column:
+    """A column with a field of ``NodeProbe``, which only running validators have."""
+    return Column(heading, {it.id: str(getattr(it, field)) for it in scene.probe.nodes if it.up})
+
+
+def details(scene: Scene) -> Iterator[Column]:
+    """Yields the columns that a wide screen adds, the most useful first."""
+    nodes = scene.info.nodes
+    yield running(scene, scene.info.say("view"), "view")
+    if scene.info.names:  # events, filters and breakpoints have ids
+        yield Column("id", {node.id: node.id for node in nodes})
+    yield Column("role", {node.id: node.role for node in nodes})
+    sites = zip(nodes, scene.probe.nodes, strict=True)
+    yield Column("city", {node.id: probe.moved_to or node.city for node, probe in sites})
+    yield running(scene, "CPU queue", "cpu_queue")
+    yield running(scene, "disk queue", "disk_queue")
+
+
+def further_block(scene: Scene, ballot: Ballot) -> Column:
+    """Another block in one column: the last message that each validator signed for it."""
+    letters = letters_of(scene, ballot)
+    members = scene.model.ballots.committee(ballot.block.sequence).ids
+    proposal, *votes = scene.model.ballots.signed_steps
+    cells = dict.fromkeys(members, NOTHING) | _signed(ballot, proposal, letters, "proposal")
+    for step in votes:
+        cells |= _signed(ballot, step, letters, step)
+    return Column(f"block {ballot.block.sequence}", cells)

@@ -1,0 +1,94 @@
+"""Parses breakpoints such as ``prepared at sbp``, ``height 40`` or ``view-change``."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from difflib import get_close_matches
+from typing import Final
+
+from chainsim.dashboard.playback.live_run import Condition
+from chainsim.trace import records
+from chainsim.trace.records import Accused, Executed, FaultChanged, NodeChanged, Reached, Record
+
+REACHED: Final = (
+    "pre-prepare-accepted",
+    "prepared",
+    "committed",
+    "checkpoint-stable",
+    "view-change-started",
+    "new-view-entered",
+    "halted",
+)
+
+
+def _reached(event: str) -> Condition:
+    return lambda r: type(r) is Reached and r.event == event
+
+
+EVENTS: Final[dict[str, Condition]] = {
+    **{event: _reached(event) for event in REACHED},
+    "executed": lambda r: type(r) is Executed and not r.replayed,
+    "height": lambda r: type(r) is Executed and not r.replayed,
+    "timer-fired": lambda r: type(r) is records.TimerExpired,
+    "final": lambda r: type(r) is records.Final,
+    "refused": lambda r: type(r) is records.Final and r.code != "OK",
+    "fault": lambda r: type(r) is FaultChanged,
+    "down": lambda r: type(r) is NodeChanged and r.state == "down",
+    "up": lambda r: type(r) is NodeChanged and r.state == "up",
+    "accused": lambda r: type(r) is Accused,
+    "view-change": _reached("view-change-started"),
+}
+
+EXAMPLE: Final = "prepared at sbp, height 40, view-change, new-view-entered view 2, refused"
+
+
+class BadBreakpoint(Exception):
+    """A breakpoint can't be parsed; the message gives the expected form."""
+
+
+def parse(text: str, nodes: Collection[str], terms: Mapping[str, str] | None = None) -> Condition:
+    """Parses ``EVENT [at NODE] [view N] [sequence N]``; ``height N`` matches N or higher.
+
+    ``terms`` maps PBFT's terms to the protocol's own; both are accepted. Raises ``BadBreakpoint``.
+    """
+    shared = {own: word for word, own in (terms or {}).items() if own not in (*EVENTS, *nodes)}
+    words = [shared.get(word, word) for word in text.split()]
+    event, rest = (words[0], words[1:]) if words else ("", [])
+    if event not in EVENTS:
+        raise BadBreakpoint(_unknown("event", event, EVENTS))
+    if event == "height" and len(rest) == 1:
+        rest = ["sequence", *rest]
+    if len(rest) % 2:
+        raise BadBreakpoint(f"expected EVENT [at NODE] [view N] [sequence N], like: {EXAMPLE}")
+    node = ""
+    numbers: dict[str, int] = {}
+    for key, value in zip(rest[::2], rest[1::2], strict=True):
+        if key == "at":
+            if value not in nodes:
+                raise BadBreakpoint(_unknown("validator or client", value, nodes))
+            node = value
+        elif key in ("view", "sequence", "height") and value.isdecimal():
+            numbers["view" if key == "view" else "sequence"] = int(value)
+        else:
+            raise BadBreakpoint(f'can\'t read "{key} {value}"; write a breakpoint like: {EXAMPLE}')
+    return _condition(event, node, numbers)
+
+
+def _condition(event: str, node: str, numbers: dict[str, int]) -> Condition:
+
+    def holds(record: Record) -> bool:
+        if not EVENTS[event](record) or (node and record.node != node):
+            return False
+        for field, number in numbers.items():
+            value = getattr(record, field, None)
+            if value != number and not (event == "height" and value is not None and value > number):
+                return False
+        return True
+
+    return holds
+
+
+def _unknown(what: str, word: str, known: Collection[str]) -> str:
+    near = get_close_matches(word, list(known), n=1)
+    hint = f'; did you mean "{near[0]}"?' if near else f"; one of {', '.join(known)}"
+    return f'unknown {what} "{word}"{hint}'

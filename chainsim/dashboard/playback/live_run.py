@@ -1,0 +1,399 @@
+"""A run that can be paused between any two events, given faults and verbs, and rewound.
+
+A live fault is appended to the scenario. It starts at the next microsecond, before any other event
+of that time, so its time and index determine its effect. Rewinding re-executes the scenario from
+the start, with all that was added. ``scenario`` therefore always reproduces the run's digest.
+"""
+
+from __future__ import annotations
+
+import gc
+from collections.abc import Callable
+from typing import ClassVar, Final
+
+import msgspec
+
+from chainsim.dashboard.model.facts import BlockRow, planned, run_info
+from chainsim.dashboard.model.view_model import ViewModel
+from chainsim.results.run_result import RunResult
+from chainsim.results.service.periods import Service
+from chainsim.runs.build import Simulation
+from chainsim.runs.legacy import CURRENT, Legacy
+from chainsim.runs.live_plan import extend_plan
+from chainsim.runs.recording import Recording
+from chainsim.support import wall_clock
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Record, Sent
+from chainsim.trace.voting import Voting
+from nodes.ledger.execution import Ledger
+from nodes.ledger.memo import ExecutionMemo
+from nodes.validator import Validator
+from scenarios.by_hand import changed_by_hand
+from scenarios.faults import Fault
+from scenarios.faults.client import ClientFault
+from scenarios.schema import Scenario
+from scenarios.validation.fault_budget import within_fault_budget
+from scenarios.verbs.outcome import VerbOutcome
+from scenarios.verbs.spec import Verb
+
+SLICE_NS: Final = 8_000_000
+"""Target wall-clock duration of one simulation slice."""
+MIN_SLICE_US: Final = 100
+MAX_SLICE_US: Final = 5_000_000
+"""Maximum virtual time that one slice may cover."""
+EXTRA_TIME_US: Final = 60_000_000
+"""The minimum time for which a finished run goes on after a command."""
+
+Condition = Callable[[Record], bool]
+"""Predicate on a trace record: whether to stop after the event that emitted it."""
+
+
+class Goal(msgspec.Struct, frozen=True):
+    """Where a jump through the run stops: a virtual time, and optionally an event count."""
+
+    at_us: int
+    events: int | None = None
+    """Total number of events at which to stop; None runs all events at ``at_us``."""
+    back: bool = False
+    """Whether the seek re-executes the run from its start."""
+
+
+class LiveRun:
+    """An interactively controlled run of a scenario, with its live faults.
+
+    ``make_recorder`` supplies a recorder for each execution, which restarts the trace file.
+    ``is_lengthened`` says that the duration is only an upper limit for watching. ``cut_us``
+    interrupts the run at that time, for the replay of an interrupted one.
+    """
+
+    REAL: ClassVar[bool] = False
+    """Whether the run uses real processes, which can't be paused or rewound."""
+
+    def __init__(
+        self,
+        scenario: Scenario,
+        make_recorder: Callable[[], Recorder],
+        legacy: Legacy = CURRENT,
+        *,
+        is_lengthened: bool = False,
+        cut_us: int | None = None,
+    ) -> None:
+        self.scenario = scenario
+        self.recording: Final = Recording(scenario)
+        self._undo: Final[list[tuple[str, Scenario, list[Fault], list[Verb]]]] = []
+        """The name of each change, with the recording's base, faults and verbs before it."""
+        self.receipt_blocks: Final[dict[int, BlockRow]] = {}
+        """By height, the blocks that decided typed verbs; the model keeps only recent ones."""
+        self._ended_us = 0
+        self._is_lengthened: Final = is_lengthened
+        self._cut_us: Final = cut_us
+        self._reached_us = 0
+        """The latest time that any execution has reached."""
+        self._legacy: Final = legacy
+        self.given: Final = scenario.faults
+        self._make_recorder: Final = make_recorder
+        self._rate_us = 20_000
+        """Estimated virtual time that can be simulated in one slice of wall time."""
+        self.stop_when: Condition | None = None
+        self.goal: Goal | None = None
+        self.result: RunResult | None = None
+        """The result; None until the run is over."""
+        self.halted_by: Record | None = None
+        """The record that matched ``stop_when``; cleared when the run resumes."""
+        self.executions = 0
+        self.simulation: Simulation
+        self.model: ViewModel
+        self._build()
+
+    # State
+
+    @property
+    def now_us(self) -> int:
+        return self.simulation.world.now_us
+
+    @property
+    def next_us(self) -> int:
+        """When a change takes effect. The clock of a finished run may have passed its end."""
+        return (self._ended_us if self.over else self.now_us) + 1
+
+    @property
+    def _last_us(self) -> int:
+        return self.scenario.duration if self._cut_us is None else self._cut_us
+
+    @property
+    def saved_end_us(self) -> int | None:
+        """The time at which a saved scenario ends; None if it has the whole run."""
+        return self._reached_us if self._is_lengthened and not self.over else None
+
+    @property
+    def over(self) -> bool:
+        return self.result is not None
+
+    @property
+    def place(self) -> tuple[int, ...]:
+        """A value that changes whenever the run moves; it begins with the execution's number."""
+        events, steps = self.simulation.world.events, len(self.simulation.plan)
+        return self.executions, self.now_us, events, steps, self.over
+
+    @property
+    def live_faults(self) -> tuple[Fault, ...]:
+        """The faults injected from the dashboard, in order."""
+        return self.scenario.faults[len(self.given) :]
+
+    @property
+    def voting(self) -> Voting:
+        """Who can vote now, and why the other validators can't."""
+        return self.simulation.measurement.service.voting
+
+    def service(self) -> Service:
+        """The periods so far in which clients were served, and those of overload or outage."""
+        tracker = self.simulation.measurement.service
+        return self.result.service if self.result else tracker.read(self.now_us)
+
+    def ledger(self) -> Ledger | None:
+        """The ledger of the most advanced honest validator; None if all are down."""
+        nodes = map(self.simulation.world.node, sorted(self.simulation.context.honest))
+        ledgers = [node.ledger for node in nodes if isinstance(node, Validator)]
+        return max(ledgers, key=lambda ledger: ledger.height, default=None)
+
+    # Running
+
+    def advance(self, until_us: int, deadline_ns: int) -> None:
+        """Runs up to ``until_us``, until ``stop_when`` holds, to the end of the run, or until the
+        wall clock passes ``deadline_ns``."""
+        world = self.simulation.world
+        until_us = min(until_us, self._last_us)
+        self.halted_by = None
+        while not self.over and self.halted_by is None:
+            start_ns = wall_clock.now_ns()
+            if start_ns >= deadline_ns or world.now_us >= until_us:
+                break
+            slice_us = min(self._rate_us + self._idle_us(), until_us - world.now_us)
+            world.run(world.now_us + slice_us, stop=self._stop)
+            self._after(wall_clock.now_ns() - start_ns, slice_us)
+
+    def _idle_us(self) -> int:
+        """The virtual time from now to the next event, if idle time is being skipped; else 0."""
+        skipper, end_us = self.simulation.world.skipper, self._last_us
+        if not skipper.is_suspended:
+            return 0
+        return max(0, min(skipper.next_event_us() or end_us, end_us) - 1 - self.now_us)
+
+    def step(self) -> None:
+        if self.over:
+            return
+        self.halted_by = None
+        while not self._step() and not self.over:
+            pass
+
+    def _step(self) -> bool:
+        """Runs the next event or ends the run; False if the event was internal to the kernel."""
+        world = self.simulation.world
+        heap = world.scheduler.heap
+        happened = True
+        if idle_us := self._idle_us():
+            world.run(self.now_us + idle_us, stop=self._stop)
+            happened = False
+        elif heap and heap[0][0] <= self._last_us:
+            happened = world.step()
+        else:
+            world.run(self._last_us, stop=self._stop)
+        self._after(0, 0)
+        return happened
+
+    def _after(self, took_ns: int, slice_us: int) -> None:
+        if slice_us == self._rate_us or took_ns > SLICE_NS:
+            wanted_us = self._rate_us * SLICE_NS // max(1, took_ns)
+            near = min(max(wanted_us, self._rate_us // 4), self._rate_us * 2)
+            self._rate_us = min(max(near, MIN_SLICE_US), MAX_SLICE_US)
+        world = self.simulation.world
+        if len(world.validators) > len(self.model.info.nodes):  # a newcomer has started
+            self.model.info = run_info(self.simulation, len(self.given))
+        heap = world.scheduler.heap
+        self._reached_us = max(self._reached_us, self.now_us)
+        past = not heap or heap[0][0] > self._last_us
+        if self._settled or (self.now_us >= self._last_us and past):
+            self._ended_us = self.now_us
+            is_whole = self._settled or self.now_us >= self.scenario.duration
+            self.result = self.simulation.conclude() if is_whole else self.leave()
+            self.goal = None
+
+    def _stop(self) -> bool:
+        """Whether the run has no work left and may end; polled every 50 ms of virtual time."""
+        self._settled = self.simulation.may_stop()
+        return self._settled
+
+    def leave(self) -> RunResult:
+        """Returns the run's result, first ending the run as interrupted if it is not over."""
+        return self.result or self.simulation.finish("interrupted")
+
+    # Seeking
+
+    def seek(self, deadline_ns: int) -> bool:
+        """Runs towards the time that the user jumped to; True once there, or if the run is over."""
+        goal = self.goal
+        if goal is not None:
+            # To reach an event, run to the preceding microsecond and then single-step.
+            near_us = goal.at_us if goal.events is None else goal.at_us - 1
+            self.advance(near_us, deadline_ns)
+            if self.now_us < near_us and self.result is None and self.halted_by is None:
+                return False
+            while self.result is None and self._before(goal):
+                self._step()
+        self.goal = None
+        return True
+
+    def _before(self, goal: Goal) -> bool:
+        return goal.events is not None and self.simulation.world.events < goal.events
+
+    def go_to(self, at_us: int) -> None:
+        """Starts a seek to ``at_us``; a time in the past re-executes the run from its start."""
+        at_us = max(0, min(at_us, self._last_us))
+        back = at_us < self.now_us
+        if back:
+            self._build()
+        self.goal = Goal(at_us, back=back)
+
+    # Changes
+
+    def inject(self, fault: Fault) -> None:
+        """Adds a fault that begins in the future."""
+        self._remember(fault.kind)
+        self.recording.faults.append(fault)
+        # A trigger counts events from the start of the run.
+        is_in_place = self.simulation.can_add(fault) and not (fault.when or self.over)
+        if is_in_place:
+            self.simulation.world.add_faults((fault,))
+        self._apply(is_in_place, keeps_past=not (fault.when or isinstance(fault, ClientFault)))
+
+    def end_live(self, *indices: int) -> None:
+        """Ends the faults with these indices at the next microsecond."""
+        faults, is_in_place = self.recording.faults, True
+        self._remember(f"the end of {', '.join(faults[index].kind for index in indices)}")
+        for index in indices:
+            end_us = max(self.next_us, (faults[index].at or 0) + 1)
+            ended = msgspec.structs.replace(faults[index], for_=None, until=end_us)
+            is_in_place &= self.recording.end_fault(index, ended)
+        self._apply(is_in_place, keeps_past=True)
+
+    def send(self, verb: Verb) -> None:
+        """Begins a valid verb from ``Recording.as_added``, at the next free microsecond."""
+        self._remember(str(verb))
+        verbs, at_us = self.recording.verbs, self.next_us
+        while any(other.at == at_us for other in verbs):
+            at_us += 1
+        is_in_place = False
+        if self.over or any((other.at or 0) > at_us for other in verbs):
+            verbs.append(msgspec.structs.replace(verb, at=at_us))
+            verbs.sort(key=lambda other: other.at or 0)  # after a rewind, it is not the last
+        elif self.recording.add_verb(at_us, verb):
+            sent, scenario = self.recording.sent[-1], within_fault_budget(self.recording.whole())
+            sent.on_done = self._keep_block
+            is_in_place = extend_plan(self.simulation, scenario, sent.submissions, len(verbs) - 1)
+        self._apply(is_in_place, keeps_past=False)
+
+    def undo(self) -> str | None:
+        """Takes back the last change, if any, and re-executes the run; returns its name."""
+        if not self._undo:
+            return None
+        name = self._restore()
+        self._execute_again()
+        return name
+
+    def set_expectations_aside(self) -> None:
+        """Judges the run as one that was changed by hand, until the last change is undone."""
+        self.recording.base = changed_by_hand(self.recording.base)
+        self._adopt_recording()
+        self.simulation.measurement.adopt(self.scenario)
+        context = self.simulation.context
+        if (context.sometimes or context.within_us is not None) and not self.REAL:
+            self._execute_again()  # the checks read these two before the run
+
+    def continued(self) -> Scenario:
+        """The scenario, with time for a further command if the run is over."""
+        if not self.over:
+            return self.scenario
+        return self.recording.up_to(max(self.scenario.duration, self._ended_us + EXTRA_TIME_US))
+
+    def _remember(self, name: str) -> None:
+        recording = self.recording
+        self._undo.append((name, recording.base, recording.faults.copy(), recording.verbs.copy()))
+
+    def _restore(self) -> str:
+        recording = self.recording
+        name, recording.base, recording.faults[:], recording.verbs[:] = self._undo.pop()
+        self._adopt_recording()
+        return name
+
+    def _apply(self, is_in_place: bool, *, keeps_past: bool) -> None:
+        """Completes a change. ``keeps_past`` says whether the events so far stay the same."""
+        if self.over:
+            longer, base = self.continued(), self.recording.base
+            self.recording.base = msgspec.structs.replace(
+                base, duration=longer.duration, plan_until=longer.plan_until, stop_early=False
+            )
+        self._adopt_recording()
+        if self.over:
+            self._execute_again()
+        elif not is_in_place:
+            self._execute_again(self.simulation.world.events if keeps_past else None)
+        else:
+            self.simulation.judge_by(self.scenario)
+
+    def _adopt_recording(self) -> None:
+        """Updates the scenario; safety is no longer expected if too many nodes fail."""
+        self.scenario = within_fault_budget(self.recording.whole())
+        rows = planned(self.scenario.faults, len(self.given))
+        self.model.info = msgspec.structs.replace(self.model.info, faults=rows)
+
+    def _execute_again(self, events: int | None = None) -> None:
+        goal = Goal(self.next_us - 1, events, back=True)
+        if self.goal is not None and self.goal.back:  # the run is not yet where the user was
+            goal = self.goal
+        self._build()
+        self.goal = goal
+
+    def _keep_block(self, outcome: VerbOutcome) -> None:
+        for block in self.model.blocks:
+            if outcome.receipt and block.height == outcome.receipt.height:
+                self.receipt_blocks[block.height] = block
+
+    # Executing
+
+    def _build(self) -> None:
+        recorder = self._make_recorder()
+        self.simulation = Simulation(
+            self.scenario, recorder, memo=ExecutionMemo(), legacy=self._legacy
+        )
+        self.simulation.measurement.forks.logs.expect_faults()
+        self._follow()
+        self.recording.attach(self.simulation)
+        self.receipt_blocks.clear()
+        for sent in self.recording.sent:
+            sent.on_done = self._keep_block
+        self.result = self.halted_by = self.goal = None
+        self._settled = False
+        self.executions += 1
+        # Boots the nodes, and installs the kernel's periodic stop test, as in a normal run.
+        self.simulation.world.run(0, stop=self._stop)
+        if self.executions > 1 and not gc.isenabled():
+            # Earlier executions have cycles, and the dashboard has frozen the first one.
+            gc.unfreeze()
+            gc.collect()
+
+    def _follow(self) -> None:
+        info = run_info(self.simulation, len(self.given))
+        self.model = ViewModel(info, self.simulation.measurement.log, self.simulation.context)
+        if votes := self.model.ballots.signed_steps[1:]:
+            self.simulation.recorder.subscribe(Sent, self.model.ballots.on_sent, votes)
+        for kind, read in self.model.readers.items():
+            self.simulation.recorder.subscribe(kind, read)
+            self.simulation.recorder.subscribe(kind, self._watch)
+
+    def _watch(self, record: Record) -> None:
+        wanted = self.stop_when
+        if wanted is None or self.halted_by is not None or (self.goal and self.goal.back):
+            return
+        if wanted(record):
+            self.halted_by = record
+            self.simulation.world.scheduler.halt(record.at_us)

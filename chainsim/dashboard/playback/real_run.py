@@ -1,0 +1,76 @@
+"""Dashboard adapter for real processes, which accept faults but can't be paused or rewound."""
+
+from __future__ import annotations
+
+from typing import Final, Protocol
+
+from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.results.run_result import RunResult
+from chainsim.runs.build import Simulation
+from chainsim.support.exit_codes import Refused
+from chainsim.trace.records import Executed
+from nodes.ledger.execution import Ledger
+from scenarios.faults import Fault
+
+
+class Network(Protocol):
+    """The interface that the dashboard needs from a run of real processes."""
+
+    result: RunResult | None
+
+    @property
+    def simulation(self) -> Simulation:
+        """The run's fault scheduler, checks and measurements."""
+        ...
+
+    def step(self) -> None:
+        """Processes the events that are due, without blocking."""
+        ...
+
+
+class RealLiveRun(LiveRun):
+    """A ``LiveRun`` of real processes; executes their blocks locally to display the ledger."""
+
+    REAL = True
+
+    def __init__(self, network: Network) -> None:
+        self._network: Final = network
+        simulation = network.simulation
+        super().__init__(simulation.scenario, lambda: simulation.recorder)
+        context = simulation.context
+        self._ledger: Final = Ledger(simulation.genesis, None, context.verifier, context.protocol)
+        self._time_us = 0
+        simulation.recorder.subscribe(Executed, self._execute)
+
+    def _build(self) -> None:
+        self.simulation = self._network.simulation
+        self.recording.attach(self.simulation)
+        self._follow()
+
+    def _execute(self, record: Executed) -> None:
+        is_next = record.sequence == self._ledger.height + 1
+        if is_next and record.block is not None and record.node in self.simulation.context.honest:
+            self._ledger.execute_block(record.sequence, self._time_us, record.block.batch)
+            self._time_us = record.block.header.time_us
+
+    def ledger(self) -> Ledger:
+        return self._ledger
+
+    def advance(self, until_us: int, deadline_ns: int) -> None:
+        self._network.step()
+        self.result = self._network.result
+
+    def inject(self, fault: Fault) -> None:
+        if self.simulation.world.closed:
+            raise Refused("the run is over")
+        if not self.simulation.can_add(fault):
+            raise Refused("with --real, Byzantine faults must be declared in the scenario")
+        super().inject(fault)
+
+    def end_live(self, *indices: int) -> None:
+        for index in indices:  # one by one, because a refusal can't take back the earlier ones
+            super().end_live(index)
+
+    def _execute_again(self, events: int | None = None) -> None:
+        self._restore()
+        raise Refused("with --real, a scheduled fault can't be changed")

@@ -1,0 +1,1 @@
+"""Puts the facts of a scene and the records of the trace into words."""

@@ -1,0 +1,145 @@
+"""Formats trace records and numbers for the dashboard."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from typing import Any, Final
+
+from chainsim.dashboard.model.facts import RunInfo
+from chainsim.dashboard.model.notices import Notice
+from chainsim.support.text.amounts import OUNCES, Units
+from chainsim.support.text.moments import Clock
+from chainsim.support.text.names import shown_node
+from chainsim.support.text.quantities import plural
+from chainsim.support.text.scales import scale_of
+from chainsim.trace import records
+from chainsim.trace.records import (
+    Accused,
+    Executed,
+    FaultChanged,
+    NodeChanged,
+    Reached,
+    Record,
+    TimerExpired,
+    Violation,
+)
+
+_SUFFIXES: Final = {"million": "m", "billion": "bn", "trillion": "tn"}
+
+_STATES: Final = {
+    "down": "process is down",
+    "up": "process started",
+    "paused": "process is frozen",
+    "resumed": "process resumed",
+}
+
+_REACHED: Final = {
+    "pre-prepare-accepted": "accepted the proposal for height {0}, view {1}",
+    "diverged": "holds a wrong state at height {0}",
+    "prepared": "prepared height {0}, view {1}",
+    "committed": "committed height {0}, view {1}",
+    "checkpoint-stable": "checkpoint {0} is stable",
+    "view-change-started": "wants view {1}: {2}",
+    "new-view-entered": "entered view {1}",
+    "halted": "halted permanently: {2}",
+}
+"""The templates of milestones. Their arguments are the height, the view and the cause."""
+
+
+def _reached(record: Reached, info: RunInfo) -> str:
+    cause = with_names(record.cause)
+    if template := _REACHED.get(record.event):
+        return info.say(template, record.sequence, record.view, cause or "no cause given")
+    return record.event.replace("-", " ") + (f": {cause}" if cause else "")
+
+
+_FORMATS: Final[dict[type[Record], tuple[str, str, Callable[[Any], str]]]] = {
+    Executed: (
+        "▪",
+        "dim",
+        lambda r: f"block {r.sequence}: {plural(r.transactions, 'transaction')}",
+    ),
+    TimerExpired: ("◷", "dim", lambda r: f"timer {with_names(r.key)} expired"),
+    records.Final: ("$", "", lambda r: f"request {r.number} final: {r.code}"),
+    FaultChanged: ("!", "fault", lambda r: f"{r.kind} {'begins' if r.active else 'is over'}"),
+    NodeChanged: ("!", "fault", lambda r: _STATES.get(r.state, r.state)),
+    records.Moved: ("!", "warn", lambda r: f"moves to its other site, in {r.city}"),
+    records.Routed: ("→", "", lambda r: f"sends through {r.via}"),
+    Notice: ("•", "warn", lambda r: r.text),
+    Accused: ("‼", "bad", lambda r: f"proves that {shown_node(r.culprit)} misbehaved: {r.kind}"),
+    Violation: ("✗", "bad", lambda r: f"VIOLATED {r.check}: {with_names(r.detail)}"),
+}
+"""Record type -> (symbol, style, formatter)."""
+
+_MARKS: Final = {
+    "view-change-started": ("⟳", "warn"),
+    "new-view-entered": ("⟳", "warn"),
+    "halted": ("✗", "bad"),
+    "checkpoint-stable": ("■", "dim"),
+}
+"""(symbol, style) of the milestones that stand out."""
+
+
+def describe(record: Record, info: RunInfo) -> tuple[str, str, str]:
+    """Formats a record for the event log as (symbol, style, text without the node's name)."""
+    if isinstance(record, Reached):
+        return *_MARKS.get(record.event, ("•", "")), _reached(record, info)
+    mark, style, formatter = _FORMATS[type(record)]
+    text = formatter(record)
+    if isinstance(record, FaultChanged):
+        sides = info.faults[record.index].what if record.kind == "partition" else ""
+        if targets := with_names(sides) or ", ".join(map(shown_node, record.nodes)):
+            text += f": {targets}"
+    return mark, style, text
+
+
+def sentence(record: Record, info: RunInfo) -> str:
+    """Formats a record with the name of its node, if it has one."""
+    return f"{shown_node(record.node)} {describe(record, info)[2]}".lstrip()
+
+
+def with_names(text: str) -> str:
+    """Replaces the node ids in a node's message with their display names."""
+    return re.sub(r"[\w-]+\.\w+", lambda found: shown_node(found[0]), text)
+
+
+def stamp(clock: Clock, at_us: int, digits: int = 3) -> str:
+    """A time for a column, truncated to ``digits`` decimals: ``12.345`` or ``10:15:04.345``."""
+    seconds, fraction_us = divmod(at_us, 1_000_000)
+    exact = clock.time(at_us, exact=True) if clock.is_real else f"{seconds}.{fraction_us:06d}"
+    return exact[: digits - 6 or None]
+
+
+def short_unit(asset: str, units: Units) -> str:
+    """An asset's unit for a narrow column."""
+    return units.series.get(asset, asset).replace(OUNCES, "oz")
+
+
+def short_number(minor: int, asset: str, units: Units) -> str:
+    """A quantity that is rounded as in the report, for a narrow column: ``1.50m`` or ``60,000``."""
+    scale = scale_of([minor], units.series.get(asset, asset), decimals=units.decimals)
+    if not scale.multiple and minor % scale.minor == 0:
+        return f"{minor // scale.minor:,}"
+    return scale.number(minor) + _SUFFIXES.get(scale.multiple, "")
+
+
+def short_amount(minor: int, asset: str, units: Units) -> str:
+    """A quantity with its unit: ``1.50m USD`` or ``60,000 oz``."""
+    return f"{short_number(minor, asset, units)} {short_unit(asset, units)}"
+
+
+def sparkline(values: Sequence[int | None]) -> str:
+    """One bar character per value, scaled to the maximum; a space for None."""
+    top = max((value for value in values if value is not None), default=0)
+    bars = "▁▂▃▄▅▆▇█"
+    return "".join(
+        " " if value is None else bars[0] if not top else bars[min(7, value * 8 // (top + 1))]
+        for value in values
+    )
+
+
+def bar(part: int, whole: int, width: int) -> str:
+    """``part`` of ``whole`` as a bar of ``width`` characters."""
+    full = width if part >= whole else part * width // max(1, whole)
+    return "■" * full + "□" * (width - full)

@@ -1,0 +1,38 @@
+"""The reasons why a run fails, as lines of text."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from chainsim.checks.base import CheckResult
+from chainsim.results.expectations import tolerated
+from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.run_result import RunResult
+from chainsim.results.summary import CheckLine, RunSummary
+from scenarios.expect_spec import Expect
+
+
+def complaints(
+    result: RunResult | RunSummary, expect: Expect, names: Collection[str] = ()
+) -> list[str]:
+    """One line for each failed check in ``names``. Without names: one for each check that fails
+    unexpectedly, and for each unmet expectation."""
+    checks: Sequence[CheckResult | CheckLine] = result.checks
+    if names:
+        return [_line(check) for check in checks if check.name in names and not check.ok]
+    lines = [_line(c) for c in checks if not c.ok and not tolerated(c, expect)]
+    lines += [
+        f"expected {row.name}: wanted {row.shown.wanted}, got {row.shown.got}"
+        for row in result.expectations
+        if not row.ok and row.subject not in ("safety", "liveness", "sometimes")
+    ]
+    violated = outcome_of(result).violated
+    if expect.safety == "violated" and "safety" not in violated:
+        lines.append("expected a safety violation, but none occurred")
+    if expect.liveness == "stalls" and "liveness" not in violated:
+        lines.append("expected a stall, but the network made progress")
+    return lines
+
+
+def _line(check: CheckResult | CheckLine) -> str:
+    return f"{check.name}: {check.detail}"

@@ -1,0 +1,123 @@
+"""Finds workload steps that the ledger refused unexpectedly.
+
+A refusal is expected where the scenario names its code (``expect_code`` of a step, a row of
+``[[expect.receipts]]``), counts refusals (the metric ``transactions_failed``) but doesn't demand
+their names, or where another attempt completed the same task; a page that leaves accounts unpaid
+doesn't. All others are reported. They fail the run if the workload is a procedure, like an auction
+that nobody can settle, or if ``expect.refusals`` is "named". A bid or order that a fault made miss
+the close is a result of the run, and no mistake in its procedure.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+from chainsim.results.summary import IGNORED, ExpectationLine
+from chainsim.results.transactions.requests import Requests
+from chainsim.support.text.receipts import Refusals
+from chainsim.support.text.refusals import refusal
+from nodes.ledger.values.codes import E_DUP, E_UNVERIFIED, OK
+from nodes.ledger.values.receipts import Receipt
+from scenarios.expect_spec import Expect
+from scenarios.plan.remedies import TOO_LATE
+from scenarios.plan.submissions import workload_name
+from scenarios.schema import Scenario
+from scenarios.workload import Submission
+from scenarios.workload.log import Log
+
+ATTEMPTS: Final = ("script", "log", "transfers", "dvp", "trades")
+"""Workloads whose requests may legitimately be refused, by a freeze, pause or deadline."""
+_ORDERS: Final = ("BID", "BID_COMMIT", "BID_REVEAL", "SUBSCRIBE", "TENDER")
+
+
+def refused_steps(
+    scenario: Scenario,
+    submissions: Sequence[tuple[Submission, int]],
+    receipts: Iterable[Receipt],
+    requests: Requests | None = None,
+) -> Iterator[ExpectationLine]:
+    """Report rows for unexpectedly refused transactions, one per workload, type and code."""
+    expect = scenario.expect
+    is_counted = any(metric.name == "transactions_failed" for metric in expect.metric)
+    if expect.refusals == "ignore" or (is_counted and expect.refusals == "report"):
+        return
+    refused: dict[tuple[str, int], Receipt] = {}
+    partial: set[tuple[str, int]] = set()
+    has_bar = False
+    for result in receipts:
+        has_bar |= (result.type, result.code) == ("PARTY_BAR", OK)
+        if result.number and result.code != OK:
+            refused[result.client, result.number] = result
+        elif _is_partial(result):
+            partial.add((result.client, result.number))
+    planned = [(s.workload, s, number) for s, number in submissions if s.workload is not None]
+    accepted = {
+        (s.party, n): s.task for _, s, n in planned if s.task and (s.party, n) not in refused
+    }
+    begun = set(accepted.values())
+    completed = {task for request, task in accepted.items() if request not in partial}
+    found: dict[tuple[int, str, str], tuple[Submission, list[Receipt]]] = {}
+    for index, submission, number in planned:
+        receipt = refused.get((submission.party, number))
+        if receipt is None or submission.expect_code or submission.verb:
+            continue
+        if submission.task in (begun if receipt.code == E_DUP else completed):
+            continue
+        if not _named(expect, receipt):
+            _, refusals = found.setdefault((index, receipt.type, receipt.code), (submission, []))
+            refusals.append(receipt)
+    details = Refusals(scenario, (s for s, _ in submissions if found))
+    missed = _missed_closes(requests) if requests and found else set()
+    for (index, type_name, _), (first, refusals) in found.items():
+        workload = scenario.workload[index]
+        kind = workload.__struct_config__.tag
+        if kind == "market":  # its near misses are meant to be refused
+            continue
+        name = f"{workload_name(scenario.workload, index)} {type_name} of {_senders(refusals)}"
+        is_result = kind in ATTEMPTS or all((it.client, it.number) in missed for it in refusals)
+        ok = expect.refusals == "report" and is_result
+        reference = ""
+        if isinstance(workload, Log) and first.row is not None:
+            reference = workload.rows[first.row].reference
+        detail = details.readable(refusals[0].detail, first)
+        if has_bar and refusals[0].code == E_UNVERIFIED:
+            detail = refusal(E_UNVERIFIED)  # the receipt calls a barred party "not verified"
+        got = _reason(refusals, reference, detail)
+        yield ExpectationLine(name=name, ok=ok, wanted=IGNORED if ok else OK, got=got)
+
+
+def _missed_closes(requests: Requests) -> set[tuple[str, int]]:
+    """(sender, request number) of the bids and orders that an absence or outage made too late."""
+    return {
+        (row.plan.party, row.number)
+        for row in requests.planned
+        if row.plan and row.type in _ORDERS and row.code in TOO_LATE
+        if row.step in requests.deferred or requests.client_down_us(row) or requests.outage_us(row)
+    }
+
+
+def _is_partial(receipt: Receipt) -> bool:
+    """Whether a successful payout covered only some accounts, leaving the rest for later."""
+    return receipt.type in ("COUPON_PAY", "REDEEM") and "days_late" not in dict(receipt.data)
+
+
+def _senders(refusals: Sequence[Receipt]) -> str:
+    others = len({receipt.client for receipt in refusals}) - 1
+    return refusals[0].client + (f" and {others:,} more" if others else "")
+
+
+def _reason(refusals: Sequence[Receipt], reference: str, detail: str) -> str:
+    """The refusal code, its count, and the first one's reference and detail."""
+    code, words = refusals[0].code, ": ".join(filter(None, (reference, detail)))
+    if len(refusals) == 1:
+        return f"{code} ({words})" if words else code
+    return f"{code} {len(refusals):,} times" + (f" (first: {words})" if words else "")
+
+
+def _named(expect: Expect, receipt: Receipt) -> bool:
+    """Whether a row of ``[[expect.receipts]]`` covers this refusal."""
+    return any(
+        (row.tx, row.code) == (receipt.type, receipt.code) and row.sender in (None, receipt.client)
+        for row in expect.receipts
+    )

@@ -1,0 +1,1 @@
+"""The figures of a run: their formulas, and the tables and periods that they are read from."""

@@ -1,0 +1,88 @@
+"""The value of one figure of a run: its text, and its comparison with a bound."""
+
+from __future__ import annotations
+
+import operator
+from collections.abc import Callable, Mapping
+from typing import Final, NamedTuple
+
+from chainsim.support.text.quantities import per_second, ppm_percent, seconds
+from nodes.ledger.conventions.currencies import Units
+from scenarios.metrics import ESCAPED, METRICS, Metric, Unit
+
+OPERATORS: Final[dict[str, Callable[[int, int], bool]]] = {
+    "==": operator.eq,
+    "!=": operator.ne,
+    "<": operator.lt,
+    "<=": operator.le,
+    ">": operator.gt,
+    ">=": operator.ge,
+}
+FORMATS: Final[dict[Unit, Callable[[int], str]]] = {
+    "count": "{:,}".format,
+    "duration": seconds,
+    "rate": per_second,
+    "share": ppm_percent,
+}
+"""The format of each unit but money, which needs its asset."""
+
+
+class Measured(NamedTuple):
+    """A figure's value in its metric's unit: microseconds, per hour, millionths or minor units."""
+
+    name: str
+    value: int
+    at_least: bool = False
+    """Whether the value is only a lower bound, because a wait was not over at the end."""
+    at_most: int | None = None
+    """An upper bound, if the value is a lower bound and the waits ended while the run settled."""
+    asset: str = ""
+    """For a figure of money: the asset that it covers."""
+    units: Units = Units()
+
+    @property
+    def metric(self) -> Metric:
+        return METRICS[self.name]
+
+    def __str__(self) -> str:
+        return self.shown("at least ")
+
+    def shown(self, bound_prefix: str) -> str:
+        """The value with its unit, after ``bound_prefix`` if it is only a lower bound."""
+        return (bound_prefix if self.at_least else "") + self.format(self.value)
+
+    def format(self, value: int) -> str:
+        """Format any value in this figure's unit."""
+        if self.metric.unit == "money":
+            return self.units.text(value, self.asset)
+        return FORMATS[self.metric.unit](value)
+
+    def meets(self, sign: str, bound: int) -> bool:
+        """Whether the figure certainly meets a bound, however long open requests still wait."""
+        compare = OPERATORS[sign]
+        # No open request could raise the escaped value: only another plan, which is not judged.
+        if not self.at_least or self.name == ESCAPED:
+            return compare(self.value, bound)
+        # An open wait is longer than it has been so far; a count or share may stay as it is.
+        lowest = self.value + (self.metric.unit == "duration")
+        if lowest >= bound and sign in (">", ">=", "!=") and compare(lowest, bound):
+            return True
+        high = self.at_most
+        return (
+            high is not None
+            and sign in ("<", "<=", "!=")
+            and compare(high, bound)
+            and high <= bound
+        )
+
+
+def worth_showing(figures: Mapping[str, Measured]) -> list[Measured]:
+    """Drops the figures that are unremarkable zeros, or that only repeat another figure. Money is
+    left to the sections on settlements, which cover every asset."""
+    shown = []
+    for figure in figures.values():
+        metric = figure.metric
+        is_repeat = metric.repeats in figures and str(figure) == str(figures[metric.repeats])
+        if (figure.value or metric.shows_zero) and not is_repeat and not metric.per_asset:
+            shown.append(figure)
+    return shown

@@ -1,0 +1,1 @@
+"""A market's conventions: business days, currencies, identifiers and the terms of a series."""

@@ -1,0 +1,72 @@
+"""Follows deals through accepted receipts, by the ``DEAL`` that each type declares.
+
+Browsing, proofs and verbs ask this module, so none of them guesses from a type's name. The ledger's
+execution and its audit don't use it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final, Literal
+
+from nodes.ledger.store import kinds
+from nodes.ledger.transactions import BODIES, Tender
+from nodes.ledger.values import receipts
+from nodes.ledger.values.bodies import Body, DealEffect, DealKind, DealStep
+
+_NO_STEP: Final = DealStep("none", "advances")
+STEPS: Final[dict[str, DealStep]] = {
+    receipts.DVP_EXPIRE: DealStep("trade", "expires"),
+    receipts.EPOCH_END: _NO_STEP,
+    receipts.NETTING: DealStep("netting", "settles"),
+    receipts.PAYMENT_EXPIRE: DealStep("payment", "expires"),
+    receipts.PAYMENT_SETTLE: DealStep("payment", "settles"),
+    receipts.VALIDATOR_REMOVAL: _NO_STEP,
+    **{name: body.DEAL or _NO_STEP for name, body in BODIES.items()},
+}
+"""The declaration of every type of receipt, including those of the ledger's own actions."""
+
+ENDINGS: Final[dict[DealEffect, Literal["settled", "cancelled", "expired"]]] = {
+    "settles": "settled",
+    "cancels": "cancelled",
+    "expires": "expired",
+}
+"""The effects that end a deal, each with the deal's outcome."""
+ENDED: Final = ("SETTLED", "CANCELLED", "EXPIRED", "LAPSED")
+"""The final states of the entries that ``state_key`` names."""
+
+_SALES: Final[dict[DealKind, DealKind]] = {"bid": "auction", "order": "offer"}
+_ENTRIES: Final[dict[DealKind, str]] = {"payment": kinds.PAYMENT, "trade": kinds.DVP}
+"""The kind of a deal's entry in the state. Receipts note the deal's id under the same name."""
+
+
+def step_of(type_name: str) -> DealStep:
+    """The declaration of a type. An unreadable operation belongs to no deal."""
+    return STEPS.get(type_name, _NO_STEP)
+
+
+def types_of(*deal_kinds: DealKind, effect: DealEffect | None = None) -> tuple[str, ...]:
+    """The types that take part in these kinds of deal; with ``effect``, only those that have it."""
+    own = (name for name, step in STEPS.items() if step.kind in deal_kinds)
+    return tuple(name for name in own if effect in (None, STEPS[name].effect))
+
+
+def deal_of(type_name: str, data: Mapping[str, str], body: Body | None) -> tuple[DealKind, str]:
+    """The kind and the id, if any, of a receipt's deal. A bid or an order gives its sale."""
+    step = step_of(type_name)
+    # A system receipt has no body, and the ledger chooses the id of a payment that states none.
+    noted = data.get(_ENTRIES.get(step.kind, ""))
+    return _SALES.get(step.kind, step.kind), noted or getattr(body, step.id_field, None) or ""
+
+
+def state_key(type_name: str, data: Mapping[str, str], body: Body | None) -> kinds.Key | None:
+    """The state's key of the queued payment, trade or bid of an accepted receipt."""
+    kind, id_ = deal_of(type_name, data, body)
+    if step_of(type_name).kind == "bid" and "number" in data:  # a sealed bid has no number yet
+        return kinds.BID, id_, data["number"].zfill(6)
+    return (_ENTRIES[kind], id_) if kind in _ENTRIES else None
+
+
+def orderer(order: Body | None) -> str:
+    """The account in which an order reserves, and by which its offer knows it."""
+    return getattr(order, "securities_account" if isinstance(order, Tender) else "cash_account", "")

@@ -1,0 +1,56 @@
+"""Decodes the stored detail of a refusal into a typed value.
+
+Receipts hash their details as English text, so the text is all that a reader gets. Outputs call
+``decode_refusal`` and word its result; they never read the text themselves.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import TypeAlias, get_args
+
+from nodes.ledger.instruments.validation import Problem, explained_problems
+from nodes.ledger.issuance.series import from_body
+from nodes.ledger.request_checks.access import ROWS
+from nodes.ledger.request_checks.references import first_result
+from nodes.ledger.transactions import Body, SeriesDefine
+from nodes.ledger.values import details
+from nodes.ledger.values.records import Referenced, Role
+from nodes.ledger.values.role_refusals import (
+    NoCosigner,
+    NoSecondAuthority,
+    RoleRefusal,
+    WrongRegistration,
+    WrongSender,
+)
+from nodes.ledger.versions import RULES_V8
+
+Refusal: TypeAlias = details.Detail | Problem | Referenced | RoleRefusal
+"""A filled template, an error in a series' terms, a repeated first result, or a wrong role."""
+
+
+def decode_refusal(detail: str, type_name: str = "", body: Body | None = None) -> Refusal | None:
+    """The value behind a receipt's detail; None for plain text. Refusals about roles need the
+    transaction's type, and those about terms its body."""
+    if isinstance(body, SeriesDefine):
+        series = from_body(body)
+        # Version 9 has reworded the problems of a commodity.
+        for problem in (*explained_problems(series), *explained_problems(series, RULES_V8)):
+            if problem.detail == detail:
+                return problem
+    return _role_refusals(type_name).get(detail) or first_result(detail) or details.parse(detail)
+
+
+@cache
+def _role_refusals(transaction: str) -> dict[str, RoleRefusal]:
+    """The refusals about roles that a type of transaction can get, by their stored details."""
+    refusals: list[RoleRefusal] = [NoSecondAuthority()]
+    for role in get_args(Role):
+        refusals.append(WrongSender(role, transaction))
+        if transaction == "PARTY_REGISTER":
+            refusals.extend(WrongRegistration(role, new_role) for new_role in get_args(Role))
+    # The table decides, because "dealer must co-sign" can also name a party with that id.
+    for row in ROWS:
+        if row.transaction == transaction and row.co_signers in get_args(Role):
+            refusals.append(NoCosigner(row.co_signers))
+    return {refusal.detail: refusal for refusal in refusals}

@@ -1,0 +1,200 @@
+"""Splits an accepted receipt into the deals that it settles.
+
+One receipt may settle many bids, or pay many holders. The deals' ``changes`` add up to its
+postings, except that a netting is told by the payments that follow it. Reserving, freezing and
+pledging change no balance, so they are no deals. The splitting relies on the order of postings,
+which is hashed, and so is the same in all releases.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict, deque
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Literal, TypeAlias
+
+import msgspec
+
+from nodes.ledger.outcomes.deals import step_of
+from nodes.ledger.values.receipts import Posting
+from nodes.ledger.values.records import Series
+
+SettledKind: TypeAlias = Literal[
+    "transfer", "seizure", "mint", "burn", "credit", "repayment", "payment", "trade", "allotment",
+    "buy-back", "coupon", "redemption", "claim", "tax", "other",
+]  # fmt: skip
+
+
+class SettledDeal(msgspec.Struct, frozen=True, gc=False):
+    """A ``quantity`` of an asset that went from one account to another, and the ``cash`` that went
+    back. For income, the giver is the holder. Amounts are in minor units."""
+
+    kind: SettledKind
+    giver: str
+    taker: str
+    """Each side is empty unless it is one account."""
+    asset: str
+    quantity: int | None
+    changes: Mapping[tuple[str, str], int]
+    """The change of each balance, by account and asset."""
+    currency: str = ""
+    cash: int | None = None
+    """With accrued interest, and before ``tax``."""
+    tax: int = 0
+    orderer: str = ""
+    """For an allotment or a buy-back: the account from which the holder gave."""
+
+
+def settled_deals(
+    type_name: str,
+    data: Mapping[str, str],
+    postings: Sequence[Posting],
+    series: Series | None = None,
+    cash_accounts: Mapping[str, str] | None = None,
+) -> Iterator[SettledDeal]:
+    """Yields the deals of a receipt. A coupon or a redemption needs its ``series``, and the cash
+    account of each account that has one."""
+    step = step_of(type_name)
+    match step.kind:
+        case "netting":
+            return
+        case "payment" if step.effect == "settles":
+            source, target, asset = data["source"], data["target"], data["asset"]
+            amount = int(data["amount"])
+            changes = {(source, asset): -amount, (target, asset): amount}
+            yield SettledDeal("payment", source, target, asset, amount, changes)
+        case "trade" if step.effect == "settles":
+            yield from _trade(postings, series)
+        case "auction" | "offer":
+            yield from _sales(postings)
+        case "coupon" | "redemption" as kind if series:
+            yield from _income(kind, data, postings, series, cash_accounts or {})
+        case "transfer" | "seizure" | "mint" | "burn" | "credit" | "repayment" as kind:
+            yield from _one_way(kind, postings)
+        case _:
+            yield from _one_way("other", postings)
+
+
+def _net(postings: Iterable[Posting]) -> dict[tuple[str, str], int]:
+    changes: dict[tuple[str, str], int] = {}
+    for posting in postings:
+        holding = posting.account, posting.asset
+        changes[holding] = changes.get(holding, 0) + posting.delta
+    return changes
+
+
+def _one_way(kind: SettledKind, postings: Iterable[Posting]) -> Iterator[SettledDeal]:
+    """Yields a deal without a price for each asset whose balances change."""
+    by_asset: dict[str, dict[tuple[str, str], int]] = defaultdict(dict)
+    for (account, asset), delta in _net(postings).items():
+        if delta:
+            by_asset[asset][account, asset] = delta
+    for asset, changes in by_asset.items():
+        given = {account: -delta for (account, _), delta in changes.items() if delta < 0}
+        taken = {account: delta for (account, _), delta in changes.items() if delta > 0}
+        giver, taker = (next(iter(side)) if len(side) == 1 else "" for side in (given, taken))
+        quantity = max(sum(given.values()), sum(taken.values()))
+        yield SettledDeal(kind, giver, taker, asset, quantity, changes)
+
+
+def _trade(postings: Sequence[Posting], series: Series | None) -> Iterator[SettledDeal]:
+    """Each pair of postings is a move: a matched trade's reservations, the delivery, the payment,
+    and then each coupon that the seller passes on."""
+    pairs = zip(postings[::2], postings[1::2], strict=True)
+    moves = [(debit, credit) for debit, credit in pairs if debit.account != credit.account]
+    (sold, bought), (paid, received), *claims = moves
+    changes = _net((sold, bought, paid, received))
+    goods = sold.account, bought.account, bought.asset, bought.delta
+    yield SettledDeal("trade", *goods, changes, received.asset, received.delta)
+    for debit, credit in claims:
+        yield _missed_coupon("claim", series.id if series else sold.asset, debit, credit)
+
+
+def _sales(postings: Sequence[Posting]) -> Iterator[SettledDeal]:
+    """Each filled bid or order moves cash, and then mints or burns. Pairs of postings may follow
+    it: for the tax on a missed coupon, for that coupon, and for a refund."""
+    left, series = deque(postings), ""
+    while left:
+        first, second = left.popleft(), left.popleft()
+        if first.partition == "reserved" and first.account == second.account:
+            continue
+        if left and left[0].asset != first.asset:
+            goods = left.popleft()
+            series, changes = goods.asset, _net((first, second, goods))
+            terms = series, abs(goods.delta), changes, second.asset, second.delta
+            if goods.delta > 0:
+                yield SettledDeal(
+                    "allotment", second.account, goods.account, *terms, orderer=first.account
+                )
+            else:
+                yield SettledDeal(
+                    "buy-back", goods.account, first.account, *terms, orderer=goods.account
+                )
+        elif first.delta > 0:  # only tax is credited before it is debited
+            coupon = _missed_coupon("coupon", series, left.popleft(), left.popleft(), first.delta)
+            yield coupon
+            yield _tax(coupon, first.account)
+        else:
+            yield _missed_coupon("coupon", series, first, second)
+
+
+def _missed_coupon(
+    kind: SettledKind, series: str, debit: Posting, credit: Posting, tax: int = 0
+) -> SettledDeal:
+    changes = _net((debit, credit))
+    changes[debit.account, debit.asset] -= tax
+    cash = credit.asset, credit.delta + tax, tax
+    return SettledDeal(kind, credit.account, debit.account, series, None, changes, *cash)
+
+
+def _tax(income: SettledDeal, authority: str) -> SettledDeal:
+    """The tax authority's side of a taxed income."""
+    changes = {(authority, income.currency): income.tax}
+    cash = income.currency, income.tax
+    return SettledDeal("tax", income.giver, authority, income.asset, None, changes, *cash)
+
+
+def _income(
+    kind: SettledKind,
+    data: Mapping[str, str],
+    postings: Sequence[Posting],
+    series: Series,
+    cash_accounts: Mapping[str, str],
+) -> Iterator[SettledDeal]:
+    """Yields one deal for each cash account that a coupon or a redemption pays."""
+    currency, issuer = series.currency, series.issuer_account
+    authority = series.tax.account if series.tax else ""
+    taxes: Counter[str] = Counter()
+    for name, value in data.items():
+        if name.startswith("tax."):
+            holder = name.removeprefix("tax.")
+            taxes[cash_accounts.get(holder, holder)] += int(value)
+    # The first posting debits the issuer for all holders. The authority may be a holder too, so
+    # only its tax is taken out.
+    own = list(postings[1:] if int(data["paid"]) else postings)
+    repayments = [posting for posting in own if posting.asset == currency and posting.delta < 0]
+    own = [posting for posting in own if posting.asset != currency or posting.delta > 0]
+    own.append(Posting(authority, currency, "free", -taxes.total()))
+    by_payee: dict[str, list[Posting]] = defaultdict(list, {payee: [] for payee in taxes})
+    payees = set(cash_accounts.values())
+    for posting in own:
+        # Frozen and reserved income stays in the account of the securities.
+        account = posting.account
+        is_paid_out = account in payees and (posting.asset, posting.partition) == (currency, "free")
+        by_payee[account if is_paid_out else cash_accounts.get(account, account)].append(posting)
+    for payee, group in by_payee.items():
+        tax = taxes[payee]
+        gross = tax + sum(posting.delta for posting in group if posting.asset == currency)
+        if not gross:  # the issuer's own securities are redeemed without cash
+            yield from _one_way("burn", group)
+            continue
+        face = -sum(posting.delta for posting in group if posting.asset == series.id)
+        changes = {holding: delta for holding, delta in _net(group).items() if delta}
+        changes[issuer, currency] = -gross
+        deal = SettledDeal(
+            kind, payee, issuer, series.id, face or None, changes, currency, gross, tax
+        )
+        yield deal
+        if tax:
+            yield _tax(deal, authority)
+    for posting in repayments:
+        yield from _one_way("repayment", [posting])

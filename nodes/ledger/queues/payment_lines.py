@@ -1,0 +1,138 @@
+"""Caches queued payments by payer, so that netting retries only those that may now settle.
+
+After a settlement cycle, no set of the remaining payments can settle. So a later solution must
+include a woken payment: one that is new, is no longer forbidden, follows a removed one, or whose
+payer has more cash. Each of its other payers is paid, directly or not, by a woken one; otherwise a
+part of it would have been a solution before.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, insort
+from collections import defaultdict, deque
+from collections.abc import Iterable, Iterator
+from itertools import islice
+from operator import itemgetter
+from typing import Final, TypeAlias
+
+from nodes.ledger.values.market_records import Payment, Turn
+
+Holding: TypeAlias = tuple[str, str]
+"""(account, asset)."""
+
+_FRONT: Final[Turn] = (False, 0)
+"""A turn before that of any payment."""
+
+
+class _Line:
+    """One payer's queue of payments from one account in one asset, in turn."""
+
+    __slots__ = ("dropped", "entries", "free", "left", "spare")
+
+    def __init__(self) -> None:
+        self.entries: Final[list[tuple[Turn, int, _Line, Payment]]] = []
+        """(turn, amount, payee, payment)."""
+        self.free = 0
+        self.left = 0
+        """The payer's free balance if all queued payments of all payers settled."""
+        self.dropped = 0
+        self.spare = 0
+        """During a search: the number of payments ruled out, and their net effect on ``left``."""
+
+    def kept(self) -> Iterator[tuple[Turn, int, _Line, Payment]]:
+        return islice(self.entries, len(self.entries) - self.dropped)
+
+    def can_pay(self, turn: Turn) -> bool:
+        """Whether a payment at ``turn`` or later has not been ruled out yet."""
+        return self.dropped < len(self.entries) and self.entries[~self.dropped][0] >= turn
+
+    def drop(self, payees: set[_Line]) -> None:
+        """Rule out the payer's last payments until it isn't overdrawn; add to ``payees``."""
+        entries, dropped, balance = self.entries, self.dropped, self.left + self.spare
+        while balance < 0:
+            dropped += 1
+            _, amount, payee, _ = entries[-dropped]
+            balance += amount
+            payee.spare -= amount
+            payees.add(payee)
+        self.dropped, self.spare = dropped, balance - self.left
+
+
+class PaymentLines:
+    """Each payer's queued payments, and which of them are to be retried."""
+
+    def __init__(self) -> None:
+        self.woken: Final[dict[Holding, Turn]] = {}
+        """For each payer, the turn from which its payments are to be retried."""
+        self._lines: Final = defaultdict[Holding, _Line](_Line)
+
+    def add(self, payment: Payment, free: int) -> None:
+        """Queue a payment, whose payer has the balance ``free``."""
+        lot = payment.lot
+        line, payee = self._lines[lot.source, lot.asset], self._lines[lot.target, lot.asset]
+        self.fund((lot.source, lot.asset), free)
+        entry = (payment.turn, lot.amount, payee, payment)
+        insort(line.entries, entry, key=itemgetter(0))
+        line.left -= lot.amount
+        payee.left += lot.amount
+        self.wake(payment)
+
+    def remove(self, payment: Payment) -> None:
+        """Forget a payment that has ended."""
+        line = self._lines[payment.lot.source, payment.lot.asset]
+        _, amount, payee, _ = line.entries.pop(bisect_left(line.entries, (payment.turn,)))
+        line.left += amount
+        payee.left -= amount
+        self.wake(payment)
+
+    def fund(self, holding: Holding, free: int) -> None:
+        """Record a holding's free balance; if it has risen, its payments are retried."""
+        line = self._lines.get(holding)
+        if line is not None:
+            if line.entries and free > line.free:
+                self.woken[holding] = _FRONT
+            line.free, line.left = free, line.left + free - line.free
+
+    def wake(self, payment: Payment) -> None:
+        """Mark a payment, and the later ones of its payer, to be retried."""
+        payer = (payment.lot.source, payment.lot.asset)
+        turn = payment.turn
+        self.woken[payer] = min(turn, self.woken.get(payer, turn))
+
+    def candidates(self) -> list[Payment]:
+        """The queued payments to try, in turn; they include all that can settle."""
+        found: set[_Line] = set()
+        touched: set[_Line] = set()
+        for payer, turn in sorted(self.woken.items(), key=itemgetter(1), reverse=True):
+            found.update(_downstream(self._lines[payer], turn, found, touched))
+        entries = sorted(entry for line in found for entry in line.kept())
+        for line in touched:
+            line.dropped = line.spare = 0
+        return [payment for _, _, _, payment in entries]
+
+
+def _downstream(start: _Line, turn: Turn, found: set[_Line], touched: set[_Line]) -> set[_Line]:
+    """The queues beyond ``found`` that ``start`` pays into, directly or not; empty if ``start``
+    can't fund its payments up to ``turn``.
+
+    On the way it drops payments from the ``touched`` lines, as ``netting.resolve`` does. That
+    usually rules out a new payment long before the end of a gridlock's lines.
+    """
+    reached: set[_Line] = set()
+    frontier: deque[Iterable[_Line]] = deque([[start]])
+    while frontier:
+        for line in frontier.popleft():
+            if line in reached or line in found:
+                continue
+            reached.add(line)
+            unchecked = {line}
+            touched.add(line)
+            while unchecked and start.can_pay(turn):
+                payers, unchecked = unchecked, set()
+                for payer in payers:
+                    payer.drop(unchecked)
+                touched.update(unchecked)
+            if not start.can_pay(turn):
+                return set()
+            frontier.append(payee for _, _, payee, _ in line.kept())
+    return reached

@@ -1,0 +1,144 @@
+"""Access control: reads roles.csv and enforces it for every transaction type.
+
+A row names initiators, co-signers, the licence states in which the transaction is allowed, and
+whether it works while the ledger is paused; ``|`` separates alternatives. The licence column
+applies to VASPs, and to investors whose custodian is a VASP. Checks come in the order role, pause,
+licence, co-signers.
+"""
+
+from __future__ import annotations
+
+import csv
+from collections.abc import Callable
+from importlib import resources
+from typing import Final
+
+import msgspec
+
+from nodes.ledger.compliance.conditions import licence_holder
+from nodes.ledger.compliance.parties import check_second_authority
+from nodes.ledger.context import TxContext
+from nodes.ledger.governance import validators
+from nodes.ledger.store.kinds import MINTER, PAUSED
+from nodes.ledger.transactions import Body, CashBurn, KeyRotate
+from nodes.ledger.values import details
+from nodes.ledger.values.codes import E_KEY, E_LICENCE, E_PAUSED, E_ROLE, Refused
+from nodes.ledger.values.role_refusals import NoCosigner, WrongSender
+from nodes.ledger.versions import RULES_V1
+
+ANY: Final = "any"
+
+
+class Row(msgspec.Struct, frozen=True):
+    """One permission rule of roles.csv: the conditions for a role to send a transaction type."""
+
+    transaction: str
+    initiators: tuple[str, ...]
+    co_signers: str
+    licence_states: tuple[str, ...]
+    """Licence states that allow the transaction; empty if no licence is needed."""
+    while_paused: bool
+    since: int = RULES_V1
+    """The first rules version under which the row applies, if that is later than its type's."""
+
+
+def _alternatives(cell: str) -> tuple[str, ...]:
+    return tuple(cell.split("|")) if cell else ()
+
+
+def read_rows() -> tuple[Row, ...]:
+    """The permission rules of the bundled roles.csv, in file order."""
+    text = resources.files("nodes.ledger").joinpath("roles.csv").read_text(encoding="utf-8")
+    return tuple(
+        Row(
+            transaction=row["transaction"],
+            initiators=_alternatives(row["initiator"]),
+            co_signers=row["co_signers"],
+            licence_states=tuple(s for s in _alternatives(row["licence_states"]) if s != ANY),
+            while_paused=row["while_paused"] == "yes",
+            since=int(row["since"] or RULES_V1),
+        )
+        for row in csv.DictReader(text.splitlines())
+    )
+
+
+ROWS: Final = read_rows()
+
+_BY_INITIATOR: Final[dict[tuple[str, str], Row]] = {
+    (row.transaction, initiator): row for row in ROWS for initiator in row.initiators
+}
+
+
+def row_for(type_name: str, role: str) -> Row | None:
+    """The permission rule for ``role`` sending transaction type ``type_name``; None if absent."""
+    return _BY_INITIATOR.get((type_name, role)) or _BY_INITIATOR.get((type_name, ANY))
+
+
+def check(ctx: TxContext, type_name: str, body: Body) -> None:
+    """Raise E_ROLE, E_PAUSED, E_LICENCE, E_KEY or E_QUORUM if roles.csv forbids the transaction."""
+    sender = ctx.sender
+    row = row_for(type_name, sender.role)
+    if row is None and validators.is_member(ctx, sender.id):
+        row = row_for(type_name, "validator")
+    if row is None and ctx.get((MINTER, sender.id)) is not None:
+        row = row_for(type_name, "minter")
+    if row is None or row.since > ctx.rules_version:
+        raise Refused(E_ROLE, WrongSender(sender.role, type_name).detail)
+    if (
+        not row.while_paused
+        and ctx.get(PAUSED) is not None
+        and not _overrides_pause(ctx, type_name)
+    ):
+        raise Refused(E_PAUSED)
+    if row.licence_states:
+        holder = licence_holder(ctx, sender)
+        if holder is not None and holder.licence not in row.licence_states:
+            raise Refused(E_LICENCE, details.NO_LICENCE.text(name=holder.id, state=holder.licence))
+    if row.co_signers:
+        CO_SIGNERS[row.co_signers](ctx, body)
+
+
+def _overrides_pause(ctx: TxContext, type_name: str) -> bool:
+    """Whether this is a FORCED_TRANSFER and policy allows those during a pause."""
+    policies = ctx.genesis.policies
+    return type_name == "FORCED_TRANSFER" and "pause" in policies.forced_transfer_exceeds
+
+
+def _role_signs(role: str) -> Callable[[TxContext, Body], None]:
+    def rule(ctx: TxContext, body: Body) -> None:
+        if all(party.role != role for party in ctx.cosigners):
+            raise Refused(E_ROLE, NoCosigner(role).detail)
+
+    return rule
+
+
+def _another_authority(ctx: TxContext, body: Body) -> None:
+    check_second_authority(ctx)
+
+
+def _account_owner(ctx: TxContext, body: Body) -> None:
+    assert isinstance(body, CashBurn)
+    account = ctx.account(body.account)
+    if account is None:
+        raise Refused(E_ROLE, f"no account {body.account}")
+    if account.owner != ctx.sender.id and account.owner not in [p.id for p in ctx.cosigners]:
+        raise Refused(E_ROLE, f"{account.owner} must co-sign")
+
+
+def _own_new_key(ctx: TxContext, body: Body) -> None:
+    # The envelope check accepts the sender's own co-signature only under the new key.
+    assert isinstance(body, KeyRotate)
+    if ctx.sender not in ctx.cosigners:
+        raise Refused(E_KEY, "the new key must co-sign")
+
+
+CO_SIGNERS: Final[dict[str, Callable[[TxContext, Body], None]]] = {
+    "pvara": _role_signs("pvara"),
+    "sbp": _role_signs("sbp"),
+    "vault": _role_signs("vault"),
+    "another of the three": _another_authority,
+    "account owner": _account_owner,
+    "own new key": _own_new_key,
+    "a quorum of validators": validators.check_quorum,
+}
+"""The co-signature check for each value of the ``co_signers`` column."""

@@ -1,0 +1,85 @@
+"""Idempotency keys: a sender's reference names one transaction for as long as the ledger lasts.
+
+The first transaction with a reference executes, and the state keeps its result, also a refusal.
+Every later one is refused with E_DUP. If it has the same content, the detail repeats that result.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+from msgspec.structs import asdict, replace
+
+from consensus.encoding import digest_of, encode
+from consensus.types import DIGEST_SIZE
+from nodes.ledger.context import BlockScope
+from nodes.ledger.store.kinds import REFERENCE
+from nodes.ledger.transactions import Transaction
+from nodes.ledger.values import details
+from nodes.ledger.values.codes import E_DUP, Refused
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import Referenced
+
+CONFLICT: Final = "the reference belongs to another transaction"
+REPEAT: Final = "REPEAT"
+"""The code that summaries and exports show for a resubmitted transaction; receipts lack it."""
+_REPETITION: Final = (
+    "repeats request {number} in block {height} at index {index} of chain {chain}: {code} {detail}"
+)
+"""The receipt detail of a repeated reference, with the fields of the first result."""
+
+
+def content_of(transaction: Transaction) -> bytes:
+    """The digest of what a transaction does: its body and units, but not its expiry."""
+    return digest_of("referenced", encode(transaction.body), transaction.units or ())
+
+
+def check(block: BlockScope, sender: str, transaction: Transaction) -> None:
+    """Refuse with E_DUP a transaction whose idempotency key the sender has used before."""
+    first = block.get((REFERENCE, sender, str(transaction.reference)))
+    if first is None:
+        return
+    if first.content != content_of(transaction):
+        raise Refused(E_DUP, CONFLICT)
+    raise Refused(E_DUP, _REPETITION.format_map(asdict(first) | {"chain": first.chain.hex()}))
+
+
+def record(block: BlockScope, transaction: Transaction, receipt: Receipt) -> None:
+    """Store the transaction's result under its idempotency key."""
+    key = (REFERENCE, receipt.client, str(transaction.reference))
+    if block.get(key) is None:
+        block.changes[key] = Referenced(
+            content=content_of(transaction),
+            chain=block.genesis.hash,
+            number=receipt.number,
+            height=receipt.height,
+            index=receipt.index,
+            code=receipt.code,
+            detail=receipt.detail,
+        )
+
+
+def shown_code(code: str, detail: str) -> str:
+    """The result code to display: ``REPEAT`` for a resubmitted transaction, otherwise ``code``."""
+    return REPEAT if code == E_DUP and first_result(detail) else code
+
+
+def repeated(transaction: Transaction, code: str, detail: str) -> Referenced | None:
+    """The original result if the receipt says that ``transaction`` was resubmitted, else None."""
+    first = first_result(detail)
+    if first is None or code != E_DUP or transaction.reference is msgspec.UNSET:
+        return None
+    return replace(first, content=content_of(transaction))
+
+
+def first_result(detail: str) -> Referenced | None:
+    """Parse the original result from the detail of a resubmission's receipt; else None."""
+    if not (fields := details.split(_REPETITION, detail)):
+        return None
+    try:
+        binary = {"content": b"", "chain": bytes.fromhex(fields["chain"])}
+        first = msgspec.convert(fields | binary, Referenced, strict=False)
+    except (ValueError, msgspec.ValidationError):
+        return None
+    return first if len(first.chain) == DIGEST_SIZE else None

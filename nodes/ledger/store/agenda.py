@@ -1,0 +1,133 @@
+"""Tracks which queued payments and trades may settle now, so that blocked ones are skipped.
+
+A queued payment or matched trade that can't settle sleeps until an entry that blocks it changes.
+The agenda is a cache: it isn't hashed, and a new one has everything awake. Waking too much only
+costs time. It learns only of committed writes, so a refused transaction leaves no trace in it.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, insort
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any, Final, TypeAlias
+
+from sortedcontainers import SortedList
+
+from nodes.ledger.queues.queue_rules import QueueRules
+from nodes.ledger.store.indexes import groups_of
+from nodes.ledger.store.kinds import BALANCE, DVP, PAYMENT, Key
+from nodes.ledger.values.market_records import Instruction, Payment
+from nodes.ledger.values.records import Balance, Day
+
+Blockers: TypeAlias = Mapping[Key, int]
+"""The state keys that block a payment or trade, each with the value it needs (0: any change)."""
+WAITING: Final = ("QUEUED", "MATCHED")
+
+
+def level(value: object) -> int:
+    """Reduce a state value to a number that blocked payments and trades compare with their needs: a
+    balance's free amount, a date's ordinal, or else 0."""
+    if type(value) is Balance:
+        return value.free
+    return value.date.toordinal() if type(value) is Day else 0
+
+
+class Agenda:
+    """The queued payments and matched trades of one state, and which of them to retry."""
+
+    def __init__(self, waiting: Iterable[Key]) -> None:
+        self.unseen: Final = set(waiting)
+        """The keys that may have changed since the last ``update``."""
+        self.payments: Final = QueueRules()
+        self._items: Final[dict[Key, Payment | Instruction]] = {}
+        self._awake: Final[SortedList[tuple[int, Key]]] = SortedList()
+        """The trades to retry, keyed by their order of arrival."""
+        self._blockers: Final[dict[Key, Blockers]] = {}
+        self._sleepers: Final[dict[Key, list[tuple[int, Key]]]] = {}
+        """The blocked payments and trades by blocking state key, sorted by the value they need."""
+
+    def __len__(self) -> int:
+        return len(self._items)
+
+    def update(self, keys: Iterable[Key], get: Callable[[Any], object]) -> None:
+        """Re-read the state entries ``keys``, and mark unblocked payments and trades for retry."""
+        for key in keys:
+            value = get(key)
+            if key[0] == BALANCE:
+                self.payments.fund((key[1], key[2]), level(value))
+            elif key[0] in (PAYMENT, DVP) and value != self._items.get(key):
+                self._remove(key)
+                if isinstance(value, Payment | Instruction) and value.status in WAITING:
+                    self._add(key, value, get)
+            if self._sleepers:
+                self._wake(key, level(value))
+                for index, _ in groups_of(key, value) if value is not None else ():
+                    self._wake(index, 0)
+
+    @property
+    def has_awake_trades(self) -> bool:
+        return bool(self._awake)
+
+    def would_wake(self, blocker: Key, reached: int) -> bool:
+        """Whether a payment or trade is retried once an entry changes to this ``level``."""
+        sleepers = self._sleepers.get(blocker)
+        return sleepers is not None and sleepers[0][0] <= reached
+
+    def awake_trades(self) -> Iterator[Instruction]:
+        """Yield the trades to retry, oldest first, including those unblocked during the pass."""
+        number = 0
+        while (place := self._awake.bisect_left((number + 1,))) < len(self._awake):
+            number, key = self._awake[place]
+            trade = self._items[key]
+            assert isinstance(trade, Instruction)
+            yield trade
+
+    def sleep(self, key: Key, blockers: Blockers) -> None:
+        """Skip the payment or trade ``key`` until a change in ``blockers`` may let it settle."""
+        self._unlist(key)
+        self._blockers[key] = blockers
+        for blocker, wanted in blockers.items():
+            insort(self._sleepers.setdefault(blocker, []), (wanted, key))
+
+    def _add(self, key: Key, item: Payment | Instruction, get: Callable[[Any], object]) -> None:
+        self._items[key] = item
+        if isinstance(item, Payment):
+            self.payments.add(item, level(get((BALANCE, item.lot.source, item.lot.asset))))
+        else:
+            self._awake.add((_number(item), key))
+
+    def _remove(self, key: Key) -> None:
+        if key not in self._items:
+            return
+        self._unlist(key)
+        item = self._items.pop(key)
+        if isinstance(item, Payment):
+            self.payments.remove(item)
+
+    def _wake(self, blocker: Key, reached: int) -> None:
+        sleepers = self._sleepers.get(blocker)
+        if not sleepers:
+            return
+        for _, key in reversed(sleepers[: bisect_left(sleepers, (reached + 1,))]):
+            self._unlist(key)
+            item = self._items[key]
+            if isinstance(item, Payment):
+                self.payments.wake(item)
+            else:
+                self._awake.add((_number(item), key))
+
+    def _unlist(self, key: Key) -> None:
+        """Remove the payment or trade ``key`` from the blocked lists and from the retry list."""
+        if key not in self._blockers:
+            self._awake.discard((_number(self._items[key]), key))
+            return
+        for blocker, wanted in self._blockers.pop(key).items():
+            sleepers = self._sleepers[blocker]
+            del sleepers[bisect_left(sleepers, (wanted, key))]
+            if not sleepers:
+                del self._sleepers[blocker]
+
+
+def _number(item: Payment | Instruction) -> int:
+    assert item.arrival, "it waits"
+    return item.arrival.number

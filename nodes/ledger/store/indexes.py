@@ -1,0 +1,127 @@
+"""The secondary indexes of the state. They are derived from the entries and are not hashed."""
+
+from __future__ import annotations
+
+from itertools import islice
+from typing import Final
+
+from nodes.ledger.store import kinds
+from nodes.ledger.store.kinds import Key
+from nodes.ledger.values.market_records import Instruction, Payment
+from nodes.ledger.values.records import NO_BALANCE, Account, Balance, Series
+
+GROUPED: Final = frozenset(
+    {
+        kinds.ACCOUNT,
+        kinds.BALANCE,
+        kinds.COLLATERAL,
+        kinds.LIVE_OFFER,
+        kinds.MARKET_CLAIMS,
+        kinds.PARTY,
+        kinds.PLACEMENT,
+        kinds.RECORDED,
+        kinds.SERIES,
+        kinds.UPCOMING,
+    }
+)
+"""Kinds whose entries are indexed for as long as they exist."""
+TRACKED: Final = frozenset({kinds.DVP, kinds.PAYMENT})
+"""Kinds whose entries are indexed according to their status."""
+
+LIVE: Final = ("PROPOSED", "ACCEPTED", "MATCHED")
+"""The statuses of trades that may still settle."""
+
+SEPARATOR: Final = "\0"
+LAST: Final = "\U0010ffff"
+"""A string that sorts after every id."""
+
+
+def is_deletion(value: object) -> bool:
+    """Whether writing ``value`` deletes its key: true for None and a zero balance."""
+    return value is None or (type(value) is Balance and value == NO_BALANCE)
+
+
+def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
+    """The (index, member) pairs of the secondary indexes in which an entry can appear.
+
+    The indexes list holders by asset, record-date holdings by coupon, accounts by owner, orders by
+    offer and by account, live offers, series with unpaid coupons, series with terms as collateral
+    and trades with market claims, and series by commodity; see also ``_spellings``.
+    Live trades are listed by series, by source account, and together (series, ``SEPARATOR``, id).
+    """
+    kind = key[0]
+    if kind == kinds.BALANCE:
+        return ((("holders", key[2]), key[1]),)
+    if kind == kinds.RECORDED:
+        return ((("recorded", key[1], key[2]), key[3]),)
+    if kind == kinds.PLACEMENT:
+        return ((("placements", key[1]), key[2]), (("placed", key[2]), key[1]))
+    if kind == kinds.LIVE_OFFER:
+        return ((("offers",), key[1]),)
+    if type(value) is Account:
+        return ((("accounts", value.owner), key[1]), *_spellings(kind, key[1]))
+    if kind == kinds.PARTY:
+        return _spellings(kind, key[1])
+    if type(value) is Instruction:
+        return (
+            (("live", value.series), key[1]),
+            (("gives", value.delivery.source), key[1]),
+            (("gives", value.payment.source), key[1]),
+            (("trades",), f"{value.series}{SEPARATOR}{key[1]}"),
+            *([(("matched",), key[1])] if value.arrival else ()),
+        )
+    if type(value) is Series and value.metal:
+        return ((("commodity", value.metal), key[1]),)
+    if kind == kinds.PAYMENT:
+        return ((("queued",), key[1]),)
+    if kind == kinds.MARKET_CLAIMS:
+        return ((("claiming",), key[1]),)
+    if kind == kinds.UPCOMING:
+        return ((("paying",), key[1]),)
+    if kind == kinds.COLLATERAL:
+        return ((("collateral",), key[1]),)
+    return ()
+
+
+def _spellings(kind: str, id_: str) -> tuple[tuple[Key, str], ...]:
+    """Lists a party's or account's id under its lower case, for comparing a new party's id with it.
+
+    Most ids are left out, to save memory: one in lower case is found by its key, and no new party's
+    id has a slash.
+    """
+    if "/" in id_ or id_ == id_.casefold():
+        return ()
+    return ((("spellings", kind, id_.casefold()), id_),)
+
+
+def is_indexed(value: object) -> bool:
+    """Whether secondary indexes list ``value``; they omit deletions, ended trades and payments."""
+    if type(value) is Instruction:
+        return value.status in LIVE
+    if type(value) is Payment:
+        return value.status == "QUEUED"
+    return not is_deletion(value)
+
+
+class Written:
+    """Looks up uncommitted writes by secondary index, examining each key only once.
+
+    It relies on an entry's indexes never changing. The exception is "matched", which a trade joins
+    later, so only a committed state can list that.
+    """
+
+    __slots__ = ("_changes", "_keys", "_seen")
+
+    def __init__(self, changes: dict[Key, object]) -> None:
+        self._changes: Final = changes
+        self._keys: Final[dict[Key, dict[str, Key]]] = {}
+        self._seen = 0
+
+    def members(self, name: Key) -> dict[str, bool]:
+        """The ids in the index ``name`` that were written, each with whether it is still listed."""
+        changes = self._changes
+        for key in islice(reversed(changes), len(changes) - self._seen):
+            for index, member in groups_of(key, changes[key]):
+                self._keys.setdefault(index, {})[member] = key
+        self._seen = len(changes)
+        return {it: is_indexed(changes[key]) for it, key in self._keys.get(name, {}).items()}

@@ -1,0 +1,1 @@
+"""The values that the ledger stores and returns: records, receipts, replies and result codes."""

@@ -1,0 +1,107 @@
+"""Field types and the base class of transaction bodies."""
+
+from __future__ import annotations
+
+from typing import Annotated, ClassVar, Final, Literal, NamedTuple, TypeAlias
+
+import msgspec
+
+from consensus.limits import MAX_COSIGNATURES
+from nodes.ledger.values.records import MAX_AMOUNT
+from nodes.ledger.versions import RULES_V1
+
+Name: TypeAlias = Annotated[str, msgspec.Meta(max_length=64)]
+"""The id of an existing party, account, series or other object."""
+
+NewName: TypeAlias = Annotated[
+    str, msgspec.Meta(max_length=64, pattern=r"^[A-Za-z0-9][A-Za-z0-9._/+-]*$")
+]
+"""The id of an object that the transaction creates."""
+
+Text: TypeAlias = Annotated[str, msgspec.Meta(max_length=256)]
+PublicKey: TypeAlias = Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
+Digest: TypeAlias = Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
+Amount: TypeAlias = Annotated[int, msgspec.Meta(gt=0, le=MAX_AMOUNT)]
+"""Minor units, above zero."""
+
+Price: TypeAlias = Annotated[int, msgspec.Meta(ge=0, le=10**9)]
+"""A price per 100 of face, a percentage or an exchange rate, in units of 10^-4."""
+
+MIN_YIELD_E4: Final = -990_000
+Quote: TypeAlias = Annotated[int, msgspec.Meta(ge=MIN_YIELD_E4, le=10**9)]
+"""A price or a rate in an auction, in units of 10^-4. Only a yield may be negative."""
+
+Index: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=2**31)]
+TimeUs: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=2**62)]
+
+Trait: TypeAlias = Literal["payment", "meets obligations", "queues", "cancels trades"]
+"""A label that classifies a transaction type in results. The ledger and its audit ignore it.
+
+- payment: it requests a payment, whose value date is the day of the request.
+- meets obligations: it pays coupons, redemptions, allotments or trades that already exist.
+- queues: after it, the ledger settles by itself as soon as it may.
+- cancels trades: it may cancel other parties' trades, listed as "dvp" in its receipt.
+"""
+
+DealKind: TypeAlias = Literal[
+    "transfer", "seizure", "mint", "burn", "credit", "repayment", "coupon", "redemption", "netting",
+    "payment", "trade", "auction", "bid", "offer", "order", "none",
+]  # fmt: skip
+"""The kinds in the first row take one receipt. A "payment" goes through the queue."""
+DealEffect: TypeAlias = Literal["opens", "advances", "allots", "settles", "cancels", "expires"]
+
+
+class DealStep(NamedTuple):
+    """The part that an accepted transaction plays in a deal; ``deals`` follows it."""
+
+    kind: DealKind
+    effect: DealEffect
+    id_field: str = ""
+    """The body's field with the id of the deal or, for a bid or an order, of its sale."""
+
+
+class Money(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """An amount, in minor units, of a currency or a security."""
+
+    asset: Name
+    amount: Amount
+
+
+class Approval(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """One party's signature over ``approvals.approved_digest``."""
+
+    party: Name
+    public_key: PublicKey
+    signature: Annotated[bytes, msgspec.Meta(max_length=64)]
+
+
+class Approvals(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The signatures that approve one transaction, with their nonce and deadline."""
+
+    nonce: Annotated[bytes, msgspec.Meta(min_length=16, max_length=16)]
+    """Distinguishes transactions with equal content."""
+    deadline_us: TimeUs
+    """The last block time at which the transaction may execute."""
+    signatures: Annotated[tuple[Approval, ...], msgspec.Meta(max_length=MAX_COSIGNATURES)] = ()
+
+
+class Body(msgspec.Struct, frozen=True, kw_only=True, tag_field="type", forbid_unknown_fields=True):
+    """Base class of the type-specific part of a transaction.
+
+    A body is data only, because the audit imports it. Its module lists it in ``__all__`` and has
+    its handler: the one public function ``(ctx, body)`` whose ``body`` has this class.
+    """
+
+    DEAL: ClassVar[DealStep | None]
+    """Every type states this itself; None if it is part of no deal."""
+    SINCE: ClassVar[int] = RULES_V1
+    """The rules version that introduces the type."""
+    TRAITS: ClassVar[tuple[Trait, ...]] = ()
+
+    def rules_needed(self) -> int:
+        """The first rules version that can read this body; earlier ones refuse it with E_SCHEMA.
+
+        A type that gains a field or a value overrides this to return the later version if the body
+        uses it. Such a field defaults to ``msgspec.UNSET``, which keeps it out of the encoding.
+        """
+        return self.SINCE

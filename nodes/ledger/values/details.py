@@ -1,0 +1,129 @@
+"""Templates for the details of refusals that outputs must recognise, such as those with amounts.
+
+Receipts and replies carry a detail only as text, in minor units. That text is hashed, so a template
+must never change. ``Template.text`` writes it, and ``refusals.decode_refusal`` reads it.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from functools import lru_cache
+from typing import Final, NamedTuple
+
+import msgspec
+from msgspec.structs import asdict
+
+from nodes.ledger.conventions.currencies import USD, Units
+
+
+class Fields(msgspec.Struct, frozen=True):
+    """The values in a refusal's detail text. ``amount`` and ``other`` are in minor units."""
+
+    amount: int = 0
+    other: int = 0
+    asset: str = ""
+    """Empty if the amounts are of the asset that the transaction is about."""
+    name: str = ""
+    """The account, party or federal asset that the detail names."""
+    bid: int = 0
+    count: int = 0
+    state: str = ""
+
+
+class Template(msgspec.Struct, frozen=True):
+    """The format string of a refusal's detail text, with the names of ``Fields`` in braces."""
+
+    wording: str
+    unit: str = ""
+    """The part of the wording that names the unit of the amounts."""
+    asset: str = ""
+    """The asset of the amounts, if it is always the same."""
+
+    @property
+    def has_amount(self) -> bool:
+        return "{amount}" in self.wording
+
+    def text(
+        self,
+        amount: int = 0,
+        other: int = 0,
+        *,
+        asset: str = "",
+        name: str = "",
+        bid: int = 0,
+        count: int = 0,
+        state: str = "",
+    ) -> str:
+        """Format the refusal's detail text as the receipt stores it."""
+        return self.wording.format(
+            amount=amount, other=other, asset=asset, name=name, bid=bid, count=count, state=state
+        )
+
+    def in_major_units(self, fields: Fields, units: Units, asset: str) -> str:
+        """Format the detail for people, with amounts of ``asset``."""
+        amount, other = (units.text(minor, asset) for minor in (fields.amount, fields.other))
+        # A formatted amount names its own unit.
+        wording = self.wording.replace(f" {self.unit}", "") if self.unit else self.wording
+        return wording.format_map(asdict(fields) | {"amount": amount, "other": other})
+
+
+class Detail(NamedTuple):
+    """A refusal's detail as its template and its values."""
+
+    template: Template
+    fields: Fields = Fields()
+
+
+ONLY_FREE: Final = Template("{name} has {amount} {asset} free", "{asset}")
+ONLY_OWED: Final = Template("{name} owes only {amount} {asset}", "{asset}")
+LACKS: Final = Template("{name} lacks {amount} {asset}", "{asset}")
+WOULD_HOLD: Final = Template("{name} would hold {amount} {asset}", "{asset}")
+SUPPLY_LIMIT: Final = Template("at most {amount} {asset} may be outstanding", "{asset}")
+MINTER_LIMIT: Final = Template("{name} may mint {asset} up to a supply of {amount}")
+ISSUANCE_CAP: Final = Template("{amount} of {other} US cents would be outstanding", "US cents", USD)
+NO_MULTIPLE: Final = Template("not a multiple of {amount}")
+NO_APPROVAL: Final = Template("{name} has no approval to send {amount}")
+BID_CEILING: Final = Template("at most {amount}")
+AUCTION_TARGET: Final = Template("the target is {amount}")
+ALLOTMENT: Final = Template("bid {bid} of {name} gets {amount}, not {other}")
+ASSET_VALUE: Final = Template("{name} is worth {amount}, not {other}")
+ORDER_SIZES: Final = Template("orders are {amount} and multiples of {other} above it")
+ORDER_TOO_LARGE: Final = Template("the order is too large for an offer of {amount}")
+STEP_TOO_LARGE: Final = Template("the minimum or increment exceeds the offer of {amount}")
+ONLY_FROZEN: Final = Template("only {amount} is frozen under that order")
+NOT_COVERED: Final = Template("{amount} units don't cover {other} outstanding", "units")
+ONLY_ATTESTED: Final = Template("{amount} units are attested", "units")
+PAST_DEADLINE: Final = Template("the deadline has passed")
+WRONG_KEY: Final = Template("not the sender's registered key")
+UNKNOWN_FORM: Final = Template("no transaction of a known type and form")
+WRONG_LEGS: Final = Template("the delivery is of a series, the payment of a currency")
+NO_DEBT: Final = Template("{asset} is no bond or bill")
+NO_EXCHANGE: Final = Template("{name} is no exchange")
+NO_CLIENT: Final = Template("{name} is not a client's account at an exchange")
+NO_LICENCE: Final = Template("licence of {name} is {state}")
+TOO_FEW_REMAIN: Final = Template("{count} validators would remain, 4 are needed")
+
+TEMPLATES: Final = tuple(it for it in globals().values() if isinstance(it, Template))
+
+
+@lru_cache(maxsize=1 << 10)
+def parse(detail: str) -> Detail | None:
+    """Parse a refusal's detail text into its template and values; None if no template fits."""
+    for template in TEMPLATES:
+        words = split(template.wording, detail)
+        fits = words or detail == template.wording
+        if fits and all(word.split() == [word] for word in words.values()):
+            with suppress(msgspec.ValidationError):
+                fields = msgspec.convert({"asset": template.asset} | words, Fields, strict=False)
+                if template.text(**asdict(fields)) == detail:
+                    return Detail(template, fields)
+    return None
+
+
+def split(wording: str, text: str) -> dict[str, str]:
+    """The inverse of ``wording.format``: the text of each field; empty if ``text`` doesn't fit."""
+    start, *pieces = wording.replace("}", "{").split("{")
+    rest, found = text.removeprefix(start), {}
+    for field, following in zip(pieces[::2], pieces[1::2], strict=True):
+        found[field], _, rest = rest.partition(following) if following else (rest, "", "")
+    return found if wording.format(**found) == text else {}

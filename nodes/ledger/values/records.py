@@ -1,0 +1,346 @@
+"""State values for parties, accounts, series, balances and the validator set.
+
+All are frozen; a change is a new value under the same key. Money is in minor units of its
+asset (see ``currencies``); face value is in those of the series' currency. Prices, percentages
+and exchange rates are integers of 10^-4 and their names end in ``_e4``.
+"""
+
+from __future__ import annotations
+
+import datetime
+from collections.abc import Iterable
+from typing import Final, Literal
+
+import msgspec
+
+from consensus.types import Member, ScheduledChange
+from nodes.ledger.conventions.currencies import UnitName
+from nodes.ledger.conventions.terms import HolderRate, Tax, Terms
+
+Role = Literal["mof", "sbp", "pvara", "secp", "vasp", "dealer", "vault", "investor", "validator"]
+"""A party's role in roles.csv. ``validator`` is a party that only runs a node; voting rights come
+from ``Configuration``, not from the role."""
+
+Licence = Literal["NONE", "NOC_GRANTED", "APPLIED", "LICENSED", "SUSPENDED", "REVOKED", "LAPSED"]
+"""State of a VASP's licence (see ``licensing``)."""
+
+InstrumentName = Literal["pib", "mtb", "sukuk", "commodity", "bond", "bill"]
+"""The keys of ``instruments.presets.PRESETS``."""
+
+MAX_AMOUNT: Final = 10**17
+"""Largest amount in one transaction, in minor units; more fails with E_SCHEMA."""
+
+MAX_SUPPLY: Final = 4 * 10**18
+"""Largest supply of one asset, in minor units: every balance fits a signed 64-bit integer."""
+
+OPEN_ENDED: Final = datetime.date(2200, 12, 31)
+"""Placeholder maturity date for commodities, which never mature."""
+
+MAX_RATE_E4: Final = 10**9
+"""Largest exchange rate, in units of a currency per USD, 10^-4."""
+
+
+UNKNOWN_COUNTRY: Final = "ZZ"
+"""A code that ISO 3166 leaves to users, for a party whose country is not stated."""
+
+
+class Party(msgspec.Struct, frozen=True, kw_only=True):
+    """A registered sender of transactions, with its role, key and licence."""
+
+    id: str
+    role: Role
+    public_key: bytes
+    licence: Licence = "NONE"
+    """A VASP's licence state, which also restricts its clients; ignored for other roles."""
+    custodian: str = ""
+    """For an investor: the VASP or dealer that keeps its accounts."""
+    lei: str = ""
+    name: str = ""
+    country: str = "PK"
+    verified: bool = True
+    """Identity checked (by the registering party); accounts open for verified owners only."""
+    goaml: bool = False
+    incorporated: bool = False
+
+
+class Referenced(msgspec.Struct, frozen=True, kw_only=True):
+    """The stored result of the first transaction that used an idempotency key (``reference``)."""
+
+    content: bytes
+    """The digest of the transaction's content, from ``references.content_of``."""
+    chain: bytes
+    """The chain that ``number``, ``height`` and ``index`` refer to; a successor has another id."""
+    number: int
+    height: int
+    index: int
+    code: str
+    detail: str
+
+
+class Account(msgspec.Struct, frozen=True, kw_only=True):
+    """Holds balances of any asset. ``custodian`` is empty for an owner's own (house) account."""
+
+    id: str
+    owner: str
+    custodian: str = ""
+    verified: bool = True
+    cash_account: str | msgspec.UnsetType = msgspec.UNSET
+    """The owner's account that receives this one's coupons and redemptions, if it is another."""
+
+
+class Rules(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """Compliance rules of a series (after ERC-3643); an empty or zero field imposes no limit."""
+
+    countries: tuple[str, ...] = ()
+    """Permitted countries of holders, as two-letter codes."""
+    topics: tuple[str, ...] = ()
+    """Claims that holders must have, e.g. "accredited"."""
+    max_balance: int = 0
+    """Maximum holding of one party across all its accounts (0: no limit), in minor units."""
+    supply_limit: int = 0
+    """Maximum outstanding amount (0: no limit), in minor units."""
+    window_days: int = 0
+    """The number of calendar days to which ``window_limit`` applies, starting with the day of a
+    holder's first transfer."""
+    window_limit: int = 0
+    """Maximum amount that a holder may send within one window, in minor units."""
+    approval: bool = False
+    """Whether each transfer needs, and uses up, an ``approval`` claim about its sender."""
+
+
+NO_RULES: Final = Rules()
+
+
+class Series(msgspec.Struct, frozen=True, kw_only=True):
+    """Terms of one security; its asset id is ``id``, its quantity is face value in minor units."""
+
+    id: str
+    instrument: InstrumentName
+    issue_date: datetime.date
+    maturity_date: datetime.date
+    denomination: int
+    """Face value of one unit, minor units: PKR 100,000 is 10_000_000 paisa."""
+    issuer_account: str
+    """The ministry's account that receives proceeds and pays coupons."""
+    currency: str = "PKR"
+    coupon_e4: int = 0
+    """Annual coupon in percent, 10^-4: 7.00 % is 70_000. If floating: before any fixing."""
+    isin: str = ""
+    name: str = ""
+    rules: Rules = NO_RULES
+    underlying: str = ""
+    """For a sukuk: the registered asset that backs it."""
+    sealed: bool = False
+    """Whether bids are submitted as hashes and revealed after the bidding window."""
+    metal: str = ""
+    """For a commodity: the name under which PRICE_FIX prices it, such as "gold" or "wheat"."""
+    terms: Terms | msgspec.UnsetType = msgspec.UNSET
+    """Overrides of the terms that ``instrument`` presets, such as the day count."""
+    unit: UnitName | msgspec.UnsetType = msgspec.UNSET
+    """For a commodity: what its prices are per, and its quantities are thousandths of. See
+    ``state.value_bytes`` for the encoding."""
+
+    @property
+    def tax(self) -> Tax | None:
+        """The withholding tax, if the series has one."""
+        return (self.terms.tax or None) if self.terms else None
+
+    @property
+    def holder_rates(self) -> tuple[HolderRate, ...]:
+        """The tax rates of single holders."""
+        return (self.tax.holders or ()) if self.tax else ()
+
+
+class FederalAsset(msgspec.Struct, frozen=True, kw_only=True):
+    """A federal asset that may back one sukuk."""
+
+    id: str
+    title: str
+    """Opaque reference of the asset's title document."""
+    value: int
+    """The asset's valuation in minor units."""
+    currency: str | msgspec.UnsetType = msgspec.UNSET
+    """The currency of ``value``; unset for the home currency."""
+
+
+class Claim(msgspec.Struct, frozen=True, kw_only=True):
+    """A trusted issuer's statement about a party, such as a verified identity."""
+
+    issuer: str
+    expires: datetime.date | None = None
+    """The last business date on which the claim is valid."""
+    amount: int = 0
+    """For an approval: the largest transfer that it permits."""
+    buyer: str | msgspec.UnsetType = msgspec.UNSET
+    """For an approval: the only permitted recipient of the transfer."""
+
+
+class Claims(msgspec.Struct, frozen=True, array_like=True):
+    """All claims of one topic and scope about a party, oldest first."""
+
+    claims: tuple[Claim, ...]
+
+
+class Minter(msgspec.Struct, frozen=True, array_like=True):
+    """The tokens that one issuer may mint, as sorted (token, maximum supply) pairs."""
+
+    limits: tuple[tuple[str, int], ...]
+
+
+class Window(msgspec.Struct, frozen=True, array_like=True):
+    """The amount of a series that a holder has sent in the current transfer-limit window."""
+
+    start: datetime.date
+    sent: int
+
+
+class Balance(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """One account's holding of one asset, by partition (after ERC-1410)."""
+
+    free: int = 0
+    reserved: int = 0
+    frozen: int = 0
+    locked_cents: int = 0
+    """The holding's share of the programme cap, in US cents at issue-day rates."""
+    pledged: int = 0
+    """Securities that secure the owner's credit; see ``state.value_bytes`` for the encoding."""
+
+    @property
+    def total(self) -> int:
+        return self.free + self.reserved + self.frozen + self.pledged
+
+    @property
+    def parts(self) -> tuple[int, ...]:
+        """The amounts in the order of ``PARTITIONS``."""
+        return self.free, self.reserved, self.frozen, self.pledged
+
+
+PARTITIONS: Final = ("free", "reserved", "frozen", "pledged")
+NO_BALANCE: Final = Balance()
+BalanceKey = tuple[str, str, str]
+"""(account, asset, partition), as in ``receipts.Posting``."""
+
+
+def by_partition(holdings: Iterable[tuple[str, str, Balance]]) -> dict[BalanceKey, int]:
+    """The parts of (account, asset, balance) that are not zero."""
+    return {
+        (account, asset, partition): amount
+        for account, asset, held in holdings
+        for partition, amount in zip(PARTITIONS, held.parts, strict=True)
+        if amount
+    }
+
+
+class Collateral(msgspec.Struct, frozen=True, array_like=True):
+    """The central bank's price of a series per 100 of face value, and its haircut in percent."""
+
+    value_e4: int
+    haircut_e4: int
+
+
+class Supply(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """The cumulative issued (minted) and redeemed (burned) amounts of an asset."""
+
+    issued: int = 0
+    redeemed: int = 0
+
+
+class Programme(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """The used part of the cap on total issuance, in US cents at each issue's exchange rate."""
+
+    locked_cents: int = 0
+
+
+class FxFix(msgspec.Struct, frozen=True, kw_only=True):
+    """The central bank's exchange rate on a business date: currency units per USD, in 10^-4."""
+
+    date: datetime.date
+    rate_e4: int
+    currency: str | msgspec.UnsetType = msgspec.UNSET
+    """The currency whose rate is fixed; unset for the home currency."""
+
+
+class PriceFix(msgspec.Struct, frozen=True, kw_only=True):
+    """The central bank's price of a commodity on a business date: home currency per unit, 10^-4."""
+
+    date: datetime.date
+    metal: str
+    price_e4: int
+
+
+class Attestation(msgspec.Struct, frozen=True, kw_only=True):
+    """A vault's latest inventory of the bars that back a commodity series."""
+
+    vault: str
+    date: datetime.date
+    bars: tuple[str, ...]
+    """Serial numbers of all bars, including encumbered ones."""
+    fine_units: int
+    """Unencumbered quantity in thousandths of the series' unit, less later redemptions."""
+
+
+class Day(msgspec.Struct, frozen=True):
+    """The business date in force, opened by DAY_OPEN."""
+
+    date: datetime.date
+
+
+class Holidays(msgspec.Struct, frozen=True, array_like=True):
+    """The bank holidays added since genesis, in ascending order."""
+
+    dates: tuple[datetime.date, ...]
+
+
+class Flag(msgspec.Struct, frozen=True):
+    """A marker such as "paused" or "redeemed", with the parties that set it."""
+
+    by: tuple[str, ...]
+
+
+class Stopped(msgspec.Struct, frozen=True, array_like=True):
+    """The time that the ledger has spent paused, which policy may exclude from trade deadlines."""
+
+    total_us: int = 0
+    """Total duration of completed pauses."""
+    since_us: int | None = None
+    """Block time at which the current pause began; None outside a pause."""
+
+
+class Order(msgspec.Struct, frozen=True, array_like=True):
+    """A freeze order: authority, reference and amount (0 for a whole account or party)."""
+
+    by: str
+    order: str
+    amount: int
+
+
+class Freeze(msgspec.Struct, frozen=True, array_like=True):
+    """The freeze orders on one holding, account or party, oldest first."""
+
+    orders: tuple[Order, ...]
+
+
+class Configuration(msgspec.Struct, frozen=True, kw_only=True):
+    """The current validator set and any scheduled change (PBFT rule 27)."""
+
+    epoch: int
+    members: tuple[Member, ...]
+    scheduled: ScheduledChange | None = None
+
+
+class Removals(msgspec.Struct, frozen=True, array_like=True):
+    """Validators awaiting removal after a licence revocation, in order of revocation."""
+
+    validators: tuple[str, ...]
+
+
+class Flagged(msgspec.Struct, frozen=True, kw_only=True):
+    """Proven misbehaviour of a validator."""
+
+    by: str
+    """The party that submitted the evidence."""
+    epoch: int
+    """The epoch in which the validator misbehaved."""
+    height: int
+    """The height of the block that contains the evidence."""
+    removal_proposed: bool
