@@ -35,10 +35,9 @@ LONG = (
     "properties/",
     "simulation/",
     "stored/",
-    "unit/exhaust/",
     "unit/explore/",
     "unit/processes/",
-    "unit/stress_testing/",
+    "unit/studies/",
     "unit/testing/",
 )
 """Folders with files that take ten seconds and more."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from tests.simulation.byzantine_cases import PROVEN
+from tests.simulation.attacks.byzantine_cases import PROVEN
 
 
 def proven() -> Iterator[tuple[str, str]]:

@@ -3,7 +3,7 @@
 from chainsim.processes.local.run import started
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load_text
-from tests.simulation.market_day import broken, executed, outage, pay, rows, script
+from tests.simulation.markets.market_day import broken, executed, outage, pay, rows, script
 
 STEPS = script(pay("1s", "a", "b"), pay("1100ms", "b", "c"))
 SCENARIO = f"""

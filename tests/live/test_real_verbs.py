@@ -6,8 +6,8 @@ from chainsim.processes.local.run import started
 from chainsim.runs.recorded import summarise
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load_text
-from tests.simulation.governed_market import MARKET
-from tests.simulation.verb_market import market
+from tests.simulation.membership.governed_market import MARKET
+from tests.simulation.steps.verb_market import market
 
 SCENARIO = """
 duration = "120s"

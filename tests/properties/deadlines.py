@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from chainsim.results.run_result import receipts_of
 from scenarios.rng import Stream
-from tests.simulation.market_day import broken, leg, pay, run, script, step
+from tests.simulation.markets.market_day import broken, leg, pay, run, script, step
 
 HOUR = 3_600
 """Times in this module are in seconds."""

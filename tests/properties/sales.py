@@ -2,7 +2,7 @@
 
 from chainsim.results.run_result import receipts_of
 from scenarios.rng import Stream
-from tests.simulation.market_day import broken, down, run
+from tests.simulation.markets.market_day import broken, down, run
 
 HOUR_MS = 3_600_000
 CLOSE_MS = 11 * HOUR_MS

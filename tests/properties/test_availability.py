@@ -11,7 +11,7 @@ from consensus.types import Committee, Member
 from nodes.chain_spec import Clients
 from scenarios.faults.byzantine import ByzantineFault
 from tests.cases import sized
-from tests.simulation.service_runs import run
+from tests.simulation.figures.service_runs import run
 
 CLIENTS = ("a", "b", "c")
 SILENT = ByzantineFault(node="v0", behaviour="silent")

@@ -24,7 +24,7 @@ from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.order import places
 from scenarios.workload import Submission
-from tests.simulation.market_day import pay, scenario, script
+from tests.simulation.markets.market_day import pay, scenario, script
 
 MINUTE = 60_000_000
 OPENING = {"a": 3, "b": 0, "c": 0, "d": 2}

@@ -7,7 +7,7 @@ import pytest
 import chainsim
 from tests.cases import sized
 from tests.properties.governed_markets import governed_market
-from tests.simulation.verb_market import codes
+from tests.simulation.steps.verb_market import codes
 
 
 @pytest.mark.parametrize("seed", sized(range(6), range(200)))

@@ -10,7 +10,7 @@ from chainsim.simulation.swaps import swapped
 from nodes.ledger.servicing import days
 from nodes.ledger.settlement import entitlement, restraint
 from tests.properties.record_dates import walk
-from tests.simulation.broken_guards import Patch, claims_forgotten, late_issues_lose
+from tests.simulation.shipped.broken_guards import Patch, claims_forgotten, late_issues_lose
 
 
 def test_ledger_matches_the_model_on_coupon_claims_of_trades_and_auctions() -> None:

@@ -11,8 +11,8 @@ from hypothesis.stateful import RuleBasedStateMachine, rule
 
 from scenarios.rng import Stream
 from tests.properties.two_markets import TwoMarkets, walk
-from tests.simulation import broken_guards
-from tests.simulation.broken_guards import Patch
+from tests.simulation.shipped import broken_guards
+from tests.simulation.shipped.broken_guards import Patch
 
 
 class Machine(RuleBasedStateMachine):

@@ -12,7 +12,7 @@ from chainsim.runs.recorded import Played, run_recorded
 from chainsim.simulation.swaps import code_is_unpatched
 from scenarios import loader
 from scenarios.schema import Scenario
-from tests.simulation.library import RUN_ELSEWHERE, check_shipped_run
+from tests.simulation.shipped.library import RUN_ELSEWHERE, check_shipped_run
 
 StoredRuns = dict[str, tuple[RunSummary, Scenario]]
 

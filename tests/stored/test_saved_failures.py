@@ -10,7 +10,7 @@ from chainsim.runs.build import build
 from chainsim.runs.regressions import FOLDER, keep
 from scenarios.loader import brief_toml, load, load_text, resolved_toml
 from scenarios.market.genesis import under_rules
-from tests.simulation.market_day import down, executed, pay, run, scenario, script
+from tests.simulation.markets.market_day import down, executed, pay, run, scenario, script
 from tests.stored.releases import STORED
 
 STEPS = script(pay("9s", "a", "b"), pay("10s", "b", "c", more=', expect_code = "E_FREE_BAL"'))

@@ -11,17 +11,17 @@ from pathlib import Path
 import pytest
 
 FORKING = (
-    "tests/simulation/test_both_sites.py",
-    "tests/simulation/test_child_processes.py",
-    "tests/simulation/test_fast_screening.py",
-    "tests/simulation/test_outlasting_timeouts.py",
-    "tests/simulation/test_paired_run.py",
-    "tests/simulation/test_screening.py",
-    "tests/simulation/test_shared_run.py",
+    "tests/simulation/faults/test_both_sites.py",
+    "tests/simulation/whole_runs/test_child_processes.py",
+    "tests/simulation/studies/test_fast_screening.py",
+    "tests/simulation/figures/test_outlasting_timeouts.py",
+    "tests/simulation/whole_runs/test_paired_run.py",
+    "tests/simulation/studies/test_screening.py",
+    "tests/simulation/studies/test_shared_run.py",
     "tests/stored/test_stored_stress_tests.py",
     "tests/unit/cli/test_full_queue.py",
     "tests/unit/cli/test_stress_",
-    "tests/unit/stress_testing/",
+    "tests/unit/studies/stress/",
 )
 """The beginnings of the paths of these files."""
 

@@ -20,7 +20,7 @@ PARSERS = {
     "dashboard/actions/prompt.py:_reach": "a command that the user typed",
     "dashboard/actions/prompt.py:_complete": "a command that the user typed",
     "dashboard/panels/events.py:_matching": "a filter that the user typed",
-    "dashboard/sentences/wording.py:with_names": "the node ids in a text of the trace, such as a cause",
+    "dashboard/sentences/wording.py:with_names": "the node ids in a cause or other traced text",
     "studies/planning/cost_figures.py:is_between_cities": "a key of lines in the JSON of costs",
     "chain/proofs/file.py:is_proof": "the field format in the JSON of a proof",
     "chain/proofs/file.py:read_proof": "the field format in the JSON of a proof",

@@ -37,7 +37,8 @@ def test_a_lock_contains_every_package_of_its_extras(lock):
 
 def test_the_report_imports_only_declared_packages():
     modules = set()
-    for path in (ROOT / "chainsim/report").rglob("*.py"):
+    folders = (ROOT / "chainsim/report", ROOT / "chainsim/studies/planning/charts")
+    for path in (path for folder in folders for path in folder.rglob("*.py")):
         pattern = r"(?m)^ *(?:import|from(?= \S+ import)) (\w+)"
         modules.update(re.findall(pattern, path.read_text("utf-8")))
     providers = packages_distributions()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-from tests.simulation.capacity_cases import CASES, LIMIT_US, p99_us, search
+from tests.simulation.studies.capacity_cases import CASES, LIMIT_US, p99_us, search
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 

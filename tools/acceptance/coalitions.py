@@ -13,7 +13,7 @@ from scenarios.data_files import shipped
 from scenarios.loader import load
 from scenarios.market.genesis import has_assets
 from scenarios.schema import Scenario
-from tests.simulation.attacked_markets import examine, generated, random_members
+from tests.simulation.studies.attacked_markets import examine, generated, random_members
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 

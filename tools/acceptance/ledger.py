@@ -153,7 +153,7 @@ def _guards(name: str) -> dict[str, Any]:
     """Disable each guard that a scenario tests, and list those that the scenario doesn't detect."""
     from chainsim.runs.build import build
     from scenarios.loader import load
-    from tests.simulation.broken_guards import GUARDS
+    from tests.simulation.shipped.broken_guards import GUARDS
 
     unnoticed = []
     for guard, notices in GUARDS[name]:

@@ -6,7 +6,7 @@ from functools import partial
 from itertools import product
 from typing import Any
 
-from tests.simulation.overload import (
+from tests.simulation.faults.overload import (
     BOTTLENECKS,
     FAULTS,
     PROTOCOLS,

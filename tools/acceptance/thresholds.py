@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-from tests.simulation.thresholds import Attempt, attempts, succeeds
+from tests.simulation.attacks.thresholds import Attempt, attempts, succeeds
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 

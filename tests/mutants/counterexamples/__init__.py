@@ -1,8 +1,8 @@
 """One saved scenario for each mutant that would otherwise need a sweep to expose it.
 
 Each scenario fails as its row says with the mutant, and passes without it; see
-``tests/simulation/test_counterexamples.py``. ``make counterexamples`` searches for those that are
-missing or no longer do.
+``tests/simulation/checks/test_counterexamples.py``. ``make counterexamples`` searches for those
+that are missing or no longer do.
 """
 
 from __future__ import annotations
@@ -79,7 +79,7 @@ def _mutant(table: str, number: int, suffix: str = "", **fields: object) -> Coun
 
 
 def _raft(bug: str, check: str) -> Counterexample:
-    protocols = ("tests.simulation.raft:Raft", f"tests.simulation.raft:{bug}")
+    protocols = ("tests.simulation.consensus.raft:Raft", f"tests.simulation.consensus.raft:{bug}")
     return Counterexample(name=f"raft-{bug}", protocols=protocols, check=check)
 
 

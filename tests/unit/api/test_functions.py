@@ -20,7 +20,7 @@ import pytest
 import chainsim
 from chainsim.protocols.external import commands
 from tests.unit.cli.conftest import SMALL, environment
-from tests.unit.external.support import SCENARIO, command
+from tests.unit.protocols.external.support import SCENARIO, command
 
 
 def test_every_kind_of_source_gives_the_digest_of_the_command_line(cli, small):

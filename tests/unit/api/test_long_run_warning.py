@@ -43,7 +43,10 @@ def crash(nodes: str, timing: str = 'at="1m", for="8h50m"') -> str:
         (("validators=6", crash('["v0", "v3"]')), "324,000 empty blocks"),  # four are a quorum
         (('workload=[{kind="days", start="0s"}]', "calendar.day=24h"), "empty blocks"),
         ((*LATE, "consensus.protocol=raft", "skip_idle=false"), "remove skip_idle = false"),
-        ((*LATE, "consensus.protocol=tests.simulation.idle_nodes:Counting"), "skip_idle = True"),
+        (
+            (*LATE, "consensus.protocol=tests.simulation.skipping.idle_nodes:Counting"),
+            "skip_idle = True",
+        ),
     ],
 )
 def test_warning_names_the_idle_work_of_a_long_run(settings, expected) -> None:

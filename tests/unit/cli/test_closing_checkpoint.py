@@ -8,7 +8,7 @@ import chainsim as api
 from chainsim.api.chains import verify_folder
 from chainsim.chain.database import opened
 
-MARKET = (Path(__file__).parents[2] / "simulation/verb_market.toml").read_text("utf-8")
+MARKET = (Path(__file__).parents[2] / "simulation/steps/verb_market.toml").read_text("utf-8")
 LAST_PAYMENT = '{ pay = "1 oz GOLD"'
 NEW_VALIDATORS = '{ admit = "east" }, { expel = "v1" }, '
 

@@ -13,7 +13,7 @@ from chainsim.simulation import empty_sample, scheduler
 from chainsim.simulation.status import BaselineProgress
 from chainsim.support import wall_clock
 from scenarios import loader
-from tests.simulation.idle_faults import EXAMPLES, is_steady, scenario_with
+from tests.simulation.skipping.idle_faults import EXAMPLES, is_steady, scenario_with
 
 LATE = """
 schema = 2
@@ -25,7 +25,7 @@ workload = [{ kind = "transfers", rate = "1/s", start = "6000s", stop = "6002s" 
 """
 STEADY = ("workload[0].start=0s", "workload[0].stop=600s")
 LOSSY_HOUR = ("duration=1h", "workload[0].start=50m", "workload[0].stop=3002s", "network.loss=0.01")
-IDLE_NODES = "tests.simulation.idle_nodes"
+IDLE_NODES = "tests.simulation.skipping.idle_nodes"
 RANDOM_STATUS = 'faults=[{kind="mangle", at="1s", type="status", probability=0.5, drop=true}]'
 
 

@@ -17,7 +17,7 @@ from chainsim.api.results import Run
 from chainsim.examples.two_phase import TwoPhase
 from chainsim.report.terminal.summary import print_summary
 from chainsim.results.summary import RunSummary, from_json
-from tests.simulation.forks import forgetting, forked
+from tests.simulation.attacks.forks import forgetting, forked
 from tests.unit.cli.conftest import Chainsim
 
 HEADING = "At 2027-03-01 00:00:05, the ledger forked at block 5"

@@ -12,7 +12,7 @@ import pytest
 import chainsim as api
 from chainsim.protocols.external import commands
 
-SCRIPT = (Path(__file__).parents[1] / "external/sequencer.py").read_text(encoding="utf-8")
+SCRIPT = (Path(__file__).parents[1] / "protocols/external/sequencer.py").read_text(encoding="utf-8")
 
 
 @pytest.fixture

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from chainsim.studies.stress.screening.punctual import Punctual
-from tests.simulation.screened_day import DAY
+from tests.simulation.studies.screened_day import DAY
 
 pytestmark = pytest.mark.usefixtures("shared_runs")
 

@@ -16,7 +16,7 @@ from chainsim.studies.stress.outages.variants import Variants
 from chainsim.support.exit_codes import Refused
 from scenarios.loader import load, load_text
 from tests.shared_runs import forget_shared_runs
-from tests.simulation import euro_market
+from tests.simulation.markets import euro_market
 from tests.unit.cli.stress_market import MARKET, RATE
 from tests.unit.results.auction_market import AUCTION
 

@@ -11,7 +11,7 @@ from chainsim.support.text.names import fit_names
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import TEXT, label, live, screen, until
 
-RAFT = "tests.simulation.raft:Raft"
+RAFT = "tests.simulation.consensus.raft:Raft"
 SILENT = 'kind = "byzantine"; behaviour = "silent"; nodes = '
 CRASH, PAUSE = 'kind = "crash"; nodes = ', 'kind = "pause"; nodes = '
 SPLIT = 'kind = "partition"; groups = '

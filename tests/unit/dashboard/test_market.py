@@ -15,7 +15,7 @@ from chainsim.results.money.running import LOOK_AHEAD
 from chainsim.results.money.summary.totals import condense
 from chainsim.runs.build import build
 from scenarios.loader import load, load_text
-from tests.simulation.screened_day import DAY
+from tests.simulation.studies.screened_day import DAY
 from tests.unit.dashboard.support import (
     EVER_NS,
     HOUR_US,

@@ -5,7 +5,7 @@ from chainsim.dashboard.app import App
 from chainsim.dashboard.model.money import Money
 from chainsim.runs.build import build
 from scenarios.loader import load
-from tests.unit.browse.market import market, sent
+from tests.unit.chain.browse.market import market, sent
 from tests.unit.dashboard.support import finish, in_view, live, screen
 
 

@@ -66,7 +66,7 @@ def test_some_seeds_remove_and_revoke_one_validator() -> None:
 
 
 def test_sweep_of_an_opaque_protocol_injects_client_faults_and_adds_no_observer() -> None:
-    base = load("explore-base", ("consensus.protocol=tests.simulation.raft:Raft",))
+    base = load("explore-base", ("consensus.protocol=tests.simulation.consensus.raft:Raft",))
     scenarios = draws(base, 20)
     names = ("fault-on:validator", "fault-on:client")
     assert not any(scenario.observers for scenario in scenarios)

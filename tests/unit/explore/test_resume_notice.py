@@ -1,7 +1,7 @@
 """``--resume`` says why it runs seeds again."""
 
 from tests.unit.cli.tiny_nodes import Selfish
-from tests.unit.external.support import cli
+from tests.unit.protocols.external.support import cli
 
 
 def test_resuming_after_a_failure_says_that_failures_run_again(tmp_path, capsys):

@@ -13,7 +13,7 @@ from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.outcome import Outcome
 from tests.known_bugs.paxos import Paxos
 from tests.unit.explore.support import a_job
-from tests.unit.protocol_run.small_nodes import Idle
+from tests.unit.protocols.protocol_run.small_nodes import Idle
 
 IDLE = f"{Idle.__module__}:Idle"
 PAXOS = f"{Paxos.__module__}:Paxos"

@@ -26,8 +26,8 @@ from consensus.types import NodeId
 from nodes import proof_server
 from nodes.observer import Phase
 from tests.cases import sized
+from tests.unit.consensus.strategies import BY_TYPE
 from tests.unit.nodes.observer_bench import ACCOUNT, NAMES, OTHER, World, only
-from tests.unit.protocol.strategies import BY_TYPE
 
 # Verified data
 

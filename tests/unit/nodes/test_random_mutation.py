@@ -18,8 +18,8 @@ from nodes.byzantine.behaviours.random_mutation import RandomMutation
 from scenarios.keys import Keys
 from scenarios.rng import PPM, Stream
 from tests.mutants import votes
-from tests.simulation import weakened
-from tests.simulation.byzantine_cases import CRASHED_PRIMARY, byzantine
+from tests.simulation.attacks import weakened
+from tests.simulation.attacks.byzantine_cases import CRASHED_PRIMARY, byzantine
 from tests.simulation.runs import Run
 
 Patch = AbstractContextManager[None]

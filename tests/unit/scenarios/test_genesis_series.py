@@ -17,7 +17,7 @@ from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
 from scenarios.workload.base import Context
 from scenarios.workload.bodies import read_body, write_body
-from tests.simulation.money_stories import BOND, step, story
+from tests.simulation.stories.money_stories import BOND, step, story
 from tests.unit.scenarios.bill_programme import TEXT
 
 KEYS = Keys(1, "fast")

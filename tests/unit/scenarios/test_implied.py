@@ -4,7 +4,7 @@ from scenarios.loader import load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.market.implied import with_workloads
 from scenarios.validation.genesis import cheap_keys
-from tests.simulation.euro_market import AUCTION, MARKET
+from tests.simulation.markets.euro_market import AUCTION, MARKET
 
 CUSTODY = "".join(f'{{ id = "{it}/b", owner = "{it}" }},' for it in ("alder", "birch"))
 

@@ -10,7 +10,7 @@ from scenarios.market.genesis import make_genesis
 from scenarios.plan import order
 from scenarios.plan.order import places
 from scenarios.plan.submissions import submissions
-from tests.simulation.market_day import pay, scenario, script, step, trade
+from tests.simulation.markets.market_day import pay, scenario, script, step, trade
 from tests.unit.ledger.samples import SAMPLES
 from tests.unit.ledger.support import Desk
 

@@ -13,7 +13,7 @@ from consensus.events import Boot, Event, Receive, TimerFired
 from consensus.messages import Message, Prepare
 from scenarios.faults import Fault
 from scenarios.faults.network import Clog, Flapping, Isolate, Link, Mangle, Priorities
-from tests.unit.protocol.strategies import MESSAGES
+from tests.unit.consensus.strategies import MESSAGES
 from tests.unit.simulation.dummies import MS, SECOND, Dummy, Stage, constant, links
 
 LATENCY_US = 10 * MS

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from scenarios.loader import ScenarioErrors, load_text
-from tests.simulation.euro_market import MARKET as EURO_MARKET
+from tests.simulation.markets.euro_market import MARKET as EURO_MARKET
 from tests.unit.scenarios.files.answers import refused
 from tests.unit.scenarios.imported_tables import loaded as loaded_table
 from tests.unit.scenarios.payment_logs import (

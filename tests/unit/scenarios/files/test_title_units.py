@@ -7,7 +7,7 @@ import re
 import pytest
 
 from scenarios.loader import ScenarioErrors, load_text
-from tests.simulation.euro_market import MARKET as EURO_MARKET
+from tests.simulation.markets.euro_market import MARKET as EURO_MARKET
 from tests.unit.scenarios.files.answers import advised
 from tests.unit.scenarios.files.readings import cash_summary, values_of
 from tests.unit.scenarios.files.samples import HOLDERS, NEW

@@ -1,0 +1,245 @@
+"""The fault ``diverge``: how each protocol reacts, what the checks require, and what a run says."""
+
+import re
+import tomllib
+from pathlib import Path
+
+import pytest
+
+import chainsim
+from chainsim.api.loading import load
+from chainsim.dashboard.app import App
+from chainsim.results.judging.verdict import headline
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
+from chainsim.runs.build import build
+from nodes.ledger.values.records import Balance
+from tests.mutants.recovery import MUTANTS
+from tests.unit.dashboard.support import live, screen, until
+from tests.unit.protocols.external.support import cli
+
+
+def market(protocol, nodes=("v1",), *faults, **tables):
+    return {
+        "schema": 4,
+        "name": "diverging",
+        "duration": "30s",
+        "validators": 4,
+        "consensus": {"protocol": protocol, "signatures": "fast"},
+        "workload": [{"kind": "transfers", "rate": "8/s", "start": "0.5s", "stop": "5.5s"}],
+        "faults": [{"kind": "diverge", "nodes": list(nodes), "at": "1s"}, *faults],
+        **tables,
+    }
+
+
+def failed(run):
+    return [check.name for check in run.checks if not check.ok]
+
+
+def story(summary):
+    return " ".join(sentences_of(story_of(summary)))
+
+
+@pytest.mark.parametrize(("protocol", "node"), [("pbft", "v0"), ("qbft", "v1")])
+def test_one_diverged_validator_notices_at_the_next_checkpoint_and_the_others_go_on(protocol, node):
+    summary = chainsim.run(market(protocol, [node])).summary
+    (line,) = summary.highlights.divergences
+    assert (failed(summary), summary.fork, summary.transactions.final) == ([], None, 40)
+    assert line.node == node
+    assert line.at_us < line.noticed_us < line.replaced_us
+    assert 0 < line.finals <= 10
+    assert f"Since the error, {line.finals} transactions had become final" in story(summary)
+    assert [it.id for it in summary.nodes if summary.is_muted(it)] == [node]
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+@pytest.mark.parametrize("nodes", [("v1", "v2"), ("v0", "v1", "v2", "v3")])
+def test_too_many_diverged_validators_stall_the_chain_at_the_end_of_the_window(protocol, nodes):
+    summary = chainsim.run(market(protocol, nodes)).summary
+    assert (failed(summary), summary.height) == (["liveness"], 20)
+    (outage,) = summary.service.outages()
+    assert outage.periods[-1].state == "no-quorum"
+    assert outage.periods[-1].reason.nodes == nodes
+    assert set(outage.periods[-1].reason.states) == {"at odds with the others' checkpoints"}
+    assert "too few validators agreed to make one stable" in story(summary)
+    assert "will stop" not in story(summary)
+    assert summary.first_violation.stall.cause == "diverged"
+    work = summary.transactions
+    assert work.total.startswith(f"{work.final + work.open} ")
+    (balance,) = summary.fork.differences.balances
+    assert len(set(balance.amounts)) == summary.fork.ledgers == min(4, len(nodes) + 1)
+
+
+FIVE_PAYMENTS = [{"kind": "transfers", "rate": "2/s", "start": "0.5s", "stop": "3s"}]
+DOWN = {"kind": "crash", "node": "v3", "at": "0s"}
+
+
+@pytest.mark.parametrize(
+    ("protocol", "nodes", "faults", "able"),
+    [
+        ("qbft", ["v0", "v1", "v2"], [], 1),
+        ("pbft", ["v1"], [DOWN], 2),
+        ("pbft", ["v1"], [], None),
+        ("raft", ["v1", "v2", "v3"], [], None),
+    ],
+)
+def test_run_that_ends_before_the_window_is_full_warns_if_too_few_can_sign_a_checkpoint(
+    protocol, nodes, faults, able
+):
+    tables = market(protocol, nodes, *faults, workload=FIVE_PAYMENTS, duration="5s")
+    summary = chainsim.run(tables | {"expect": {"beside": "undisturbed"}}).summary
+    text, signers = story(summary), summary.fork.too_few_signers
+    assert failed(summary) == []
+    assert (signers.able if signers else None) == able
+    assert ("the chain will stop" in text) == (able is not None)
+    assert ("the chain will stop" in " ".join(headline(summary))) == (able is not None)
+    assert "made no settlement fail" in text
+    assert "balances are the same" not in text
+    assert (" miscalculated, and never noticed" in text) == (len(nodes) == 3)
+
+
+def test_validator_that_crashed_after_the_split_holds_its_branch_only_in_part():
+    crash = {"kind": "crash", "node": "v3", "at": "2s"}
+    summary = chainsim.run(market("raft", ["v1"], crash)).summary
+    assert sorted(branch.behind for branch in summary.fork.branches) == [(), ("v3",)]
+    assert "held by v0 and v2; held in part by v3" in story(summary)
+
+
+def test_export_of_different_ledgers_names_the_branch_that_it_shows(tmp_path, capsys):
+    tables = market("raft", workload=FIVE_PAYMENTS, duration="5s")
+    summary = chainsim.run(tables, out=tmp_path).summary
+    assert cli("export", summary.run_dir, "--format", "csv") == 0
+    (branch,) = summary.fork.measured
+    assert f"The export shows it on branch {branch}," in " ".join(capsys.readouterr().err.split())
+
+
+def test_raft_never_notices_even_after_a_restart_and_the_run_warns_of_different_ledgers():
+    restart = {"kind": "restart", "node": "v1", "at": "3s"}
+    summary = chainsim.run(market("raft", ["v1"], restart)).summary
+    assert (failed(summary), summary.exit_code, summary.outcome.tone) == ([], 0, "warning")
+    assert summary.fork.culprits == ()
+    (balance,) = summary.fork.differences.balances
+    assert max(balance.amounts) - min(balance.amounts) == 2
+    assert "It never noticed" in story(summary)
+    assert "the same ledger" not in story(summary)
+    details = {check.name: check.detail for check in summary.checks}
+    for name in ("agreement", "equal-state-roots"):
+        assert details[name].endswith("apart from the diverged blocks of v1")
+
+
+@pytest.mark.runs_shipped("diverged-validator")
+def test_validator_that_stopped_voting_is_not_listed_as_caught_up(tmp_path, capsys):
+    assert cli("run", "diverged-validator", "--out", str(tmp_path)) == 0
+    (row,) = (line for line in capsys.readouterr().out.splitlines() if line.startswith("  v1 "))
+    assert "only follows the chain; stopped voting" in row
+
+
+def test_story_tells_a_divergence_and_its_outage_apart_from_a_later_crash():
+    crash = {"kind": "crash", "node": "v0", "at": "12s", "for": "1s"}
+    summary = chainsim.run(market("pbft", ["v0"], crash)).summary
+    text, (outage,) = story(summary), summary.service.outages()
+    assert text.index("miscalculated") < text.index("noticed its error") < text.index("was down")
+    assert f"At {summary.clock.time(outage.from_us)}, service stopped" in text
+
+
+@pytest.mark.parametrize(("kind", "state"), [("crash", "down"), ("isolate", "cut off")])
+def test_absence_of_a_diverged_validator_explains_outages_until_it_fetches_the_state(kind, state):
+    absence = {"kind": kind, "node": "v1", "at": "1.2s", "until": "40s"}
+    workload = [{"kind": "transfers", "rate": "2/s", "start": "0.5s", "stop": "45s"}]
+    tables = market("qbft", ["v1"], absence, workload=workload, duration="60s")
+    summary = chainsim.run(tables).summary
+    assert {it for period in summary.service.periods for it in period.reason.states} == {state}
+    assert "had the correct ledger again" in story(summary)
+
+
+def test_result_that_only_a_diverged_entry_node_gives_is_a_warning():
+    def pay(at, source, target, amount):
+        body = {"source": f"{source}/cash", "target": f"{target}/cash", "amount": amount}
+        return {"at": at, "from": source, "tx": "TRANSFER", "body": body}
+
+    steps = [pay("2s", "dealer-a", "dealer-b", "1.00 PKR")]
+    steps.append(pay("3s", "dealer-b", "dealer-a", "100000001.01 PKR"))
+    workload = [{"kind": "script", "steps": steps}]
+    tables = {"workload": workload, "clients": {"via": ["v1"]}, "expect": {"refusals": "ignore"}}
+    summary = chainsim.run(market("pbft", **tables)).summary
+    assert failed(summary) == []
+    assert [check.doubt for check in summary.checks if check.doubt] == [
+        "a diverged validator gave dealer-b 1 false result"
+    ]
+
+
+def test_second_difference_at_a_diverged_validator_is_still_a_violation():
+    simulation = build(load(market("raft")))
+    simulation.world.run(3_000_000)
+    wrong = {("balance", "dealer-d/cash", "USD"): Balance(7)}
+    simulation.world.node("v1").ledger._state.apply(wrong)
+    assert {"agreement", "equal-state-roots"} <= set(failed(simulation.run()))
+
+
+@pytest.mark.parametrize("number", [520, 521])
+def test_mutant_that_ignores_a_contradicting_checkpoint_fails_a_check(number):
+    with MUTANTS[number].apply():
+        result = build(load(market("pbft"))).run()
+    assert "equal-state-roots" in failed(result)
+
+
+def test_qbft_validator_that_goes_back_fetches_the_blocks_that_it_had_decided():
+    late = {"kind": "mangle", "to": "v1", "type": "checkpoint", "delay": "600ms", "at": "0s"}
+    summary = chainsim.run(market("qbft", ["v1"], late | {"until": "3s"})).summary
+    assert failed(summary) == []
+    assert {node.height for node in summary.nodes} == {summary.height}
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_shipped_scenario_stops_after_the_50_payments_that_the_guide_quotes(protocol):
+    changes = {"consensus.protocol": protocol, "faults[0].node": "random:2"}
+    assert chainsim.run("diverged-validator", changes).summary.transactions.final == 50
+
+
+def test_dashboard_does_not_count_validators_whose_window_has_ended_towards_the_quorum():
+    app = App(live(load(market("pbft", ["v1", "v2"]))), 1_000)
+    until(app.run, 2_000_000)
+    assert not app.scene().margin.halted
+    until(app.run, 4_500_000)
+    assert app.scene().margin.missing == ("v1", "v2")
+    assert "at odds with the others'" in screen(app, 100, 30)
+
+
+def test_dashboard_says_that_a_validator_which_noticed_no_longer_votes():
+    app = App(live(load(market("pbft"))), 1_000)
+    until(app.run, 4_500_000)
+    assert "v1 is no longer voting." in screen(app, 100, 30)
+
+
+def test_run_that_branches_from_its_baseline_equals_a_plain_run():
+    scenario = load(market("pbft"))
+    branched = build(scenario, memoise=True)
+    branched.withdraw_faults()
+    branched.run_before(1_000_000)
+    branched.adopt(scenario)
+    assert branched.run().digest == build(scenario).run().digest
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [({"for": "1s"}, "has no end"), ({"nodes": ["dealer-a"]}, "keeps no ledger")],
+)
+def test_fault_with_an_end_or_on_a_client_is_refused(change, message):
+    tables = market("pbft")
+    tables["faults"][0] |= change
+    with pytest.raises(chainsim.Refused, match=message):
+        load(tables)
+
+
+def test_fault_on_an_unknown_node_gives_one_error():
+    with pytest.raises(chainsim.Refused, match='unknown validator "v9"') as refused:
+        load(market("pbft", ["v9"]))
+    assert "keeps no ledger" not in str(refused.value)
+
+
+def test_standby_site_of_the_manual_works_with_the_default_latencies():
+    manual = Path(chainsim.__file__).parents[1] / "docs/reference/simulation.md"
+    example = re.search(r"`(standby = \{.*?\})`", manual.read_text(encoding="utf-8"))
+    standby = tomllib.loads(example[1])
+    validators = [{"id": f"v{n}", "city": "karachi", **standby} for n in range(4)]
+    assert load(market("pbft", validators=validators)).validators[0].standby

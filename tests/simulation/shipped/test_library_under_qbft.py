@@ -1,0 +1,42 @@
+"""Shipped scenarios under QBFT, with the exceptions listed in ``by_nature``."""
+
+from __future__ import annotations
+
+import pytest
+
+from chainsim.runs.baseline import for_expectations
+from chainsim.runs.build import build
+from scenarios import loader
+from tests.cases import sized
+from tests.simulation.shipped.by_nature import EVERYWHERE, SOMEWHERE
+from tests.simulation.shipped.library import NAMES
+from tools.acceptance.scenarios import FAST
+
+SAMPLE = (
+    "add-and-remove-validator",
+    "all-restart",
+    "amnesia-beyond-f",
+    "clocks-apart",
+    "coalition-forks",
+    "coupon-day-partition",
+    "equivocating-primary",
+    "future-flood",
+    "key-rotation",
+    "late-joiner",
+    "mangled-messages",
+    "ministry-censors-bids",
+    "observer-follows",
+    "primary-crash",
+    "twins",
+)
+"""One scenario for each kind of fault. The rules of the market don't depend on the protocol."""
+
+
+@pytest.mark.parametrize("name", sized(SAMPLE, NAMES))
+def test_shipped_scenarios_miss_only_the_listed_expectations_under_qbft(name: str) -> None:
+    scenario = loader.load(name, FAST)
+    if scenario.consensus.protocol != "qbft":  # the preset besu is QBFT already
+        scenario = loader.load(name, (*FAST, "consensus.protocol=qbft"))
+    rows = build(scenario, memoise=True, baseline=for_expectations(scenario)).run().expectations
+    missed = {row.name for row in rows if not row.ok}
+    assert missed - set(EVERYWHERE) == set(SOMEWHERE.get(name, {}))

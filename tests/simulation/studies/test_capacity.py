@@ -1,0 +1,282 @@
+"""The capacity search and its bottlenecks, against arithmetic."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+
+import pytest
+from msgspec.structs import replace
+
+import chainsim
+from chainsim.api import capacity as api
+from chainsim.studies.planning import capacity
+from chainsim.studies.planning.capacity import Capacity, CapacitySearch
+from chainsim.studies.planning.steady_load import Backlog, SteadyLoad, steady_load
+from chainsim.studies.planning.variation import Point, Row, Search, measure, parse_limit
+from scenarios.schema import Scenario
+from tests.simulation.studies.capacity_cases import CASES, LIMIT_US, RATE, network, p99_us, search
+
+SECOND_US = 1_000_000
+
+
+@pytest.mark.acceptance
+@pytest.mark.parametrize("name", CASES)
+def test_search_finds_the_calculated_capacity_and_it_holds_ten_times_as_long(
+    name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A coarse search with short runs; ``tools.acceptance.capacity`` has the full one."""
+    monkeypatch.setattr("chainsim.studies.planning.variation.MAX_RUNS", 0)
+    monkeypatch.setattr("chainsim.studies.planning.steady_load.MIN_REQUESTS", 500)
+    monkeypatch.setattr("chainsim.studies.planning.steady_load.MIN_BLOCKS", 20)
+    case = CASES[name]
+    settings = (*case.settings, "workload[0].stop=3s")
+    ends = [f"{case.capacity * share:.3g}/s" for share in (0.9, 1.1)]
+    found = search(settings, *ends)
+    assert found.passed is not None
+    assert found.failed is not None
+    assert found.passed.value == ends[0]
+    limit = found.bottleneck
+    assert (limit.resource, limit.work, limit.settings[0]) == case[2:]
+    assert p99_us(case.settings, found.passed.value, 10 * 2 * SECOND_US) <= LIMIT_US
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        (("cpu.verify=25ms",), ("cpu", "verifying", "cpu.verify")),
+        (("network.bandwidth=200kbit",), ("link", "PROPOSAL", "network.bandwidth")),
+        (
+            ("consensus.block_max_txs=1", "network.latency.value=200ms"),
+            ("setting", "", "consensus.block_max_txs"),
+        ),
+        (
+            ("genesis.policies.request_window=2",),
+            ("setting", "", "genesis.policies.request_window consensus.block_interval"),
+        ),
+    ],
+)
+def test_overloaded_run_names_its_bottleneck(protocol, settings, expected) -> None:
+    row = measure(network((*settings, f"consensus.protocol={protocol}", f"{RATE}=45/s")), ())
+    resource, work, named = expected
+    work = work.replace("PROPOSAL", "pre-prepare" if protocol == "pbft" else "proposal")
+    assert row.is_growing
+    assert (row.bottleneck.resource, row.bottleneck.work) == (resource, work)
+    assert " ".join(row.bottleneck.settings).startswith(named)
+
+
+def test_bottleneck_is_the_request_timeout_if_it_makes_leaders_propose_small_blocks() -> None:
+    settings = ("consensus.protocol=qbft", "consensus.block_max_txs=200", "cpu.execute=3ms")
+    settings += ("consensus.request_timeout=1s", "consensus.block_interval=100ms")
+    row = measure(network((*settings, "network.latency.value=100ms", f"{RATE}=150/s")), ())
+    assert row.bottleneck.settings == ("consensus.request_timeout",)
+
+
+def test_full_blocks_and_one_slow_validator_outside_the_quorum_are_not_a_bottleneck() -> None:
+    slow = 'faults=[{kind="slow",node="v3",at="0s",factor=500}]'
+    row = measure(network((slow, f"{RATE}=40/s")), ())
+    assert not row.is_growing
+    assert row.bottleneck.resource == "none"
+
+
+def test_backlog_grows_by_the_excess_over_the_capacity() -> None:
+    row = measure(network((*CASES["block-size"].settings, f"{RATE}=50/s")), ())
+    assert row.backlog is not None
+    assert row.backlog.growth_per_hour / 3600 == pytest.approx(50 - 10 / 0.3, rel=0.2)
+
+
+@pytest.mark.parametrize(("rate", "grows"), [("20/s", False), ("60/s", True)])
+def test_backlog_of_random_arrivals_grows_only_above_the_capacity(rate: str, grows: bool) -> None:
+    settings = (*CASES["block-size"].settings, "workload[0].arrivals=random", f"{RATE}={rate}")
+    for seed in (1, 3):
+        assert measure(network((*settings, f"seed={seed}")), ()).is_growing == grows
+
+
+def test_lengthened_request_workload_keeps_its_random_arrivals() -> None:
+    requests = 'workload=[{kind="requests",rate="50/s",stop="6s",arrivals="random"}]'
+    load = steady_load(network((requests,)), RATE)
+    assert load is not None
+    (longer,) = load.lasting(load.long_us).scenario.workload
+    assert (longer.stop, longer.arrivals) == (51 * SECOND_US, "random")
+
+
+@pytest.mark.parametrize("at", ["0s", "500ms"])
+def test_open_requests_of_a_crashed_client_do_not_count_as_a_growing_backlog(at: str) -> None:
+    dead = f'faults=[{{kind="crash",node="dealer-a",at="{at}"}}]'
+    row = measure(network((dead, f"{RATE}=30/s", "duration=10s")), ())
+    assert row.metrics["transactions_open"] > 20
+    assert not row.is_growing
+
+
+@pytest.mark.parametrize("hours", [', hours="06:30-17:00"', ""])
+def test_rates_of_a_lengthened_load_leave_out_the_hours_since_the_day_opened(hours: str) -> None:
+    day = ("duration=421m", f'calendar={{start=2027-05-03, day="24h"{hours}}}')
+    transfers = '{kind="transfers", rate="20/s", start="420m", stop="25201s"}'
+    workloads = f'workload=[{transfers}, {{kind="days", start="0s"}}]'
+    load = steady_load(network((*day, workloads)), RATE)
+    assert load is not None
+    longer = load.lasting(2 * SECOND_US)
+    row = measure(longer.scenario, (), longer)
+    assert (row.offered_per_hour, row.sent_per_hour) == pytest.approx((72_000, 72_000), rel=0.01)
+    assert row.final_per_hour == row.metrics["throughput"] > 50_000  # the last block ends later
+
+
+def test_long_run_extends_concurrent_loads_and_outlasts_the_faults() -> None:
+    loads = ",".join(
+        f'{{kind="transfers",rate="50/s",start="{start}s",stop="{stop}s"}}'
+        for start, stop in ((1, 6), (2, 5), (1, 2))
+    )
+    fault = 'faults=[{kind="crash",node="v0",at="20s",for="11s"}]'
+    load = steady_load(network((f"workload=[{loads}]", fault)), RATE)
+    assert load is not None
+    assert load.long_us == 4 * 30 * SECOND_US
+    longer = load.lasting(load.long_us).scenario
+    assert [workload.stop // SECOND_US for workload in longer.workload] == [121, 121, 2]
+
+
+@pytest.mark.acceptance
+def test_backlog_that_stabilises_slowly_is_not_reported_as_overload(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """With large blocks at 84 % load, each block is longer than the last, for many seconds."""
+    monkeypatch.setattr("chainsim.studies.planning.steady_load.MIN_REQUESTS", 100)
+    settings = ("cpu.execute=30ms", "consensus.block_max_txs=200", "consensus.protocol=qbft")
+    settings += ("consensus.block_interval=100ms", "network.latency.value=50ms")
+    found = search((*settings, "workload[0].stop=2s"), "27.5/s", "28/s")
+    assert found.passed is not None
+    assert found.passed.row.load_us > 10 * SECOND_US
+
+
+Model = Callable[[float, float], float]
+"""The backlog's growth per second, given a load's rate per second and its length in seconds."""
+
+
+@pytest.fixture(scope="module")
+def template() -> Row:
+    """The row of a real run, whose figures the model replaces."""
+    return measure(network(()), ())
+
+
+@pytest.fixture
+def model(monkeypatch: pytest.MonkeyPatch, template: Row) -> Callable[[Model], None]:
+    """Replaces runs with a model of a queue, whose growth shows from 20 requests on."""
+
+    def modelled(growth: Model, scenario: Scenario, point: Point, load: SteadyLoad) -> Row:
+        excess = round(3600 * growth(load.requests_per_hour / 3600, load.length_us / SECOND_US))
+        wait_us = max(0, excess) * load.length_us // 360_000
+        return replace(
+            template,
+            point=point,
+            seed=scenario.seed,
+            load_us=load.length_us,
+            metrics={"finality_p99": wait_us, "height": load.length_us // SECOND_US},
+            backlog=Backlog(growing=wait_us > 200_000, growth_per_hour=excess),
+        )
+
+    def use(growth: Model) -> None:
+        for module in (capacity, api):
+            monkeypatch.setattr(module, "measure", partial(modelled, growth))
+
+    return use
+
+
+@pytest.fixture
+def fluid(model: Callable[[Model], None]) -> None:
+    model(lambda rate, seconds: max(0, rate - 100))
+
+
+def modelled_search(low: str, high: str) -> Capacity:
+    limit = parse_limit("finality_p99 <= 1s")
+    return CapacitySearch(partial(network, ()), RATE, limit).run(Search(low, high))
+
+
+@pytest.mark.parametrize(
+    "unlucky", [(98,), (98, 96), (98, 96, 95), (98, 92, 93), range(90, 99), (94, 96, 97, 98, 99)]
+)
+def test_reported_capacity_is_below_every_failed_rate_even_if_some_fail_by_chance(model, unlucky):
+    model(lambda rate, seconds: 3 if rate in unlucky and seconds >= 50 else max(0, rate - 100))
+    found = modelled_search("50/s", "400/s")
+    assert found.passed is not None
+    assert found.passed.row.load_us >= 50 * SECOND_US
+    passed, *others = found.trials[found.trials.index(found.passed) :]
+    failures = [trial for trial in found.trials if trial.failure]
+    assert not passed.failure
+    assert all(trial in others for trial in failures)
+    assert found.failed == failures[0]
+    assert int(found.failed.value.removesuffix("/s")) in unlucky
+
+
+def test_search_reports_no_capacity_if_the_lowest_rate_fails_in_the_long_run(model) -> None:
+    model(lambda rate, seconds: 3 if rate == 98 and seconds >= 50 else max(0, rate - 100))
+    found = modelled_search("98/s", "102/s")
+    assert found.passed is None
+    assert found.failed.value == "98/s"
+
+
+def test_reported_capacity_is_below_the_throughput_measured_under_overload(model) -> None:
+    """The network keeps up with 100/s, but carries only 95/s once it has a backlog."""
+    model(lambda rate, seconds: rate - 95 if rate > 100 else 0)
+    found = modelled_search("50/s", "400/s")
+    assert (found.overloaded, found.passed.value) == ("95/s", "93/s")
+
+
+def test_capacity_lowered_as_a_precaution_reports_backlog_growth_and_claims_no_maximum(
+    model,
+) -> None:
+    """Rates up to 210/s pass. The growth above them is mostly a change of level, so the estimate
+    that it leads to lies far below rates that the same table shows to be carried."""
+    model(lambda rate, seconds: 30 if rate > 210 else 0)
+    found = chainsim.capacity(network(()), RATE, "150/s", "212/s", "finality_p99 <= 1h")
+    assert (found.holds_up_to, found.fails_at) == ("187/s", "212/s")  # 212/s, less 10 % and 2 %
+    assert max(it[RATE] for it in found.table.rows() if not it["failure"]) > "201/s"
+    overload = dict(found.details)["overload"]
+    assert overload.startswith("at 212/s for 80 s, the backlog grew by 30/s, so as a precaution")
+    assert "at most" not in overload
+
+
+@pytest.mark.parametrize(
+    ("seeds", "stop_at", "bounds"),
+    [
+        (1, 400, "50/s has passed and none has failed so far"),
+        (1, 95.5, "50/s has passed and 141/s has failed so far"),
+        (2, 95.5, "50/s has passed with every seed and 141/s has failed so far"),
+    ],
+)
+def test_interrupted_search_gives_its_bounds_and_no_capacity(model, seeds, stop_at, bounds) -> None:
+    def growth(rate: float, _seconds: float) -> float:
+        if abs(rate - stop_at) < 1:
+            raise KeyboardInterrupt
+        return max(0, rate - 100)
+
+    model(growth)
+    with pytest.raises(KeyboardInterrupt, match=bounds) as raised:
+        chainsim.capacity(network(()), RATE, "50/s", "400/s", "finality_p99 <= 1s", seeds=seeds)
+    assert (raised.value.so_far.holds_up_to, raised.value.so_far.exit_code) == (None, 130)
+
+
+def test_backlog_that_rises_once_and_then_stays_constant_is_not_reported_as_overload(model) -> None:
+    """After a failover, the backlog drains to below its new level and then returns to it."""
+    model(lambda rate, seconds: -2 if seconds < 50 else 0.5 if seconds == 50 else 0)
+    found = modelled_search("50/s", "90/s")
+    assert (found.passed.value, found.failed) == ("90/s", None)
+    assert found.passed.row.load_us == 100 * SECOND_US
+
+
+@pytest.mark.usefixtures("fluid")
+@pytest.mark.parametrize(
+    ("limit", "ends", "burst", "passed", "failed"),
+    [
+        ("finality_p99 <= 1s", ("50/s", "400/s"), False, "98/s", "102/s"),
+        ("finality_p99 <= 1h", ("50/s", "103/s"), False, "97/s", "101/s"),
+        ("height <= 5", ("50/s", "400/s"), False, "98/s", "102/s"),
+        ("finality_p99 <= 1s", ("50/s", "400/s"), True, "120/s", "121/s"),
+        ("finality_p99 <= 1s", ("50/s", "90/s"), False, "90/s", None),
+        ("finality_p99 <= 1s", ("102/s", "103/s"), False, None, "102/s"),
+    ],
+)
+def test_search_rejects_an_overload_that_short_runs_hide(limit, ends, burst, passed, failed):
+    searching = CapacitySearch(partial(network, ()), RATE, parse_limit(limit), burst=burst)
+    found = searching.run(Search(*ends))
+    assert (found.passed and found.passed.value) == passed
+    assert (found.failed and found.failed.value) == failed
