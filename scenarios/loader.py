@@ -59,7 +59,7 @@ from scenarios.short_forms import ShortForms
 from scenarios.sources import Source, check_depth, read_text
 from scenarios.syntax import overrides as setting
 from scenarios.syntax import shorthands
-from scenarios.syntax.conversion import Converter, Families, struct_type, whole
+from scenarios.syntax.conversion import Converter, Families, struct_type
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.field_remedies import Homes, homes_of
 from scenarios.syntax.minor_units import (
@@ -159,13 +159,25 @@ def load_text(
     *,
     report: Report | None = None,
     stored: bool = False,
-    _real_days: bool = True,
 ) -> Scenario:
     """Load a scenario from TOML text. ``source`` names it in errors; data files are resolved
     against ``folder``, by default the current directory."""
-    parsed = Source(text, source, folder or Path())
-    document = parsed.document
     settings = [*overrides, *([f"seed={seed}"] if seed is not None else [])]
+    attempt = partial(_load, text, source, settings, folder or Path(), report, stored)
+    return older_schemas.load_guessing_days(attempt)
+
+
+def _load(
+    text: str,
+    source: str,
+    settings: list[str],
+    folder: Path,
+    report: Report | None,
+    stored: bool,
+    days: older_schemas.DayGuess,
+) -> Scenario:
+    parsed = Source(text, source, folder)
+    document = parsed.document
     errors: list[ScenarioError] = []
     by_hand = HandChanges(document)
     lost_cities: list[str] = []
@@ -181,7 +193,8 @@ def load_text(
     origin = partial(_origin, parsed, settings)
     is_day_stated = _states_day(document)
     _state_clock(parsed, short, origin)
-    is_trial = _real_days and bool(short.days_implied_by) and older_schemas.try_real_days(document)
+    if short.days_implied_by:
+        days.try_real_days(document)
     if not stored:
         short.note_origins(parsed)
     shorthands.default_to_clients(document)
@@ -197,7 +210,7 @@ def load_text(
     places = {} if in_minor else RawGenesis(document).series_places()
     errors += from_minor(document, minor_codes(document.get("genesis")), places)
     read: list[FileSummary | str] = [*lost_cities]
-    unread, located = expand(document, folder or Path(), read.append, earlier)
+    unread, located = expand(document, folder, read.append, earlier)
     errors += unread
     if not_text := setting.undecodable(document, settings):
         raise ScenarioErrors(source, [*errors, *not_text])
@@ -220,8 +233,7 @@ def load_text(
     errors += [e for e in converter.errors if not any(t.startswith(f"{e.path}.") for t in paths)]
     conflicts: list[ScenarioError] = []
     if isinstance(scenario, Scenario):
-        if is_trial and whole(scenario.duration) and whole(scenario.calendar):
-            is_trial = scenario.duration < scenario.calendar.day  # a longer run keeps real days
+        days.keep_if_long(scenario)
         scenario = short.with_long_genesis(scenario, programmes.declared)
         errors += short.errors
         scenario = programmes.expand(scenario, is_sound=not errors)
@@ -245,10 +257,7 @@ def load_text(
     errors += refused
     errors = located(programmes.located(errors))
     errors = [placement.located(it) for it in errors if not (stored and it.only_new_runs)]
-    if is_trial and older_schemas.needs_short_days(document, has_errors=bool(errors)):
-        return load_text(
-            text, source, settings, None, folder, report=report, stored=stored, _real_days=False
-        )
+    days.confirm(document, has_errors=bool(errors))
     if errors:
         errors = [msgspec.structs.replace(it, path=short.written_path(it.path)) for it in errors]
         errors = [*_likely_causes(errors, read), *errors]

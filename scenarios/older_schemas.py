@@ -9,14 +9,16 @@ From schema 6 on, no default depends on an unrelated part of the file.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from itertools import islice
 from typing import Final
 
 from scenarios.market import genesis_merge
 from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.market.raw_genesis import Raw, tables
-from scenarios.schema import Calendar
+from scenarios.schema import Calendar, Scenario
+from scenarios.syntax.conversion import whole
 from scenarios.units import show_duration
 
 SHORT_DAY: Final = show_duration(Calendar().day)
@@ -24,20 +26,42 @@ _UNDATED: Final = ("verbs", "days", "script", "transfers")
 """The workloads that don't wait for later business days."""
 
 
-def try_real_days(document: Raw) -> bool:
-    """Give 24 hours to days that only verbs asked for, so that a short outage makes nothing late.
-    Return False if the file states their length or their hours."""
-    calendar = document.get("calendar", {})
-    if not isinstance(calendar, dict) or calendar.keys() - {"start"}:
-        return False
-    document["calendar"] = calendar | {"day": "24h"}
-    return True
+class _NeedsShortDays(Exception):
+    """Ends an attempt to load a file with days of 24 hours."""
 
 
-def needs_short_days(document: Raw, *, has_errors: bool) -> bool:
-    """Whether a run of less than a day may need a later one, for an offer, date or workload."""
-    workloads = tables(document, "workload")
-    return has_errors or any(workload.get("kind") not in _UNDATED for workload in workloads)
+class DayGuess:
+    """The length of days that only verbs asked for, during one attempt to load a file."""
+
+    def __init__(self, *, may_be_real: bool) -> None:
+        self._may_be_real = may_be_real
+        self._is_trial = False
+
+    def try_real_days(self, document: Raw) -> None:
+        """Give the days 24 hours, so that a short outage makes nothing late, unless the file
+        states their length or their hours."""
+        calendar = document.get("calendar", {})
+        if self._may_be_real and isinstance(calendar, dict) and calendar.keys() <= {"start"}:
+            document["calendar"] = calendar | {"day": "24h"}
+            self._is_trial = True
+
+    def keep_if_long(self, scenario: Scenario) -> None:
+        """A run of a day or more keeps real days."""
+        if self._is_trial and whole(scenario.duration) and whole(scenario.calendar):
+            self._is_trial = scenario.duration < scenario.calendar.day
+
+    def confirm(self, document: Raw, *, has_errors: bool) -> None:
+        """End the attempt if the run may need a later day, for an offer, date or workload."""
+        kinds = (workload.get("kind") for workload in tables(document, "workload"))
+        if self._is_trial and (has_errors or any(kind not in _UNDATED for kind in kinds)):
+            raise _NeedsShortDays
+
+
+def load_guessing_days(attempt: Callable[[DayGuess], Scenario]) -> Scenario:
+    """Load a file, and load it again with short days if real ones were tried and don't fit."""
+    with suppress(_NeedsShortDays):
+        return attempt(DayGuess(may_be_real=True))
+    return attempt(DayGuess(may_be_real=False))
 
 
 def holders_without_account(market: GenesisSpec) -> set[str]:
