@@ -64,10 +64,3 @@ def test_every_module_and_test_in_a_readme_exists() -> None:
         names = re.findall(r"`([a-z0-9_/]+\.py)`", (ROOT / readme).read_text("utf-8"))
         missing += [f"{readme}: {name}" for name in names if name not in endings]
     assert not missing
-
-
-def test_the_map_of_chainsim_lists_every_package_once() -> None:
-    text = (ROOT / "chainsim/README.md").read_text("utf-8")
-    listed = re.findall(r"^\| \[?`(\w+)/`", text, re.MULTILINE)
-    packages = [path.parent.name for path in ROOT.glob("chainsim/*/__init__.py")]
-    assert sorted(listed) == sorted(packages)

@@ -29,25 +29,30 @@ faults = [{ kind = "crash", node = "primary", at = "1s" }]
 """
 
 
-def layer_rows() -> Iterator[tuple[int, list[str], str]]:
-    """(layer, packages, contents) of each row in the page's table of layers."""
+def layer_rows() -> Iterator[tuple[int, str, str]]:
+    """(layer, package, contents) of each row in the page's table of layers."""
     layer = 0
-    for number, names, contents in re.findall(r"(?m)^\| ?(\d*) \| (`.*?`) \| (.*) \|$", PAGE):
+    for number, package, contents in re.findall(
+        r"(?m)^\| ?(\d*) \| \[?`(\w+)/`\S* \| (.*) \|$", PAGE
+    ):
         layer = int(number or layer)
-        yield layer, re.findall(r"`(\w+)(?:/|\.py)`", names), contents
+        yield layer, package, contents
 
 
-def test_the_table_of_layers_equals_the_import_contract() -> None:
-    layers = CONTRACTS["importlinter:contract:chainsim-layers"]["layers"]
-    _entry_points, *lines, _shared = layers.strip().splitlines()
-    contract = {name: n for n, line in enumerate(lines[::-1], 1) for name in line.split(" | ")}
-    assert {name: layer for layer, names, _ in layer_rows() for name in names} == contract
+def test_the_table_of_layers_equals_the_import_contract_and_lists_every_package_once() -> None:
+    lines = CONTRACTS["importlinter:contract:chainsim-layers"]["layers"].strip().splitlines()
+    packages = [path.parent.name for path in ROOT.glob("chainsim/*/__init__.py")]
+    contract = {
+        name: n for n, line in enumerate(lines[::-1], 1) for name in re.findall(r"\w+", line)
+    }
+    listed = sorted((package, layer) for layer, package, _ in layer_rows())
+    assert listed == sorted((package, contract[package]) for package in packages)
 
 
 def test_the_table_of_layers_names_only_existing_parts_of_each_package() -> None:
     paths = [
-        ROOT / "chainsim" / names[0] / part
-        for _, names, contents in layer_rows()
+        ROOT / "chainsim" / package / part
+        for _, package, contents in layer_rows()
         for part in re.findall(r"`(\w+/|\w+\.py)`", contents)
     ]
     assert len(paths) > 10
