@@ -28,6 +28,7 @@ __all__ = [
     "Refused",
     "Run",
     "Scenario",
+    "ScenarioWarning",
     "Seats",
     "StressTest",
     "Sweep",
@@ -59,6 +60,7 @@ if TYPE_CHECKING:
     from chainsim.api.seats import Seats
     from chainsim.api.stress import StressTest
     from chainsim.api.table import Table
+    from chainsim.support.advisories import ScenarioWarning
     from chainsim.support.exit_codes import Refused
     from nodes.byzantine.users import Attack
     from scenarios.schema import Scenario
@@ -84,6 +86,7 @@ else:
         "Table": "chainsim.api.table",
         "Refused": "chainsim.support.exit_codes",
         "Scenario": "scenarios.schema",
+        "ScenarioWarning": "chainsim.support.advisories",
     }
 
     def __getattr__(name: str) -> object:

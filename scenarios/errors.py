@@ -57,6 +57,11 @@ class ScenarioErrors(Exception):
         return type(self), (self.source, self.errors)
 
 
+class Advisory(str):
+    """A warning of the loader about files that earlier releases loaded in silence. The Python API
+    and the test kit issue it as a ``ScenarioWarning``, which a blanket filter doesn't raise."""
+
+
 class WithRemedy(ValueError):
     """An invalid value whose message says what to do."""
 

@@ -56,7 +56,8 @@ class ShortForms:
 
     def written_path(self, path: str) -> str:
         """The path in the file of the value that is now at ``path``; also in a warning."""
-        return _ENTRY.sub(lambda entry: self._written.get(entry[0], entry[0]), path, count=1)
+        written = _ENTRY.sub(lambda entry: self._written.get(entry[0], entry[0]), path, count=1)
+        return type(path)(written)  # An ``Advisory`` stays one.
 
     def move_steps(self) -> None:
         """Make a script of the top-level ``steps``, and move all scripts' verbs into a workload.

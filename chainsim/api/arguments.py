@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Iterable
 from datetime import timedelta
 from numbers import Integral
@@ -11,6 +10,7 @@ from typing import Final
 from chainsim.api import loading
 from chainsim.api.loading import Source
 from chainsim.api.values import plain
+from chainsim.support.advisories import warn_of_scenario
 from chainsim.support.exit_codes import Refused
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
@@ -37,8 +37,9 @@ def load_with_warnings(
 
 def warn_of(read: Iterable[FileSummary | str], stacklevel: int = 3) -> None:
     """Issues each distinct warning among the reports of loading once, at the API's caller."""
-    for text in dict.fromkeys(str(it) for it in read if isinstance(it, str) or it.run_warnings):
-        warnings.warn(text, stacklevel=stacklevel)
+    doubtful = (item for item in read if isinstance(item, str) or item.run_warnings)
+    for text in dict.fromkeys(item if isinstance(item, str) else str(item) for item in doubtful):
+        warn_of_scenario(text, stacklevel)
 
 
 def whole_number(name: str, value: object, maximum: int) -> int:

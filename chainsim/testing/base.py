@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import warnings
 from collections.abc import Callable, Iterable
 from typing import Final, SupportsIndex
 
@@ -11,6 +10,7 @@ from chainsim.api.loading import Source, for_full_runs, load
 from chainsim.api.values import Settings, importable_name, overrides
 from chainsim.protocols.external import commands
 from chainsim.protocols.external.node import Node
+from chainsim.support.advisories import warn_of_scenario
 from chainsim.testing.errors import WrongUse, as_wrong_use, explains_unknown_arguments
 from consensus.protocol import ConsensusProtocol, Environment
 from consensus.types import Quorum
@@ -84,7 +84,7 @@ def make_scenario(
 def _warn(item: FileSummary | str) -> None:
     """Raise the loader's warnings as Python warnings."""
     for text in [item] if isinstance(item, str) else item.run_warnings:
-        warnings.warn(text, stacklevel=2)
+        warn_of_scenario(text, stacklevel=2)
 
 
 def _text(n: object) -> str:

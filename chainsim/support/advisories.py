@@ -1,0 +1,34 @@
+"""Python warnings that a blanket ``-W error`` doesn't raise.
+
+Programs and tests that passed under that filter with an earlier release must still pass.
+"""
+
+from __future__ import annotations
+
+import warnings
+
+from scenarios.errors import Advisory
+
+
+class ScenarioWarning(UserWarning):
+    """A scenario is valid, but a part of it can't do what it says. Only a filter that names this
+    class turns the warning into an error."""
+
+
+def advise(warning: Warning, stacklevel: int) -> None:
+    """Issue a warning, which is raised only if a filter names its own class."""
+    try:
+        warnings.warn(warning, stacklevel=stacklevel + 1)
+    except type(warning):
+        if any(rule[0] == "error" and rule[2] is type(warning) for rule in warnings.filters):
+            raise
+        with warnings.catch_warnings(action="always"):
+            warnings.warn(warning, stacklevel=stacklevel + 1)
+
+
+def warn_of_scenario(text: str, stacklevel: int) -> None:
+    """Issue a warning of the loader as a Python warning."""
+    if isinstance(text, Advisory):
+        advise(ScenarioWarning(text), stacklevel + 1)
+    else:
+        warnings.warn(text, stacklevel=stacklevel + 1)
