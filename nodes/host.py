@@ -3,7 +3,7 @@
 Sans-IO: a host reads no clock, writes no file and opens no socket. It says what may happen now; a
 driver, simulated or real, does it. This is a driver's loop:
 
-    host = Host(disk)
+    host = EffectHost(disk)
     effects = node.handle(Boot(clock_us, log, blocks))  # what the disk holds
     while True:
         for effect in host.apply(now_us, effects):
@@ -125,7 +125,7 @@ class Timers:
         self.due_us.clear()
 
 
-class Host:
+class EffectHost:
     """Keeps one node's effects in order, delaying messages until earlier writes are durable."""
 
     __slots__ = ("_awaited", "_disk", "_messages", "_withheld", "timers")

@@ -11,16 +11,16 @@ from typing import Final
 
 from chainsim.cli.selftest import ROOT
 from chainsim.cli.selftest.bench import runner
-from chainsim.cli.selftest.bench.measure import Row
+from chainsim.cli.selftest.bench.measure import BenchRow
 
 SAVED: Final = ROOT / "tests/measured/bench.json"
 ROUNDS: Final = 3
 """An odd number, so that the median is one of the runs."""
 
 
-def medians(names: Sequence[str], measure: Callable[[str], Row]) -> tuple[Row, ...]:
+def medians(names: Sequence[str], measure: Callable[[str], BenchRow]) -> tuple[BenchRow, ...]:
     """Measure all rows in each of ``ROUNDS`` rounds, and return each row's median run."""
-    runs: dict[str, list[Row]] = {name: [] for name in names}
+    runs: dict[str, list[BenchRow]] = {name: [] for name in names}
     for _ in range(ROUNDS):
         for name in names:
             runs[name].append(measure(name))

@@ -13,7 +13,7 @@ from chainsim.explore.sweep.workers import require_importable, workers
 from chainsim.studies.planning.capacity import Capacity as OneSeed
 from chainsim.studies.planning.capacity import CapacitySearch, Steps, Trial
 from chainsim.studies.planning.steady_load import LENGTHENING, MAX_REQUESTS
-from chainsim.studies.planning.variation import Limit, Point, Row, Search, measure, parse_limit
+from chainsim.studies.planning.variation import Limit, Point, RunRow, Search, measure, parse_limit
 from chainsim.studies.stress.runs import seeded
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.stopping import POLL_S, Abandoned, checkpoint, is_interrupted, time_limit
@@ -87,7 +87,7 @@ def search(
 
 def _finished(executor: Executor, searches: Sequence[Steps[OneSeed]]) -> Iterator[OneSeed]:
     """Runs all seeds' searches on ``executor``, and yields the result of each."""
-    running: dict[Future[Row], Steps[OneSeed]] = {}
+    running: dict[Future[RunRow], Steps[OneSeed]] = {}
     for steps in searches:
         running[executor.submit(measure, *next(steps))] = steps
     while running:

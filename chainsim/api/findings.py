@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from chainsim.checks.suite import SPECIFICATION
 from chainsim.explore.generate.market.ledger import LEDGER, as_script
 from chainsim.explore.shrink.listing import as_told, remaining_lines
-from chainsim.explore.shrink.shrinker import Shrunk, Step, shrink
+from chainsim.explore.shrink.shrinker import ShrinkStep, Shrunk, shrink
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import folder_of
@@ -63,7 +63,9 @@ class Observer:
         """A context manager that yields the progress callback of one sweep."""
         return nullcontext(lambda _found: None)
 
-    def watching_shrink(self, _limit_s: float, /) -> AbstractContextManager[Callable[[Step], None]]:
+    def watching_shrink(
+        self, _limit_s: float, /
+    ) -> AbstractContextManager[Callable[[ShrinkStep], None]]:
         """A context manager that yields the progress callback for shrinking one failure."""
         return nullcontext(lambda _step: None)
 

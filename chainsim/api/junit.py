@@ -22,7 +22,7 @@ from scenarios.expect_spec import Expect
 if TYPE_CHECKING:
     from chainsim.explore.sweep.failures import Group
     from chainsim.explore.sweep.report import SweepReport
-    from chainsim.studies.planning.variation import Row
+    from chainsim.studies.planning.variation import RunRow
 
 Status = Literal["passed", "failure", "error", "skipped"]
 _COUNTS: Final[dict[Status, str]] = {"failure": "failures", "error": "errors", "skipped": "skipped"}
@@ -98,7 +98,7 @@ def _expectation(line: ExpectationLine, summary: RunSummary) -> Case:
 
 
 def of_rows(
-    name: str, rows: Sequence[Row], planned: int = 0, *, is_interrupted: bool = False
+    name: str, rows: Sequence[RunRow], planned: int = 0, *, is_interrupted: bool = False
 ) -> Suite:
     """A JUnit suite with a case for each run of ``run --vary``, and an error if an interruption
     left fewer runs than were ``planned``, or screened ones unconfirmed."""
@@ -112,7 +112,7 @@ def of_rows(
     return Suite(name, cases, output="\n".join(harms))
 
 
-def _row(row: Row) -> Case:
+def _row(row: RunRow) -> Case:
     if row.is_screened:
         return Case(row.title, "skipped", "screened: only the market ran, and nothing was checked")
     if row.exit_code:

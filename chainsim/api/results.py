@@ -25,7 +25,7 @@ from chainsim.results.story.facts import story_of
 from chainsim.results.summary import RunSummary
 from chainsim.studies.planning.medians import by_point, median_figure, seeds_down
 from chainsim.studies.planning.money import PHRASES
-from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.ranking import Ranking
 from chainsim.support.exit_codes import ExitCode, decisive
 from chainsim.support.text.foreign import harmless
@@ -254,10 +254,10 @@ class Variation(Outcome):
 
     def __init__(
         self,
-        rows: Sequence[Row],
+        rows: Sequence[RunRow],
         values: Mapping[str, object],
         ranking: Ranking | None = None,
-        command: Callable[[Row], str | None] = lambda _row: None,
+        command: Callable[[RunRow], str | None] = lambda _row: None,
     ) -> None:
         """``values`` maps the ``PATH=VALUE`` texts in ``rows`` to the caller's Python values.
         With ``ranking``, the worst runs come first, each with the ``command`` that repeats it."""
@@ -308,7 +308,7 @@ class VariationInterrupted(KeyboardInterrupt):
         self.so_far: Final = so_far
 
 
-def _medians(runs: Sequence[Row]) -> dict[str, object]:
+def _medians(runs: Sequence[RunRow]) -> dict[str, object]:
     """The median of each figure over ``runs``; ``rising`` lists those that are lower bounds."""
     found = {name: median_figure(name, runs) for name, it in METRICS.items() if it.label}
     rising = " ".join(sorted(name for name, it in found.items() if it and it.at_least))

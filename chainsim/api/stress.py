@@ -13,7 +13,7 @@ import msgspec
 from chainsim.api.results import Variation
 from chainsim.api.variation_export import as_csv
 from chainsim.api.varying import rank_cells
-from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.confirmation import CONFIRMING, ScreenedRuns
 from chainsim.studies.stress.findings import opening
 from chainsim.studies.stress.findings.analysis import Analysis
@@ -138,7 +138,7 @@ class StressJob:
         write_or_refuse(self.folder / PAGE, stress_page(analysis, self.command, gaps))
         return analysis
 
-    def command(self, row: Row) -> str | None:
+    def command(self, row: RunRow) -> str | None:
         """The command line that repeats a run; None if the scenario has no file."""
         if not self._options.scenario:
             return None

@@ -15,7 +15,7 @@ from chainsim.api.capacity import Capacity
 from chainsim.api.varying import csv_lines
 from chainsim.studies.planning.capacity import Capacity as OneSeed
 from chainsim.studies.planning.money import Money
-from chainsim.studies.planning.variation import Row
+from chainsim.studies.planning.variation import RunRow
 from chainsim.support.text.foreign import as_cell
 
 Further = Sequence[dict[str, object]]
@@ -26,7 +26,7 @@ _SIGNED: Final = re.compile(rf"[-+]({_NUMBER}( ?%)?|({_NUMBER} ?(us|ms|s|min|m|h
 """Matches a signed number, percentage or duration, none of which can name a cell or a function."""
 
 
-def as_csv(rows: Sequence[Row], answer: Capacity | None, further: Further = ()) -> str:
+def as_csv(rows: Sequence[RunRow], answer: Capacity | None, further: Further = ()) -> str:
     """Formats the results of ``run --vary`` as CSV, one row per run."""
     lines = csv_lines(rows)
     for line, cells in zip(lines, further, strict=False):
@@ -48,7 +48,7 @@ def _cell(value: object) -> object:
 
 
 def as_json(
-    rows: Sequence[Row], answer: Capacity | None, further: Further = ()
+    rows: Sequence[RunRow], answer: Capacity | None, further: Further = ()
 ) -> dict[str, object]:
     """The results of ``run --vary`` for JSON: every run, and any capacity that was found."""
     rows = [

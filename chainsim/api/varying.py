@@ -7,7 +7,7 @@ from typing import Final
 
 from chainsim.results.money.summary.values import COLUMNS
 from chainsim.studies.planning.money import HARM
-from chainsim.studies.planning.variation import Row
+from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.ranking import Ranking
 from scenarios.metrics import METRICS, MONEY_FIGURES, URGENT_FIGURES
 
@@ -17,10 +17,10 @@ FIGURES: Final = (
     *("bytes_sent", "exit_code", "finality_max", "height"),
     *("agreement_messages", "agreement_bytes", "signatures", "verifications", "verdict"),
 )
-"""The first columns of ``--csv``: fields of ``Row``, or its metrics. Other figures come last."""
+"""The first columns of ``--csv``: fields of ``RunRow``, or its metrics. Other figures come last."""
 
 
-def csv_lines(rows: Sequence[Row]) -> list[dict[str, object]]:
+def csv_lines(rows: Sequence[RunRow]) -> list[dict[str, object]]:
     """The CSV cells of each run by heading. All runs have columns for the assets of any run."""
     assets = dict.fromkeys(it.asset for row in rows for it in row.money.totals)
     valued = dict.fromkeys(asset for row in rows for asset in row.money.assets)
@@ -36,8 +36,8 @@ def csv_lines(rows: Sequence[Row]) -> list[dict[str, object]]:
 
 
 def rank_cells(
-    ranking: Ranking, command: Callable[[Row], str | None]
-) -> tuple[list[Row], list[dict[str, object]]]:
+    ranking: Ranking, command: Callable[[RunRow], str | None]
+) -> tuple[list[RunRow], list[dict[str, object]]]:
     """The runs in their ranked order, and the cells that the ranking adds to each."""
     places = ranking.places()
     further: list[dict[str, object]] = [
@@ -60,7 +60,7 @@ def rank_cells(
 
 
 def _figure_cells(
-    row: Row, names: Sequence[str], assets: Iterable[str]
+    row: RunRow, names: Sequence[str], assets: Iterable[str]
 ) -> Iterator[tuple[str, object]]:
     """The figures of money in each asset, and the values that qualify them."""
     money = row.money
@@ -78,7 +78,7 @@ def _heading(figure: str, asset: str) -> str:
     return f"{figure}_{asset}_{'minor' if METRICS[figure].unit == 'money' else 'us'}"
 
 
-def _lower_bounds(row: Row) -> Iterator[str]:
+def _lower_bounds(row: RunRow) -> Iterator[str]:
     """The headings of the cells whose true value may be higher."""
     yield from row.rising.difference(MONEY_FIGURES)
     for asset in row.money.assets:
@@ -87,7 +87,7 @@ def _lower_bounds(row: Row) -> Iterator[str]:
                 yield _heading(name, asset)
 
 
-def _money_cells(row: Row, assets: Iterable[str]) -> Iterator[tuple[str, object]]:
+def _money_cells(row: RunRow, assets: Iterable[str]) -> Iterator[tuple[str, object]]:
     yield "money_harms", " ".join(row.money.harms)
     for asset in assets:
         for column in COLUMNS:
@@ -96,7 +96,7 @@ def _money_cells(row: Row, assets: Iterable[str]) -> Iterator[tuple[str, object]
             yield f"{column}_{asset}_minor", None if part.unknown else part.value
 
 
-def cells(row: Row) -> Iterator[tuple[str, object]]:
+def cells(row: RunRow) -> Iterator[tuple[str, object]]:
     """The heading and value of each setting and figure of one run."""
     for setting in row.point:
         path, _, value = setting.partition("=")

@@ -12,7 +12,7 @@ from chainsim.chain.database import Database, opened
 from chainsim.chain.queries import decoded_body, final_balances
 
 
-class Entry(msgspec.Struct, frozen=True):
+class ChainEntry(msgspec.Struct, frozen=True):
     """A receipt together with its transaction."""
 
     height: int
@@ -48,7 +48,7 @@ class Taxed(NamedTuple):
 class Chain(msgspec.Struct, frozen=True):
     """A chain's receipts in execution order, and the resulting balances."""
 
-    entries: tuple[Entry, ...]
+    entries: tuple[ChainEntry, ...]
     balances: dict[tuple[str, str, str], int]
     """Final balances by (account, asset, partition)."""
     taxed: tuple[Taxed, ...] = ()
@@ -89,7 +89,7 @@ def _taxed(database: Database) -> tuple[Taxed, ...]:
     return tuple(map(Taxed._make, database.select(query)))
 
 
-def _entries(database: Database) -> Iterator[Entry]:
+def _entries(database: Database) -> Iterator[ChainEntry]:
     postings: dict[tuple[int, int], list[tuple[str, str, str, int]]] = {}
     for height, position, *posting in database.select(
         "SELECT height, position, account, asset, partition, delta FROM postings ORDER BY rowid"
@@ -106,7 +106,7 @@ def _entries(database: Database) -> Iterator[Entry]:
         body = decoded_body(content)
         if (type_name, code) == ("DAY_OPEN", "OK"):
             day = body["date"]
-        yield Entry(
+        yield ChainEntry(
             height=height,
             position=position,
             sender=sender,

@@ -18,7 +18,7 @@ from chainsim.support.output_files import write_or_refuse
 if TYPE_CHECKING:
     from rich.console import RenderableType
 
-    from chainsim.report.differences import Comparison, Row
+    from chainsim.report.differences import ComparedRow, Comparison
 
 NAME_WIDTH: Final = 30
 """Maximum width of the name column, per 80 terminal columns."""
@@ -116,7 +116,7 @@ def _fields(compared: Comparison) -> dict[str, object]:
     }
 
 
-def _place(row: Row) -> tuple[str, str]:
+def _place(row: ComparedRow) -> tuple[str, str]:
     """Splits the name of a comparison row into its section heading and its label."""
     parent, dot, name = row.name.rpartition(".")
     if row.section == "settlement" and dot:
@@ -124,12 +124,14 @@ def _place(row: Row) -> tuple[str, str]:
     return row.section, row.name
 
 
-def _sections(rows: Sequence[Row], runs: Sequence[str], width: int) -> Iterator[RenderableType]:
+def _sections(
+    rows: Sequence[ComparedRow], runs: Sequence[str], width: int
+) -> Iterator[RenderableType]:
     """Renders the run names, then a table per section, with columns aligned across all tables."""
     from rich.table import Column, Table
     from rich.text import Text
 
-    def cells(row: Row, room: int = DIGITS) -> list[str]:
+    def cells(row: ComparedRow, room: int = DIGITS) -> list[str]:
         values = [it[: min(room, DIGITS)] if row.name in HASH_ROWS else it for it in row.shown]
         return [f"{' ' if row.equal else '≠'} {_place(row)[1]}", *values, row.change]
 

@@ -18,7 +18,7 @@ from scenarios import shell
 
 if TYPE_CHECKING:
     from chainsim.explore.exhaust.bound import Bound
-    from chainsim.explore.exhaust.schedule import Schedule
+    from chainsim.explore.exhaust.schedule import SavedSchedule
     from chainsim.explore.exhaust.search import Coverage
 
 UNITS: Final = {"MB": 10**6, "GB": 10**9}
@@ -107,7 +107,7 @@ def command(
     return code
 
 
-def _code(schedule: Schedule) -> ExitCode:
+def _code(schedule: SavedSchedule) -> ExitCode:
     return ExitCode.LIVENESS if schedule.kind == "liveness" else ExitCode.SAFETY
 
 
@@ -142,7 +142,7 @@ def _progress_text(coverage: Coverage) -> str:
 def _show(
     bound: Bound,
     coverage: Coverage,
-    schedule: Schedule | None,
+    schedule: SavedSchedule | None,
     where: str,
     code: ExitCode,
     *,

@@ -9,7 +9,7 @@ from rich.console import RenderableType
 from rich.text import Text
 
 from chainsim.cli.variation_table import Column, fitting, shortened, table_of, width_of
-from chainsim.studies.planning.variation import Row
+from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.labels import DATED
 from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.findings.tables import Grid, StressTables
@@ -19,7 +19,7 @@ STYLES: Final = {"good": "dim", "warning": "yellow", "bad": "red"}
 
 
 def ranking_view(
-    ranking: Ranking, command: Callable[[Row], str], width: int
+    ranking: Ranking, command: Callable[[RunRow], str], width: int
 ) -> Iterator[RenderableType]:
     """Yield the sections of the output; ``command`` gives the command line that repeats a run."""
     for asset in ranking.assets[:MAX_ASSETS]:

@@ -13,7 +13,7 @@ from rich.text import Text
 from chainsim.cli import output
 from chainsim.cli.ranking_table import STYLES
 from chainsim.cli.variation_table import shortened, table_of, width_of
-from chainsim.studies.planning.variation import Row
+from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings import opening
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.notes import notes
@@ -28,7 +28,10 @@ TARGETS: Final = 5
 
 
 def show_findings(
-    console: Console, analysis: Analysis, command: Callable[[Row], str | None], gaps: Sequence[str]
+    console: Console,
+    analysis: Analysis,
+    command: Callable[[RunRow], str | None],
+    gaps: Sequence[str],
 ) -> None:
     """Print the findings. ``command`` gives the command line that repeats a run."""
     findings = analysis.findings

@@ -9,7 +9,7 @@ from functools import partial
 from chainsim.api.findings import Observer
 from chainsim.cli import output
 from chainsim.cli.progress import LINE_NS, display
-from chainsim.explore.shrink.shrinker import Step
+from chainsim.explore.shrink.shrinker import ShrinkStep
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.outcome import ALONE
 from chainsim.explore.sweep.runner import Sweep, rounded_rate
@@ -69,12 +69,12 @@ def watching(what: str) -> Iterator[Callable[[int, int], None]]:
 
 
 @contextmanager
-def watching_shrink(limit_s: float) -> Iterator[Callable[[Step], None]]:
+def watching_shrink(limit_s: float) -> Iterator[Callable[[ShrinkStep], None]]:
     """Yields a callback that shows the progress of minimising a failing scenario."""
     start_ns = wall_clock.now_ns()
     with _display(int(limit_s * 1000)) as (show, _say):
 
-        def on_progress(step: Step) -> None:
+        def on_progress(step: ShrinkStep) -> None:
             done_ms = int(wall_clock.seconds_since(start_ns) * 1000)
             size = plural(step.steps, "step") if step.steps else plural(step.faults, "fault")
             show(

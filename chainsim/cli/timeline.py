@@ -16,7 +16,7 @@ from chainsim.cli.scenario_argument import load_recorded
 from chainsim.protocols.external import ChildFailure
 from chainsim.protocols.timeline import selection, stored, view
 from chainsim.protocols.timeline.collector import Collector
-from chainsim.protocols.timeline.steps import Step, Timeline
+from chainsim.protocols.timeline.steps import Timeline, TimelineStep
 from chainsim.report.observed import read_summary
 from chainsim.report.terminal.account import account_lines
 from chainsim.results.measuring.spans import NEVER_US
@@ -119,8 +119,8 @@ def _show_account(folder: Path) -> int:
 
 
 def _brief(
-    steps: list[Step], ends: list[Step], summary: RunSummary | None, width: int
-) -> tuple[list[Step], str, list[str]]:
+    steps: list[TimelineStep], ends: list[TimelineStep], summary: RunSummary | None, width: int
+) -> tuple[list[TimelineStep], str, list[str]]:
     """Shortens a timeline to one screen; returns (selected steps, their description, lines)."""
     first = summary.first_violation if summary else None
     key = first.claims[0].key if first and first.claims else ""

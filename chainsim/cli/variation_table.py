@@ -23,7 +23,7 @@ from chainsim.studies.planning.medians import (
 )
 from chainsim.studies.planning.money import Harm
 from chainsim.studies.planning.setting_labels import headings, labels
-from chainsim.studies.planning.variation import Row
+from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.ranking import DELAY, HELD_UP
 from chainsim.support.text.quantities import long_duration
 from scenarios.metrics import ESCAPED, METRICS, OVERNIGHT, URGENT_FIGURES
@@ -39,10 +39,10 @@ MAX_LABEL_SHARE: Final = 2
 """The settings' labels take at most 1 / ``MAX_LABEL_SHARE`` of the table's width."""
 
 
-def _per_block(total: Callable[[Row], int | None]) -> Callable[[Row], int | None]:
+def _per_block(total: Callable[[RunRow], int | None]) -> Callable[[RunRow], int | None]:
     """Turns a run's total into a per-block figure, in integer tenths."""
 
-    def figure(row: Row) -> int | None:
+    def figure(row: RunRow) -> int | None:
         blocks, count = row.metrics["height"], total(row)
         return (10 * count + blocks // 2) // blocks if blocks and count is not None else None
 
@@ -53,7 +53,7 @@ def _tenths(count: int) -> str:
     return f"{count // 10}.{count % 10}" if count < 1000 else f"{(count + 5) // 10:,}"
 
 
-COSTS: Final[dict[str, Callable[[Row], int | None]]] = {
+COSTS: Final[dict[str, Callable[[RunRow], int | None]]] = {
     "MB": lambda row: row.bytes_sent and row.bytes_sent // 100_000,
     "msgs": _per_block(lambda row: row.agreement_messages),
     "kB": _per_block(lambda row: row.agreement_bytes and row.agreement_bytes // 1000),
@@ -87,7 +87,7 @@ def search_columns(trials: Iterable[Trial]) -> list[Column]:
     return [tuple(results), tuple(lengths)]
 
 
-def brief_table(rows: Sequence[Row], width: int, further: Iterable[Column] = ()) -> Table:
+def brief_table(rows: Sequence[RunRow], width: int, further: Iterable[Column] = ()) -> Table:
     """One table that fits ``width``, with as many of the ``BRIEF`` columns as there is room for."""
     settings, figures = _columns(rows, width, further)
     ranked = [column for heading in BRIEF for column in figures if column[0] == heading]
@@ -95,7 +95,7 @@ def brief_table(rows: Sequence[Row], width: int, further: Iterable[Column] = ())
     return table_of([*settings, *(column for column in figures if column in kept)])
 
 
-def tables(rows: Sequence[Row], width: int, further: Iterable[Column] = ()) -> Iterator[Table]:
+def tables(rows: Sequence[RunRow], width: int, further: Iterable[Column] = ()) -> Iterator[Table]:
     """Splits the result columns into as many tables as are needed to fit ``width``."""
     settings, figures = _columns(rows, width, further)
     while figures:
@@ -105,7 +105,7 @@ def tables(rows: Sequence[Row], width: int, further: Iterable[Column] = ()) -> I
 
 
 def _columns(
-    rows: Sequence[Row], width: int, further: Iterable[Column]
+    rows: Sequence[RunRow], width: int, further: Iterable[Column]
 ) -> tuple[list[Column], list[Column]]:
     """The setting columns, and the result columns: verdict, ``further``, money and medians."""
     points = by_point(in_business_currency(rows))
@@ -148,7 +148,7 @@ def table_of(columns: Sequence[Sequence[str]], left: Collection[int] = ()) -> Ta
     return table
 
 
-def _cost(cost: Callable[[Row], int | None], runs: Iterable[Row]) -> str:
+def _cost(cost: Callable[[RunRow], int | None], runs: Iterable[RunRow]) -> str:
     tenths = median(map(cost, runs))
     return "-" if tenths is None else _tenths(tenths)
 
@@ -174,18 +174,18 @@ def _cut(text: str, width: int) -> str:
     return f"{text[: width // 2]}~{text[len(text) - (width - 1) // 2 :]}"
 
 
-def _verdict(runs: Sequence[Row]) -> str:
+def _verdict(runs: Sequence[RunRow]) -> str:
     verdicts = [verdict_of(row) for row in runs]
     many = verdicts.count(worst := max(verdicts, key=VERDICTS.index))
     return worst if many == len(runs) else f"{worst} in {many} of {len(runs)}"
 
 
-def verdict_of(row: Row) -> str:
+def verdict_of(row: RunRow) -> str:
     """The table's verdict on one run: that of its checks, unless its money fared worse."""
     return max((row.verdict, *(HARMS[it] for it in row.money.harms)), key=VERDICTS.index)
 
 
-def _money(groups: Collection[Sequence[Row]]) -> Iterator[Column]:
+def _money(groups: Collection[Sequence[RunRow]]) -> Iterator[Column]:
     """The value and count of failed, late and open money. Each cell has its setting's worst seed,
     because a median would hide a rare loss."""
     for outcome in MONEY:
@@ -195,13 +195,13 @@ def _money(groups: Collection[Sequence[Row]]) -> Iterator[Column]:
             yield (outcome, *(_worst(runs, outcome, asset) for runs in groups))
 
 
-def _hold_ups(groups: Collection[Sequence[Row]]) -> Iterator[Column]:
+def _hold_ups(groups: Collection[Sequence[RunRow]]) -> Iterator[Column]:
     """The value held up with the worst seed, and for how long, in each asset that has any."""
     for asset in _assets_with(HELD_UP, groups):
         yield (METRICS[HELD_UP].heading, *(_hold_up(runs, asset) for runs in groups))
 
 
-def hold_up_note(rows: Sequence[Row]) -> str:
+def hold_up_note(rows: Sequence[RunRow]) -> str:
     """A note on why less can be held up than is late; empty unless there is harm without faults."""
     baselines = (harm for row in rows for harm in row.money.baseline_harm)
     is_harmed = any(harm.value_unsettled or harm.value_settled_late for harm in baselines)
@@ -210,14 +210,14 @@ def hold_up_note(rows: Sequence[Row]) -> str:
     return ""
 
 
-def _hold_up(runs: Sequence[Row], asset: str) -> str:
+def _hold_up(runs: Sequence[RunRow], asset: str) -> str:
     money = max((row.money for row in runs), key=lambda own: own.amount(asset, HELD_UP) or 0)
     if not (minor := money.amount(asset, HELD_UP)):
         return "-" if minor is None else "0"
     return f"{money.spoken(minor, asset)} ({money.settled_within(asset)})"
 
 
-def _delays(groups: Collection[Sequence[Row]]) -> Iterator[Column]:
+def _delays(groups: Collection[Sequence[RunRow]]) -> Iterator[Column]:
     """The mean delay if payments queue or liquidity varies. A queued payment is final at once, so
     no other column shows its wait for cash."""
     if not any(row.money.has_queue or row.varies_liquidity for runs in groups for row in runs):
@@ -229,19 +229,19 @@ def _delays(groups: Collection[Sequence[Row]]) -> Iterator[Column]:
         yield (METRICS[DELAY].heading, *(f"{delay}{suffix}" if delay else "-" for delay in delays))
 
 
-def _urgent(groups: Collection[Sequence[Row]]) -> Iterator[Column]:
+def _urgent(groups: Collection[Sequence[RunRow]]) -> Iterator[Column]:
     """The figures of urgent payments with the worst seed, in each asset that has such payments."""
     for asset in _assets_with("urgent_delay", groups):
         for name in URGENT_FIGURES:
             yield (METRICS[name].heading, *(_highest(name, runs, asset) for runs in groups))
 
 
-def _highest(name: str, runs: Sequence[Row], asset: str) -> str:
+def _highest(name: str, runs: Sequence[RunRow], asset: str) -> str:
     figures = [figure for row in runs if (figure := row.figure(name, asset))]
     return str(max(figures, key=lambda figure: figure.value)) if figures else "-"
 
 
-def _assets_with(name: str, groups: Collection[Sequence[Row]]) -> list[str]:
+def _assets_with(name: str, groups: Collection[Sequence[RunRow]]) -> list[str]:
     """The assets in which a figure of money is above zero in any run."""
     assets: list[str] = []
     for row in chain(*groups):
@@ -249,7 +249,7 @@ def _assets_with(name: str, groups: Collection[Sequence[Row]]) -> list[str]:
     return list(dict.fromkeys(assets))
 
 
-def _worst(runs: Sequence[Row], outcome: Literal["failed", "late", "open"], asset: str) -> str:
+def _worst(runs: Sequence[RunRow], outcome: Literal["failed", "late", "open"], asset: str) -> str:
     parts = ((row.money.part(outcome, asset), row.money) for row in runs)
     part, money = max(parts, key=lambda it: (it[0].value, it[0].count))
     return f"{money.value(outcome, asset)} ({part.count:,})" if part else "0"

@@ -34,7 +34,7 @@ from chainsim.cli.variation_table import (
 from chainsim.report.terminal import layout
 from chainsim.studies.planning.medians import by_point
 from chainsim.studies.planning.money import PHRASES
-from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.confirmation import ScreenedRuns
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.outages.ranges import START_PATH, is_range
@@ -181,7 +181,11 @@ def conclude(
 
 
 def _print_in_order(
-    request: Request, rows: Sequence[Row], answer: Capacity | None, *, is_interrupted: bool = False
+    request: Request,
+    rows: Sequence[RunRow],
+    answer: Capacity | None,
+    *,
+    is_interrupted: bool = False,
 ) -> None:
     if request.as_csv:
         output.write(variation_export.as_csv(rows, answer))
@@ -286,7 +290,7 @@ def _load(request: Request, seed: int | None, point: Point) -> Scenario:
     return load(request.scenario, request.settings(point), seed, to_run=True)
 
 
-def _show(rows: Sequence[Row], answer: Capacity | None) -> None:
+def _show(rows: Sequence[RunRow], answer: Capacity | None) -> None:
     console = output.console()
     further = () if answer is None else search_columns(answer.trials)
     if options.is_brief():

@@ -35,7 +35,7 @@ from nodes.chain_spec import ChainSpec
 from nodes.client import Client
 from nodes.durable import CLIENT_FORMATS, Found, formats
 from nodes.effects import RequestFinal, SubmissionRefused
-from nodes.host import Host, Timers, Write
+from nodes.host import EffectHost, Timers, Write
 from nodes.observer import Observer
 from nodes.validator import Validator
 
@@ -105,7 +105,7 @@ class Driver:
         self.gate: Final = gate
         self.endpoint: Final = Endpoint(identity, gate, self.take, self.traffic.drop)
         self._messages: Final = SignedMessages(self._protocol)
-        self._host: Final = Host(self._files, timers)
+        self._host: Final = EffectHost(self._files, timers)
         self._ingress: Final = Ingress()
         self._senders: Final[dict[NodeId, int]] = {}
         self._buffered: Final[Counter[NodeId]] = Counter()

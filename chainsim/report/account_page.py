@@ -31,7 +31,7 @@ SYMBOLS: Final = {
 """The mark of each action on the lanes of its nodes."""
 
 
-class Row(NamedTuple):
+class AccountRow(NamedTuple):
     """A line of the account, with the horizontal positions of its marks in pixels."""
 
     label: str
@@ -73,7 +73,7 @@ def account_page(summary: RunSummary, run: ScheduleRun) -> str:
     )
 
 
-def _row(label: str, line: Line, sentence: str, places: dict[str, int]) -> Row:
+def _row(label: str, line: Line, sentence: str, places: dict[str, int]) -> AccountRow:
     arrows = []
     for arrival in line.arrivals:
         senders = [sender for sender in arrival.senders if sender != arrival.node]
@@ -81,4 +81,4 @@ def _row(label: str, line: Line, sentence: str, places: dict[str, int]) -> Row:
     actors = [places[node] for node in line.nodes]
     # A sender has its own message, although it may miss those of the other senders.
     missed = [places[node] for node in line.missed if node not in line.nodes]
-    return Row(label, sentence, line.action, actors, arrows, missed)
+    return AccountRow(label, sentence, line.action, actors, arrows, missed)

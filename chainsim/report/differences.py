@@ -41,7 +41,7 @@ MONEY: Final = "money"
 """The section with the totals of the table of settlements."""
 
 
-class Row(msgspec.Struct, frozen=True):
+class ComparedRow(msgspec.Struct, frozen=True):
     """One compared quantity, with its value in each run."""
 
     section: str
@@ -82,7 +82,7 @@ class Comparison(msgspec.Struct, frozen=True):
     """The result of comparing runs, including the rows that are equal."""
 
     runs: tuple[str, ...]
-    rows: tuple[Row, ...]
+    rows: tuple[ComparedRow, ...]
     partings: tuple[Divergence, ...]
     words: str = ""
     """Plain-language summary; empty for equal runs in which no money failed or was late."""
@@ -91,7 +91,7 @@ class Comparison(msgspec.Struct, frozen=True):
     """Set if the second of two runs repeats the first with other settings."""
 
     @property
-    def differing(self) -> tuple[Row, ...]:
+    def differing(self) -> tuple[ComparedRow, ...]:
         """The rows whose values differ between runs."""
         return tuple(row for row in self.rows if not row.equal)
 
@@ -138,9 +138,11 @@ def names_of(folders: Sequence[Path]) -> tuple[str, ...]:
     )
 
 
-def _row(section: str, name: str, values: Sequence[Any], show: Callable[[Any], str] = str) -> Row:
+def _row(
+    section: str, name: str, values: Sequence[Any], show: Callable[[Any], str] = str
+) -> ComparedRow:
     shown = tuple(ABSENT if value is None else show(value) for value in values)
-    return Row(section, name, shown, _change(values, show))
+    return ComparedRow(section, name, shown, _change(values, show))
 
 
 def _change(values: Sequence[Any], show: Callable[[Any], str]) -> str:
@@ -160,13 +162,15 @@ def _change(values: Sequence[Any], show: Callable[[Any], str]) -> str:
 
 def _rows(
     section: str, found: Sequence[dict[str, str]], readable: Sequence[dict[str, str]]
-) -> list[Row]:
+) -> list[ComparedRow]:
     """Builds a comparison row for each quantity that any run has."""
 
     def values(runs: Sequence[dict[str, str]], name: str) -> tuple[str, ...]:
         return tuple(it.get(name, ABSENT) for it in runs)
 
-    return [Row(section, it, values(found, it), "", values(readable, it)) for it in _keys(found)]
+    return [
+        ComparedRow(section, it, values(found, it), "", values(readable, it)) for it in _keys(found)
+    ]
 
 
 def _identity(summary: RunSummary) -> dict[str, str]:
@@ -181,7 +185,7 @@ def _added_checks(summaries: Sequence[RunSummary]) -> set[str]:
     return {name for name, count in runs.items() if count < len(summaries)} - failed
 
 
-def _money(summaries: Sequence[RunSummary]) -> Iterator[Row]:
+def _money(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
     """A row for each asset and outcome that any run has, and for each mean delay."""
     found = [summary.money for summary in summaries] if has_like_money(summaries) else []
     lines = [{line.asset: line for line in it.totals} for it in found]
@@ -193,17 +197,19 @@ def _money(summaries: Sequence[RunSummary]) -> Iterator[Row]:
                 for it, part in zip(found, parts, strict=True)
             )
             is_blocked = column == "failed" and any(money.blocked for money in found)
-            yield Row(MONEY, f"{asset} {'failed or blocked' if is_blocked else heading}", texts)
+            yield ComparedRow(
+                MONEY, f"{asset} {'failed or blocked' if is_blocked else heading}", texts
+            )
     # A figure that an earlier release didn't record is no difference between the runs.
     if all(money.total_harm for money in found):
         delays = [_delays(remedy.unblocked(harm)) for harm in like_harms(found)]
         yield from _rows(MONEY, delays, [])
     urgent = tuple(", ".join(wording.urgent(money)) for money in found)
     if any(urgent):
-        yield Row(MONEY, "urgent payments", tuple(words or "none" for words in urgent))
+        yield ComparedRow(MONEY, "urgent payments", tuple(words or "none" for words in urgent))
     credit = tuple("; ".join(credit_wording.totals(money)) for money in found)
     if any(credit):
-        yield Row(MONEY, "intraday credit", tuple(words or "none" for words in credit))
+        yield ComparedRow(MONEY, "intraday credit", tuple(words or "none" for words in credit))
 
 
 def _delays(harms: Sequence[TotalHarm]) -> dict[str, str]:
@@ -224,11 +230,11 @@ def _settlement(summary: RunSummary, *, is_readable: bool = False) -> dict[str, 
     return {path: value for path, value in fields if "].baseline." not in path}
 
 
-def _figures(summaries: Sequence[RunSummary]) -> Iterator[Row]:
-    def counts(name: str, values: Sequence[int | None]) -> Row:
+def _figures(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
+    def counts(name: str, values: Sequence[int | None]) -> ComparedRow:
         return _row("figures", name, values, "{:,}".format)
 
-    def times(name: str, values: Sequence[int | None]) -> Row:
+    def times(name: str, values: Sequence[int | None]) -> ComparedRow:
         return _row("figures", name, values, seconds)
 
     measured = [summary.measured for summary in summaries]
@@ -237,7 +243,7 @@ def _figures(summaries: Sequence[RunSummary]) -> Iterator[Row]:
         if metric.label and not metric.per_asset and any(figures):
             texts = tuple(ABSENT if it is None else str(it) for it in figures)
             exact = [None if it is None or it.at_least else it.value for it in figures]
-            yield Row("figures", metric.label, texts, _change(exact, FORMATS[metric.unit]))
+            yield ComparedRow("figures", metric.label, texts, _change(exact, FORMATS[metric.unit]))
     for name in _keys(s.finality_stages_us for s in summaries):
         yield times(f"of which {name}", [s.finality_stages_us.get(name) for s in summaries])
     for name in _keys(s.transactions.by_code for s in summaries):

@@ -128,18 +128,20 @@ class Explorer:
             self._cut.append(f"{len(added):,} of {len(names):,} {kind}")
         return added
 
-    def _entries(self, name: str) -> tuple[values.Entry, ...]:
+    def _entries(self, name: str) -> tuple[values.ShownEntry, ...]:
         selected = self._chain.find(link(name, "list").target)
         assert isinstance(selected, values.Transactions)
         return selected.transactions
 
-    def _featured(self) -> list[values.Entry]:
+    def _featured(self) -> list[values.ShownEntry]:
         """The refused, slowest and unsettled transactions in turn, so that each sort gets room."""
         unsettled = [entry for entry in self._entries("unsettled") if entry.outcome != "refused"]
         turns = zip_longest(self._entries("refused"), self._entries("slowest"), unsettled)
         return [entry for turn in islice(turns, MAX_FEATURED) for entry in turn if entry]
 
-    def _add_transactions(self, featured: list[values.Entry], blocks: list[values.Shown]) -> None:
+    def _add_transactions(
+        self, featured: list[values.ShownEntry], blocks: list[values.Shown]
+    ) -> None:
         """Add the featured transactions, then the receipts of the embedded blocks, then others."""
         entries, every = featured.copy(), self._entries("transactions")
         for block in blocks:

@@ -29,7 +29,7 @@ class Cell(NamedTuple):
     remark: str = ""
 
 
-class Row(NamedTuple):
+class DueRow(NamedTuple):
     """What was due in one asset, for one party or for all, and what became of it."""
 
     name: str
@@ -40,11 +40,11 @@ class MoneyTable(NamedTuple):
     """The totals of each asset, followed by the same columns for payers and for payees."""
 
     headings: dict[Column, str]
-    rounded: list[Row]
+    rounded: list[DueRow]
     """The totals for the first screen; the name of each row states its scale."""
-    totals: list[Row]
-    payers: list[Row]
-    payees: list[Row]
+    totals: list[DueRow]
+    payers: list[DueRow]
+    payees: list[DueRow]
     note: str
 
 
@@ -57,21 +57,21 @@ def money_table(summary: RunSummary, names: Names) -> MoneyTable:
         exact = partial(wording.value, found, asset=line.asset)
         return {column: _cell(line, column, exact) for column in columns}
 
-    def rounded(line: Line) -> Row:
+    def rounded(line: Line) -> DueRow:
         scale = shared_scale(found, line)
         number = partial(wording.scaled, unit=scale)
-        return Row(f"in {scale.label}", {it: _cell(line, it, number) for it in columns})
+        return DueRow(f"in {scale.label}", {it: _cell(line, it, number) for it in columns})
 
-    def parties(lines: Iterable[Line]) -> list[Row]:
+    def parties(lines: Iterable[Line]) -> list[DueRow]:
         return [
-            Row("unsold" if it.is_unsold else names.party(it.party) or "all others", cells(it))
+            DueRow("unsold" if it.is_unsold else names.party(it.party) or "all others", cells(it))
             for it in _worst_first(found, lines)
         ]
 
     return MoneyTable(
         headings={it: wording.heading(it, summary.is_cut_short).capitalize() for it in columns},
         rounded=list(map(rounded, found.totals)),
-        totals=[Row(f"Total in {it.asset}", cells(it)) for it in found.totals],
+        totals=[DueRow(f"Total in {it.asset}", cells(it)) for it in found.totals],
         payers=parties(found.payers),
         payees=parties(found.payees),
         note=sentences(_notes(summary)),

@@ -29,7 +29,7 @@ from chainsim.runs.setup import MakeWorld, Setup
 from chainsim.simulation.dispatch.censored import Censored
 from chainsim.simulation.dispatch.dispatcher import Dispatcher
 from chainsim.simulation.dispatch.permissions import Permissions
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import BaselineProgress, Progress, awaits_election, holds_requests
 from chainsim.simulation.swaps import code_is_unpatched
@@ -174,11 +174,11 @@ class Simulation(Setup):
         self.measurement.adopt(self.scenario)
         force_setattr(self.context, "faults", scenario.faults)  # every check holds this context
 
-    def new_steps(self) -> Iterator[Step]:
+    def new_steps(self) -> Iterator[DispatchStep]:
         """Yield a step for each planned transaction, in their order."""
         client_of = cache(self.nodes.client_of)  # so that a client's steps share one string
         for index, (item, place) in enumerate(zip(self.plan, self.places, strict=True)):
-            yield Step(client_of(item.party), item, index, place)
+            yield DispatchStep(client_of(item.party), item, index, place)
 
     def new_dispatcher(self, *, has_nodes: bool = True) -> Dispatcher:
         """A dispatcher that keeps the order of ``new_steps``; see ``Permissions.has_nodes``."""

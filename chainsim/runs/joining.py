@@ -12,7 +12,7 @@ from typing import Final
 from chainsim.checks.context import CheckContext
 from chainsim.runs.check_context import update_delays
 from chainsim.runs.setup import Setup
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from consensus.types import NodeId
 from nodes.ledger.transactions import ValidatorUpdate
 from scenarios.plan.order import body_of
@@ -29,7 +29,7 @@ class Joining:
         self._context: Final = context
         self._add_user: Final = add_user
 
-    def on_due(self, now_us: int, step: Step) -> None:
+    def on_due(self, now_us: int, step: DispatchStep) -> None:
         """Prepare the world for a step, which the dispatcher has not seen yet."""
         plan, world = step.plan, self._setup.world
         if step.client not in self._setup.clients:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from chainsim.runs.build import Simulation
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.plan.censoring import stops_all
 from scenarios.plan.order import phase_of
@@ -22,13 +22,13 @@ def extend_plan(run: Simulation, scenario: Scenario, added: list[Submission], ve
     ``scenario``. If this returns False, the run must be built again."""
     events, times_us = run.world.scheduler.client_events(), {step.at_us for step in added}
     for at_us, event in events:
-        if at_us in times_us and (not isinstance(event, Step) or phase_of(event.plan) > 0):
+        if at_us in times_us and (not isinstance(event, DispatchStep) or phase_of(event.plan) > 0):
             return False  # in the saved scenario, the verb would precede this event
     if _changes_past(run, scenario, added):
         return False
     workload = len(scenario.workload) - 1
     path = f"workload[{workload}].steps[{verb}]"
-    upcoming = [event for _, event in events if isinstance(event, Step)]
+    upcoming = [event for _, event in events if isinstance(event, DispatchStep)]
     for index, step in enumerate(upcoming, len(run.plan) + len(added) - len(upcoming)):
         if step.index < 0:
             run.plan.insert(index, replace(step.plan, workload=workload, path=path))

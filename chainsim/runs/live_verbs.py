@@ -13,7 +13,7 @@ import msgspec
 
 from chainsim.checks.results import outcome_of
 from chainsim.runs.setup import Setup
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.trace import records
 from nodes.ledger.values.receipts import Receipt
@@ -102,7 +102,7 @@ class LiveVerbs:
             nodes.expect(world, self._scenario, submissions)
         for submission in submissions:
             nodes.supply_keys(submission)
-            world.dispatch.add(Step(nodes.client_of(submission.party), submission))
+            world.dispatch.add(DispatchStep(nodes.client_of(submission.party), submission))
         (sent,) = self._follow(submissions)
         sent.on_done = on_done
         return sent
@@ -165,7 +165,7 @@ class LiveVerbs:
         if sent.on_done and sent.outcome:
             sent.on_done(sent.outcome)
 
-    def _receipt(self, step: Step) -> Receipt | None:
+    def _receipt(self, step: DispatchStep) -> Receipt | None:
         answer, party = step.answer, step.plan.party
         if not isinstance(answer, records.Final) or (reply := outcome_of(answer.result)) is None:
             return step.receipt

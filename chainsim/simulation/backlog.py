@@ -11,7 +11,7 @@ from math import inf
 from typing import Final
 
 from chainsim.simulation.devices.cpu import CLIENTS, CONSENSUS, SENDER_LIMIT
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.network.datagrams import Network
 from chainsim.simulation.network.ordered import OrderedNetwork
 from chainsim.simulation.processor import OF_CLIENTS
@@ -29,7 +29,7 @@ them out lets the node catch up seconds sooner, but the service does not wait fo
 class Backlog:
     """The messages that reached a paused host in the sampled period, which has just ended."""
 
-    def __init__(self, network: Network, host: Host, since_us: int, period_us: int) -> None:
+    def __init__(self, network: Network, host: SimHost, since_us: int, period_us: int) -> None:
         self._network: Final = network
         self._host: Final = host
         self._period_us: Final = period_us

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from typing import Protocol
 
 from chainsim.simulation.environment import Environment
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.network.datagrams import Network
 from chainsim.trace.records import Record
 from consensus.crypto import Signer
@@ -29,10 +29,10 @@ Intruder = Callable[[NodeId, str, Tactics, AttackerDraws, TimerKey], Disguise]
 the honest client and gets only that client's own signer."""
 
 
-class Cluster(Environment[Host], Protocol):
+class Cluster(Environment[SimHost], Protocol):
     """The part of ``World`` that faults, tracing and status queries use."""
 
-    validators: list[Host]
+    validators: list[SimHost]
     seats: int
     latecomers: dict[str, NodeId]
     joined: set[NodeId]
@@ -52,7 +52,7 @@ class Cluster(Environment[Host], Protocol):
     def now_us(self) -> int: ...
     @property
     def submissions_ahead(self) -> int: ...
-    def primary(self) -> Host: ...
+    def primary(self) -> SimHost: ...
     def committee(self) -> Committee | None: ...
     def traffic(self) -> tuple[int, dict[str, int]]: ...
     def answered(self, record: Record) -> None: ...

@@ -24,7 +24,7 @@ from chainsim.simulation import status
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.empty_sample import Sample, Sampler
 from chainsim.simulation.faults.scheduler import FaultScheduler
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.repetition import Repetition
 from chainsim.simulation.scheduler import EMPTY_BLOCK, INSTANCE_SHIFT, KERNEL, TIMER, is_activity
 from chainsim.trace.records import Agreed, Executed, Skipped
@@ -43,7 +43,7 @@ CHUNK: Final = 512
 class Member(NamedTuple):
     """A validator whose empty blocks are decided for it."""
 
-    host: Host
+    host: SimHost
     node: Validator
     rounds: EmptyRounds
     due_us: dict[do.TimerKey, int]

@@ -28,7 +28,7 @@ from nodes.validator import Validator
 Handler = Callable[[Event], list[do.Effect]]
 
 
-class Host(Processor):
+class SimHost(Processor):
     """A machine of the simulated world. Its process may end and start again."""
 
     __slots__ = ("_remaining_us", "factory", "kept", "user")
@@ -36,10 +36,10 @@ class Host(Processor):
     REMOTE: ClassVar[bool] = False
     """Whether the node runs in another OS process, so that ``node`` is only a proxy."""
 
-    _world: Environment[Host]
+    _world: Environment[SimHost]
     inbox: Inbox | None
 
-    def __init__(self, world: Environment[Host], spec: NodeSpec) -> None:
+    def __init__(self, world: Environment[SimHost], spec: NodeSpec) -> None:
         super().__init__(world, spec)
         self.factory: Final = spec.factory
         self.kept: dict[str, int] = {}

@@ -50,7 +50,7 @@ class Outbox:
         self._host = host
         self._on_early_sync = on_early_sync
         self._disk: Final = host.disk
-        self._queue: Final = nodes.host.Host(host.disk, timers)
+        self._queue: Final = nodes.host.EffectHost(host.disk, timers)
         self.synced_at_us = 0
         """When the last fsync that was started ends."""
         self.is_applying = False

@@ -19,7 +19,7 @@ import msgspec
 
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.faults.scheduler import FaultScheduler
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.repetition import Repetition
 from chainsim.trace.records import Skipped
 from consensus.effects import Effect
@@ -44,7 +44,7 @@ class Retransmissions:
         self._world: Final = world
         self._faults: Final = faults
         self._repetition: Final = repetition
-        self._parked: Final[dict[Host, Parked]] = {}
+        self._parked: Final[dict[SimHost, Parked]] = {}
         self.changes = 0
         """The number of times that a client was parked or released."""
 
@@ -94,7 +94,7 @@ class Retransmissions:
             for request in requests
         )
 
-    def _handle(self, host: Host, event: Event) -> list[Effect]:
+    def _handle(self, host: SimHost, event: Event) -> list[Effect]:
         """Pass an event to a parked client. It stays parked if it only queues a submission."""
         delay_us = self._advance(event.now_us, host)
         effects = self._parked[host].client.handle(event)
@@ -107,7 +107,7 @@ class Retransmissions:
         for host in list(self._parked):
             self._release(now_us, host, self._advance(now_us, host))
 
-    def _release(self, now_us: int, host: Host, delay_us: int) -> None:
+    def _release(self, now_us: int, host: SimHost, delay_us: int) -> None:
         parked = self._parked.pop(host)
         self.changes += 1
         self._world.recorder.note(Skipped(now_us, host.id, parked.since_us))
@@ -121,7 +121,7 @@ class Retransmissions:
             self._advance(now_us, host)
             self._world.recorder.detail(Skipped(now_us, host.id, parked.since_us))
 
-    def _advance(self, now_us: int, host: Host) -> int:
+    def _advance(self, now_us: int, host: SimHost) -> int:
         """Count a client's retransmissions before ``now_us``; return the time until its next."""
         parked = self._parked[host]
         client, since_us = parked.client, parked.counted_until_us

@@ -30,7 +30,7 @@ from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.devices.clock import RIGHT, Clock
 from chainsim.simulation.empty_blocks import EmptyBlocks
 from chainsim.simulation.faults.scheduler import FaultScheduler
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.loss_pause import LossPause
 from chainsim.simulation.repetition import Repetition, Totals
 from chainsim.simulation.retransmissions import Retransmissions
@@ -53,9 +53,9 @@ class Sample(NamedTuple):
     """A snapshot of an idle simulation's timers and counters."""
 
     at_us: int
-    declared: dict[Host, Idle]
+    declared: dict[SimHost, Idle]
     """The nodes' declarations, with ``timers`` and ``until_us`` converted to virtual time."""
-    due_us: dict[tuple[Host, TimerKey], int]
+    due_us: dict[tuple[SimHost, TimerKey], int]
     """The expiry times of all running timers."""
     totals: Totals
 
@@ -72,7 +72,7 @@ class Sample(NamedTuple):
         """The largest error of a node's clock rate."""
         return max(abs(_clock(host).rate_ppm - PPM) for host in self.declared)
 
-    def moves_us(self, host: Host, length_us: int) -> dict[TimerKey, int]:
+    def moves_us(self, host: SimHost, length_us: int) -> dict[TimerKey, int]:
         """The distance by which each repeating timer of a host moves in a skip of ``length_us``."""
         timers = self.declared[host].timers
         if not self.declared[host].knows_periods:  # equal moves keep the order of all expiries
@@ -176,7 +176,7 @@ class Skipper:
                 self._repetition.begin_sample()
                 self._look_at(now_us + last.period_us)
 
-    def _declarations(self, now_us: int) -> dict[Host, Idle] | None:
+    def _declarations(self, now_us: int) -> dict[SimHost, Idle] | None:
         """The ``Idle`` declaration of each node that has timers; None unless all are idle."""
         if not self._faults.is_steady() or now_us <= self.empty_blocks.busy_until_us:
             return None
@@ -191,7 +191,7 @@ class Skipper:
                     return None
         return declared or None
 
-    def _declaration(self, now_us: int, host: Host) -> Idle | None:
+    def _declaration(self, now_us: int, host: SimHost) -> Idle | None:
         """A node's declaration in virtual time; None unless it is idle and may be skipped."""
         declare = getattr(host.node, "idle", None)
         idle = declare(_clock(host).peek(now_us)) if declare else None
@@ -199,13 +199,13 @@ class Skipper:
             return None
         return _in_virtual_time(idle, _clock(host), now_us)
 
-    def _has_stopped(self, now_us: int, host: Host) -> bool:
+    def _has_stopped(self, now_us: int, host: SimHost) -> bool:
         """Whether a node has halted for good, as it may after a fork. It then sends nothing, like
         one that is down. Only long runs rely on this, so that short ones keep their digests."""
         is_halted = bool(getattr(host.node, "halted", "")) and not host.timers.ids
         return is_halted and self._world.settings.may_estimate(now_us)
 
-    def _sample(self, now_us: int, declared: dict[Host, Idle]) -> Sample:
+    def _sample(self, now_us: int, declared: dict[SimHost, Idle]) -> Sample:
         due_us = {(host, key): at for host in declared for key, at in host.timers.due_us.items()}
         if self._world.settings.may_estimate(now_us):  # short runs keep their digests
             declared = shorten(declared)
@@ -329,7 +329,7 @@ class Skipper:
         self._repetition.repeat(first.totals, last.totals, since_us, times)
 
 
-def _clock(host: Host) -> Clock:
+def _clock(host: SimHost) -> Clock:
     return host.clock or RIGHT
 
 

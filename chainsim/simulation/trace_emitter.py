@@ -12,7 +12,7 @@ from typing import Any, get_args
 
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.effect_records import PROVEN, RECORDS, SignedMessages
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.user import Answer
 from chainsim.trace.records import Certified, Proposed, Record, Routed
 from consensus.declaration import LEADER_ELECTED, Declaration
@@ -32,13 +32,13 @@ class TraceEmitter:
         self._world = world
         self._recorder = world.recorder
         self._stable = self._term = 0
-        self.elected: Host | None = None
+        self.elected: SimHost | None = None
         """The winner of the highest term, in protocols that report elections."""
         self._awaited = world.faults.awaited
         self._record = record
         self._proposal = protocol.proposal
         self._messages = SignedMessages(protocol)
-        self.effects: dict[type[Effect], Callable[[int, Host, Any], None]] = {
+        self.effects: dict[type[Effect], Callable[[int, SimHost, Any], None]] = {
             Milestone: self._milestone,
             BlockExecuted: self._block,
             StateInstalled: self._once_durable,
@@ -48,7 +48,7 @@ class TraceEmitter:
             **dict.fromkeys(PROVEN, self.emit),
         }
 
-    def signed(self, now_us: int, host: Host, message: Message) -> None:
+    def signed(self, now_us: int, host: SimHost, message: Message) -> None:
         """Record an outgoing message, unless the node only relays it."""
         kind = type(message)
         if SENT in self._awaited:
@@ -68,23 +68,23 @@ class TraceEmitter:
             if shown is not None:
                 self._recorder.detail(shown)
 
-    def emit(self, now_us: int, host: Host, what: Effect | TimerKey) -> None:
+    def emit(self, now_us: int, host: SimHost, what: Effect | TimerKey) -> None:
         """Record an effect or a timer expiry that a crash can no longer undo."""
         self._record(RECORDS[type(what)](now_us, host.id, what))
         if type(what) is Report:
             self._world.accused(now_us, what.misbehaviour)
 
-    def answered(self, now_us: int, host: Host, effect: Answer) -> None:
+    def answered(self, now_us: int, host: SimHost, effect: Answer) -> None:
         """Record that a client signed, finalised or refused a submission."""
         record = host.user.record(now_us, host.id, effect)
         if record is not None:
             self._recorder.take(record)
             self._world.answered(record)
 
-    def _routed(self, now_us: int, host: Host, effect: EntryChosen) -> None:
+    def _routed(self, now_us: int, host: SimHost, effect: EntryChosen) -> None:
         self._recorder.note(Routed(now_us, host.id, effect.node))
 
-    def _milestone(self, now_us: int, host: Host, effect: Milestone) -> None:
+    def _milestone(self, now_us: int, host: SimHost, effect: Milestone) -> None:
         host.outbox.emit(now_us, effect)
         event, view, sequence = effect.event, effect.view, effect.sequence
         if event == "checkpoint-stable":
@@ -106,7 +106,7 @@ class TraceEmitter:
         if event in faults.awaited:
             faults.happened(now_us, event, host, view, sequence)
 
-    def _block(self, now_us: int, host: Host, effect: BlockExecuted) -> None:
+    def _block(self, now_us: int, host: SimHost, effect: BlockExecuted) -> None:
         host.outbox.emit(now_us, effect)
         if effect.replayed:
             return
@@ -118,5 +118,5 @@ class TraceEmitter:
             if event in faults.awaited and host.incarnation == incarnation:
                 faults.happened(now_us, event, host, block.certificate.view, block.header.height)
 
-    def _once_durable(self, now_us: int, host: Host, effect: Effect) -> None:
+    def _once_durable(self, now_us: int, host: SimHost, effect: Effect) -> None:
         host.outbox.emit(now_us, effect)

@@ -22,10 +22,10 @@ from chainsim.simulation import status
 from chainsim.simulation.cluster import Adversary, Council, Intruder
 from chainsim.simulation.dispatch.driver import DispatchDriver
 from chainsim.simulation.dispatch.interface import Answer
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.draws import Draws
 from chainsim.simulation.faults.scheduler import FaultScheduler
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.inbox import Inbox
 from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.network.datagrams import Network
@@ -92,9 +92,9 @@ class World:
         self.fault_bound: FaultBound = protocol.fault_bound if protocol else FaultBound()
         self.plain = False
         """Disables all fast paths; results are identical."""
-        self.hosts: list[Host] = [cast("Host", None)]
+        self.hosts: list[SimHost] = [cast("SimHost", None)]
         """Indexed by instance number; index 0 is a placeholder for the world itself."""
-        self.validators: list[Host] = []
+        self.validators: list[SimHost] = []
         """Ledger nodes: the first committee in proposer order, then non-members."""
         self.seats = 0
         """Size of the first committee."""
@@ -178,8 +178,8 @@ class World:
         self.faults.on_joined(now_us, host)
         self._boot(now_us, 0, host)
 
-    def _host(self, spec: NodeSpec) -> Host:
-        return Host(self, spec)
+    def _host(self, spec: NodeSpec) -> SimHost:
+        return SimHost(self, spec)
 
     def add_faults(self, faults: Sequence[Fault]) -> None:
         """Schedule faults in file order. Raises ``SimulationError`` for an unknown node."""
@@ -193,7 +193,9 @@ class World:
         Raises ``KeyError`` for an unknown node."""
         host = self.network.hosts[node]
         if not self.closed:
-            self.dispatch.add(Step(host.id, Submission(at_us, node, "", operation, cosigners)))
+            self.dispatch.add(
+                DispatchStep(host.id, Submission(at_us, node, "", operation, cosigners))
+            )
 
     def answered(self, record: Record) -> None:
         """Note that a client has signed a submission, has its result, or has given it up."""
@@ -310,7 +312,7 @@ class World:
             now_us = max(now_us, self.scheduler.heap[0][0] - 1)
         self._check_later(now_us)
 
-    def _boot(self, now_us: int, _event_id: int, host: Host) -> None:
+    def _boot(self, now_us: int, _event_id: int, host: SimHost) -> None:
         if not host.up and not self.faults.processes.holds_down(host):
             host.boot(now_us)
         elif not host.up:
@@ -332,7 +334,7 @@ class World:
         """The running node, or None while it is down. Raises ``KeyError`` for an unknown id."""
         return self.network.hosts[id_].node
 
-    def primary(self) -> Host:
+    def primary(self) -> SimHost:
         """The current leader: that of the highest active view in the newest epoch."""
         return self.emitter.elected or status.primary(self)
 
@@ -399,7 +401,7 @@ class World:
 
     # Called by hosts
 
-    def fsync_us(self, host: Host, mark: int) -> int:
+    def fsync_us(self, host: SimHost, mark: int) -> int:
         """Duration of the fsync that makes a host's first ``mark`` writes durable."""
         min_us = host.machine.disk.fsync
         if not min_us:

@@ -25,7 +25,7 @@ from consensus.records import AcceptedRecord, NewViewRecord
 from consensus.types import Digest, NodeId, Sequence, View
 
 
-class Entry:
+class PendingNewView:
     """A NEW-VIEW under validation, with the VIEW-CHANGEs and batches collected for it."""
 
     def __init__(self, new_view: NewView, voters: Iterable[ViewChange] = ()) -> None:
@@ -41,7 +41,7 @@ class Entrance:
 
     def __init__(self, core: Core) -> None:
         self.core: Final = core
-        self.entries: dict[NodeId, Entry] = {}
+        self.entries: dict[NodeId, PendingNewView] = {}
         """NEW-VIEWs that are being checked, the highest of each primary. One per primary, so that a
         false one for a far view can't displace an honest one (rule 32)."""
         self._answers: Final = Answers(core.parameters.status_interval_us // 2)
@@ -59,7 +59,7 @@ class Entrance:
         if has_all and select(record.view_changes).min_sequence <= core.stable:
             return
         core.current_view.restore_unfinished()
-        self.entries[new_view.sender] = Entry(new_view, record.view_changes)
+        self.entries[new_view.sender] = PendingNewView(new_view, record.view_changes)
         core.timeouts.quorum_wants_view()
         self.check_entries()
 
@@ -85,7 +85,7 @@ class Entrance:
         if not self._is_well_formed(message):
             self._refuse(message)
             return
-        entry = self.entries[message.sender] = Entry(message)
+        entry = self.entries[message.sender] = PendingNewView(message)
         for sender, digest in message.view_changes:
             known_change = core.views.received.get(sender)
             if known_change is not None and known_change.digest_bytes == digest:
@@ -95,7 +95,7 @@ class Entrance:
 
     def made(self, new_view: NewView, voters: list[ViewChange]) -> None:
         """Validate and enter this replica's own NEW-VIEW like any other."""
-        self.entries[self.core.id] = Entry(new_view, voters)
+        self.entries[self.core.id] = PendingNewView(new_view, voters)
         self.check_entries()
 
     def _is_well_formed(self, message: NewView) -> bool:
@@ -145,7 +145,7 @@ class Entrance:
         for entry in self.entries.values():
             self._fetch(entry)
 
-    def _fetch(self, entry: Entry) -> None:
+    def _fetch(self, entry: PendingNewView) -> None:
         core = self.core
         for sender, digest in entry.new_view.view_changes:
             if sender not in entry.view_changes:
@@ -159,14 +159,16 @@ class Entrance:
         if signed is not None:
             self.core.broadcast(signed)
 
-    def _missing_batches(self, entry: Entry, selection: Selection) -> list[tuple[Sequence, Digest]]:
+    def _missing_batches(
+        self, entry: PendingNewView, selection: Selection
+    ) -> list[tuple[Sequence, Digest]]:
         return [
             (sequence, digest)
             for sequence, digest in selection.proposals
             if sequence > self.core.stable and self._batch(entry, sequence, digest) is None
         ]
 
-    def _batch(self, entry: Entry, sequence: Sequence, digest: Digest) -> Batch | None:
+    def _batch(self, entry: PendingNewView, sequence: Sequence, digest: Digest) -> Batch | None:
         if digest == NULL_DIGEST:
             return NULL_BATCH
         slot = self.core.slots.get(sequence)
@@ -222,7 +224,7 @@ class Entrance:
             if self.entries.get(entry.new_view.sender) is entry and not self.core.halted:
                 self._check_entry(entry)
 
-    def _check_entry(self, entry: Entry) -> None:
+    def _check_entry(self, entry: PendingNewView) -> None:
         """Enter the view if its NEW-VIEW is valid and all referenced data has arrived."""
         core = self.core
         if entry.selection is None:
@@ -263,7 +265,7 @@ class Entrance:
             if selection.min_sequence < sequence <= core.executed
         )
 
-    def _enter(self, entry: Entry, selection: Selection) -> None:
+    def _enter(self, entry: PendingNewView, selection: Selection) -> None:
         """Persist and enter the view, then agree on its re-proposals (rules 15 and 23)."""
         core = self.core
         new_view = entry.new_view

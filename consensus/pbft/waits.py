@@ -16,7 +16,7 @@ from consensus.common.waits import Idle
 from consensus.pbft.core import Core
 from consensus.pbft.slot import Phase, Slot
 from consensus.pbft.timeouts import FILL
-from consensus.pbft.view_entrance import Entry
+from consensus.pbft.view_entrance import PendingNewView
 from consensus.types import NodeId, Sequence, View
 
 MAX_NAMES: Final = 4
@@ -164,7 +164,7 @@ def _view_of_others(core: Core) -> tuple[View, list[NodeId]]:
     return view, [id_ for id_ in core.committee.ids if id_ in seen.get(view, ())]
 
 
-def _entry(core: Core, entry: Entry) -> str:
+def _entry(core: Core, entry: PendingNewView) -> str:
     """Describe the missing data that a pending NEW-VIEW references (rule 15)."""
     new_view = entry.new_view
     named = f"the NEW-VIEW of view {new_view.view} by {new_view.sender}"

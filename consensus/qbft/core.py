@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from consensus.qbft.preexecution import Preexecution
     from consensus.qbft.proposing import Proposer
     from consensus.qbft.rounds import Rounds
-    from consensus.qbft.schedule import Schedule
+    from consensus.qbft.schedule import BlockSchedule
 
 
 class SignGuard(guard.SignGuard):
@@ -46,7 +46,7 @@ class Core(core.Core):
     agreement: Agreement
     rounds: Rounds
     proposer: Proposer
-    schedule: Schedule
+    schedule: BlockSchedule
     gossip: Gossip
     preexecution: Preexecution
 

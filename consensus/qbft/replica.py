@@ -32,7 +32,7 @@ from consensus.qbft.proposing import BLOCK, Proposer
 from consensus.qbft.recovery import Recovery
 from consensus.qbft.requests import Requests
 from consensus.qbft.rounds import ROUND, Rounds
-from consensus.qbft.schedule import EMPTY, Schedule
+from consensus.qbft.schedule import EMPTY, BlockSchedule
 from consensus.qbft.waits import waits_for
 from consensus.types import View
 
@@ -54,7 +54,7 @@ class Replica(replica.Replica):
         core.agreement = Agreement(core)
         core.rounds = Rounds(core)
         core.proposer = Proposer(core, environment.execute_us)
-        core.schedule = Schedule(core)
+        core.schedule = BlockSchedule(core)
         core.gossip = Gossip(core)
         core.preexecution = Preexecution(core)
         self.count: Final = Copies(core).count

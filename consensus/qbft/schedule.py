@@ -13,7 +13,7 @@ EMPTY: Final[TimerKey] = ("empty",)
 """The timer until an empty block is due."""
 
 
-class Schedule:
+class BlockSchedule:
     """Decides when the next block is due, counting from the last block's time."""
 
     def __init__(self, core: Core) -> None:

@@ -45,7 +45,7 @@ class Cost(msgspec.Struct, frozen=True):
     """The part that the account's free balance doesn't cover after the earlier steps."""
 
 
-class Step(msgspec.Struct, frozen=True):
+class DueStep(msgspec.Struct, frozen=True):
     """A transaction that is due on a business day, and overdue after it."""
 
     due: date
@@ -68,7 +68,7 @@ def servicing(series: Series, closed: ClosedDays) -> Iterator[tuple[date, Servic
     yield redemption_day(series, closed), tx.Redeem(series=series.id)
 
 
-def steps_due(ledger: Ledger, until: date) -> list[Step]:
+def steps_due(ledger: Ledger, until: date) -> list[DueStep]:
     """The steps that are due by ``until`` or by the business day, in the order to send them.
 
     Each day that is not open yet is followed by its own steps, so a late operator catches up day by
@@ -112,18 +112,18 @@ def amount_owed(ledger: Ledger, series: Series, number: int | None) -> int:
     return sum(amount for _, amount in Income(ctx, series, number).entitled())
 
 
-def _step(due: date, body: type[tx.Body], needs: str = "", **fields: str | int) -> Step:
-    return Step(due, tx.TYPES[body], tuple(fields.items()), needs)
+def _step(due: date, body: type[tx.Body], needs: str = "", **fields: str | int) -> DueStep:
+    return DueStep(due, tx.TYPES[body], tuple(fields.items()), needs)
 
 
-def _holidays(ledger: Ledger, today: date, last: date) -> Iterator[Step]:
+def _holidays(ledger: Ledger, today: date, last: date) -> Iterator[DueStep]:
     """The missing holidays of a year are due a month before it begins."""
     for year in range(today.year, min(last.year + 1, LATEST_YEAR) + 1):
         if not has_calendar(ledger.reader(), date(year, 1, 1)):
             yield _step(date(year - 1, 12, 1), tx.HolidaysAdd, f"the holidays of {year}")
 
 
-def _opening(ledger: Ledger, day: date, rates: list[tuple[date, Step]]) -> Step:
+def _opening(ledger: Ledger, day: date, rates: list[tuple[date, DueStep]]) -> DueStep:
     if not has_calendar(ledger.reader(), day):
         return _step(day, tx.DayOpen, "HOLIDAYS_ADD first", date=str(day))
     missed = (dict(step.fields)["series"] for record_date, step in rates if record_date < day)
@@ -131,7 +131,7 @@ def _opening(ledger: Ledger, day: date, rates: list[tuple[date, Step]]) -> Step:
     return _step(day, tx.DayOpen, needs, date=str(day))
 
 
-def _fixings(ledger: Ledger, live: list[Series], day: date) -> Iterator[Step]:
+def _fixings(ledger: Ledger, live: list[Series], day: date) -> Iterator[DueStep]:
     """The missing rates and prices of ``day`` that issues of the ``live`` series depend on."""
     genesis = ledger.genesis
     if not genesis.policies.has_cap:
@@ -148,7 +148,7 @@ def _fixings(ledger: Ledger, live: list[Series], day: date) -> Iterator[Step]:
             yield _step(day, tx.PriceFixing, "the price", date=str(day), metal=metal)
 
 
-def _rates(series: Series, closed: ClosedDays, today: date) -> Iterator[tuple[date, Step]]:
+def _rates(series: Series, closed: ClosedDays, today: date) -> Iterator[tuple[date, DueStep]]:
     """Yield (record date, step) for each floating coupon that can still be fixed. The step is due
     when the coupon's period starts. A stated coupon is the rate of the first period."""
     if not series.terms or series.terms.coupon_type != "floating":
@@ -161,7 +161,7 @@ def _rates(series: Series, closed: ClosedDays, today: date) -> Iterator[tuple[da
             yield coupon.record_date, step
 
 
-def _auctions(ledger: Ledger) -> Iterator[Step]:
+def _auctions(ledger: Ledger) -> Iterator[DueStep]:
     for it in ledger.values(kinds.AUCTION):
         if it.status == "SETTLED" or ledger.get(kinds.REDEEMED, it.series) is not None:
             continue
@@ -173,7 +173,7 @@ def _auctions(ledger: Ledger) -> Iterator[Step]:
         yield _step(it.settlement_date, tx.AuctionSettle, needs, auction=it.id)
 
 
-def _offers(ledger: Ledger, today: date) -> Iterator[Step]:
+def _offers(ledger: Ledger, today: date) -> Iterator[DueStep]:
     for it in ledger.values(kinds.OFFER):
         due = min(it.settlement_date, today) if it.status == "CANCELLED" else it.settlement_date
         if it.status == "OPEN":
@@ -184,14 +184,14 @@ def _offers(ledger: Ledger, today: date) -> Iterator[Step]:
             yield _step(due, tx.OfferSettle, offer=it.id)
 
 
-def _trades(ledger: Ledger, today: date) -> Iterator[Step]:
+def _trades(ledger: Ledger, today: date) -> Iterator[DueStep]:
     for it in ledger.values(kinds.DVP):
         if it.status == "ACCEPTED":
             step = _step(it.settlement_date or today, tx.DvpSettle, id=it.id)
             yield replace(step, senders=it.parties)
 
 
-def _payments(ledger: Ledger, series: Series) -> Iterator[Step]:
+def _payments(ledger: Ledger, series: Series) -> Iterator[DueStep]:
     """The remaining steps of a series. Without a limit, a payment completes any earlier pages."""
     unpaid = ledger.get(kinds.UPCOMING, series.id)
     for day, body in servicing(series, ledger.closed):

@@ -25,7 +25,7 @@ from scenarios.files.quantities.amounts import (
 )
 from scenarios.files.quantities.money_words import MONEY
 from scenarios.files.quantities.quotes import BASES, PERCENT, factor_of, unknown_word
-from scenarios.files.records import SECTION, Entry, Record, Table
+from scenarios.files.records import SECTION, CellEntry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.unused import account_for, refuse_contradictions
@@ -134,7 +134,7 @@ def _check_security(found: Table, options: Reading, series: Raw) -> None:
     """Raises ``FileError`` if the file is about another security than the auction."""
     first, directory = found.records[0], options.directory
     cells = [first.cells[key] for key in ("isin", "asset") if key in first.cells]
-    cells += [Entry(it.text, it.line, 0) for it in found.remarks if it.text == first.section]
+    cells += [CellEntry(it.text, it.line, 0) for it in found.remarks if it.text == first.section]
     for cell in cells if series else ():
         for name in names.series_in(names.renamed(cell, options), directory):
             is_other = name in directory.series or "isin" in series
@@ -207,7 +207,7 @@ def _factor(found: Table, options: Reading, key: str, series: Raw) -> Decimal:
     return Decimal(1)
 
 
-def _quote(found: Table, cell: Entry, factor: Decimal) -> Decimal:
+def _quote(found: Table, cell: CellEntry, factor: Decimal) -> Decimal:
     number, unit = found.figure(cell)
     if any(word not in _PER_YEAR for word in words(unit).split()):
         raise FileError(f'unknown unit "{unit}"', cell.line, cell.column)

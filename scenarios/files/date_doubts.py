@@ -12,7 +12,7 @@ from scenarios.errors import quoted
 from scenarios.files.formats import date_and_weekdays, year_last
 from scenarios.files.locales.cldr import Codes
 from scenarios.files.locales.moments import weekdays_named
-from scenarios.files.records import Entry, Table
+from scenarios.files.records import CellEntry, Table
 from scenarios.files.summary import FileSummary
 from scenarios.short_lists import listed
 
@@ -35,7 +35,7 @@ def doubt_dates(found: Table, summary: FileSummary) -> None:
                 summary.date_doubt = doubt
 
 
-def _wrong_weekdays(dated: Sequence[tuple[Entry, date]], found: Table) -> str:
+def _wrong_weekdays(dated: Sequence[tuple[CellEntry, date]], found: Table) -> str:
     wrong = list(_wrong_weekdays_beside(dated, found))
     for cell, day in dated:
         _, weekdays = date_and_weekdays(cell.text, found.codes)
@@ -46,7 +46,7 @@ def _wrong_weekdays(dated: Sequence[tuple[Entry, date]], found: Table) -> str:
     return f"a weekday contradicts its date: {listed(wrong, 3)}; correct the weekday or the date"
 
 
-def _wrong_weekdays_beside(dated: Sequence[tuple[Entry, date]], found: Table) -> Iterator[str]:
+def _wrong_weekdays_beside(dated: Sequence[tuple[CellEntry, date]], found: Table) -> Iterator[str]:
     """Compare any column of weekdays with the first row of each of the table's main dates."""
     days = {(cell.line, cell.column): day for cell, day in dated}
     for index in (n for n, header in found.unread.items() if WEEKDAY_HEADER.fullmatch(header)):
@@ -60,7 +60,7 @@ def _wrong_weekdays_beside(dated: Sequence[tuple[Entry, date]], found: Table) ->
                 yield f"line {record.line} says {quoted(word)}, but {day} is a {day:%A}"
 
 
-def _swap(dated: Sequence[tuple[Entry, date]], codes: Codes) -> str:
+def _swap(dated: Sequence[tuple[CellEntry, date]], codes: Codes) -> str:
     """A warning if a spreadsheet seems to have swapped day and month. One that expects the day
     first converts 5/3/2027 to 5 March, but can't convert 5/31/2027, and leaves it as text."""
     early = [(cell, day) for cell, day in dated if _swapped(day) != day]
@@ -96,7 +96,7 @@ def _swap(dated: Sequence[tuple[Entry, date]], codes: Codes) -> str:
     )
 
 
-def _separator(cell: Entry, codes: Codes) -> str | None:
+def _separator(cell: CellEntry, codes: Codes) -> str | None:
     """The separator of a date in numbers whose year is last; None for any other format."""
     numbers = year_last(cell.text, codes)
     return numbers[2] if numbers else None

@@ -18,8 +18,8 @@ from scenarios.files.sheets import (
     Cell,
     FileError,
     Remedy,
-    Row,
     Sheet,
+    SheetRow,
     decoded,
 )
 
@@ -39,10 +39,10 @@ def kind_of(cell: Cell) -> str:
 
 def with_header(sheet: Sheet, names: tuple[str, ...]) -> Sheet:
     """A copy of the sheet with a header row of ``names`` added above its data."""
-    return replace(sheet, rows=(Row(0, names), *sheet.rows))
+    return replace(sheet, rows=(SheetRow(0, names), *sheet.rows))
 
 
-def numbered(row: Row) -> list[str]:
+def numbered(row: SheetRow) -> list[str]:
     """A neutral name for each of a row's columns."""
     return [f"column {number + 1}" for number in range(len(row.cells))]
 

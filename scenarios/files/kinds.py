@@ -26,7 +26,7 @@ from scenarios.files.options import OF_TABLES, Reading
 from scenarios.files.quantities.amounts import money
 from scenarios.files.quantities.money_words import MONEY
 from scenarios.files.quantities.weights import Weights, weight_words
-from scenarios.files.records import NIL, Entry, Record, Table
+from scenarios.files.records import NIL, CellEntry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import Sheet
 from scenarios.files.unused import account_for
@@ -141,7 +141,7 @@ def _step(
     return step
 
 
-def _constant(cell: Entry) -> str:
+def _constant(cell: CellEntry) -> str:
     """Normalise a cell to upper snake case, such as E_FREE_BAL."""
     return "_".join(re.findall(r"[^\s_-]+", str(cell.value))).upper()
 

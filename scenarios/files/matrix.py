@@ -26,9 +26,9 @@ from scenarios.files.header import DEEPEST_HEADER, Column, Header, cells_below, 
 from scenarios.files.headerless import bare_sheet, kind_of
 from scenarios.files.options import OF_TABLES, OptionNeeded, Reading, SkippedLines
 from scenarios.files.quantities.title_units import doubt_titles
-from scenarios.files.records import Entry, Record, Table
+from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.remedies import converted, skipping
-from scenarios.files.sheets import MAX_COLUMNS, Cell, FileError, Remedy, Row, Sheet, words
+from scenarios.files.sheets import MAX_COLUMNS, Cell, FileError, Remedy, Sheet, SheetRow, words
 from scenarios.files.unused import account_for
 from scenarios.market.raw_genesis import Raw
 from scenarios.short_lists import listed
@@ -127,7 +127,7 @@ def _split_at_spaces(sheet: Sheet) -> list[Sheet]:
     if any(len(it.cells) > 1 for it in rows if it.line):
         return []
     rows = [
-        Row(it.line, tuple(it.text.split()), is_hidden=it.is_hidden) if it.line else it
+        SheetRow(it.line, tuple(it.text.split()), is_hidden=it.is_hidden) if it.line else it
         for it in rows
     ]
     notes = (it for it in sheet.rows if it.line and it.text.startswith("#"))
@@ -228,18 +228,18 @@ def _unnamed(sheet: Sheet) -> _Square | None:
         every, doubt = list(names.values()), ""
         for rank, (number, name) in enumerate(names.items(), 1):
             names[number] += f" ({every[:rank].count(name)})" if every.count(name) > 1 else ""
-        named[-1] = Row(row.line, tuple(names.get(n, "") for n in range(side + 1)))
+        named[-1] = SheetRow(row.line, tuple(names.get(n, "") for n in range(side + 1)))
         for (number, name), each in zip(names.items(), below, strict=True):
             own = str(each.cells[number]) if number < len(each.cells) else ""
             if own.strip("0.,-") and row.line:  # the option header states the order
                 doubt = doubt or f"the rows have no names, and {name} would be {own} from itself"
             blank = [""] * (side - len(each.cells))
-            named.append(Row(each.line, (*each.cells, *blank, name), is_hidden=each.is_hidden))
+            named.append(SheetRow(each.line, (*each.cells, *blank, name), is_hidden=each.is_hidden))
         return _Square(Sheet(sheet.name, tuple(named), sheet.separator), index, side, doubt)
     return None
 
 
-def _all_numbers(row: Row, names: dict[int, str]) -> bool:
+def _all_numbers(row: SheetRow, names: dict[int, str]) -> bool:
     """Whether a row has only numbers or blanks in the city columns, and is blank elsewhere."""
     filled = {n: cell for n, cell in enumerate(row.cells) if cell not in ("", "-")}
     return filled.keys() <= names.keys() and all(
@@ -247,7 +247,7 @@ def _all_numbers(row: Row, names: dict[int, str]) -> bool:
     )
 
 
-def _names(row: Row, side: int) -> dict[int, str]:
+def _names(row: SheetRow, side: int) -> dict[int, str]:
     """The city names in a header row by column index, skipping column ``side``."""
     cells = enumerate(row.cells)
     return {n: c for n, c in cells if n != side and isinstance(c, str) and _is_name(c)}
@@ -273,7 +273,7 @@ def _refuse_further_tables(square: _Square) -> None:
     rows, side = square.sheet.rows[square.index :], square.side
     end, seen = rows[0].line, set[str]()
 
-    def label(row: Row) -> str:
+    def label(row: SheetRow) -> str:
         return words(row.cells[side]) if side < len(row.cells) else ""
 
     for row, below in pairwise(rows[1:]):
@@ -321,7 +321,7 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
     found = table.read(header, columns, replace(options, units={}))
     options.summary.rows += len(square.sheet.rows) - len(sheet.rows)
     account_for(found, (), options, used=others)
-    corner = Row(sheet.rows[index].line, sheet.rows[index].cells[side : side + 1])
+    corner = SheetRow(sheet.rows[index].line, sheet.rows[index].cells[side : side + 1])
     unit = unit or _remarked((*found.remarks, corner))
     doubt_titles(() if unit else found.remarks, "latency", options.warn)
     above = {words(name) for name in names.values()}
@@ -417,7 +417,7 @@ def _from_rows(sheets: list[Sheet], options: Reading) -> list[Raw]:
     return converted(found, pair, options, records)[0]
 
 
-def _remarked(rows: Iterable[Row]) -> str:
+def _remarked(rows: Iterable[SheetRow]) -> str:
     """The latency unit in a table's titles and notes, or "". Raises ``FileError`` for two units."""
     name = ""
     for row in rows:
@@ -429,7 +429,7 @@ def _remarked(rows: Iterable[Row]) -> str:
     return name
 
 
-def _ms(found: Table, cell: Entry | None, unit: str) -> Decimal | None:
+def _ms(found: Table, cell: CellEntry | None, unit: str) -> Decimal | None:
     """A cell's latency in milliseconds, using its own unit, else the column's, else ms; None if
     the pair was not measured."""
     if cell is None or _UNMEASURED.fullmatch(str(cell.value)):

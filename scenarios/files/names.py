@@ -15,7 +15,7 @@ from scenarios.files.locales.cldr import Codes
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.money_words import is_unit, unit_of
 from scenarios.files.quantities.shared_signs import chosen_currency
-from scenarios.files.records import ERRORS, Entry, Table
+from scenarios.files.records import ERRORS, CellEntry, Table
 from scenarios.files.sheets import FileError, Remedy
 from scenarios.short_lists import MAX_LISTED, listed
 from scenarios.syntax.toml_writer import inline
@@ -36,7 +36,7 @@ ASSET_COLUMNS: Final = (
 )  # fmt: skip
 
 
-def renamed(cell: Entry, options: Reading) -> str:
+def renamed(cell: CellEntry, options: Reading) -> str:
     """A cell's text, or the id that the scenario's ``names`` gives for it. Raises
     ``FileError`` for a spreadsheet's error."""
     text = f"{cell.value:f}" if isinstance(cell.value, Decimal) else str(cell.value)
@@ -83,7 +83,9 @@ def series_in(text: str, directory: Directory) -> list[str]:
     )
 
 
-def series_and_currency(cells: Mapping[str, Entry], line: int, options: Reading) -> tuple[str, str]:
+def series_and_currency(
+    cells: Mapping[str, CellEntry], line: int, options: Reading
+) -> tuple[str, str]:
     """The series and the currency that a row's cells name; either may be empty."""
     directory, series, code, unknown = options.directory, "", "", []
     for key, cell in cells.items():
@@ -104,7 +106,7 @@ def series_and_currency(cells: Mapping[str, Entry], line: int, options: Reading)
     return series, code
 
 
-def unknown_security(name: str, cell: Entry, directory: Directory) -> FileError:
+def unknown_security(name: str, cell: CellEntry, directory: Directory) -> FileError:
     """The error for a security that the scenario lacks."""
     text = f'unknown asset "{name}"{did_you_mean(name, directory.series)}'
     text += "; add it to genesis.series" + (f' with isin = "{name}"' if ISIN.match(name) else "")
@@ -156,7 +158,7 @@ def refuse_unknown_assets(found: Table, options: Reading) -> None:
             )
 
 
-def firm(cell: Entry, options: Reading, created: list[str]) -> str:
+def firm(cell: CellEntry, options: Reading, created: list[str]) -> str:
     """The id of a dealer or custodian. An unknown one is added as a dealer and listed in
     ``created``, unless its name looks like a misspelt id."""
     name, directory = renamed(cell, options), options.directory

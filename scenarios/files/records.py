@@ -25,7 +25,7 @@ from scenarios.files.formats import (
 from scenarios.files.locales.cldr import Codes, signs_of
 from scenarios.files.number_formats import shown_id, shown_number
 from scenarios.files.options import OptionNeeded
-from scenarios.files.sheets import Cell, FileError, Remedy, Row
+from scenarios.files.sheets import Cell, FileError, Remedy, SheetRow
 
 SECTION: Final = "section"
 """The name by which ``where`` and ``ignore`` refer to the headings above groups of rows."""
@@ -78,7 +78,7 @@ class Column(msgspec.Struct, frozen=True):
     """A test that the cells must pass if the column's header has several meanings."""
 
 
-class Entry(msgspec.Struct, frozen=True, gc=False):
+class CellEntry(msgspec.Struct, frozen=True, gc=False):
     """A cell's value with its line and column; both are 0 for a default."""
 
     value: Cell
@@ -98,13 +98,13 @@ class Record(msgspec.Struct, frozen=True):
     """A row of a table: its cells by the columns' keys; empty ones are left out."""
 
     line: int
-    cells: dict[str, Entry]
+    cells: dict[str, CellEntry]
     row: tuple[Cell, ...] = ()
     """All cells, including those of unread columns."""
     section: str = ""
     """The nearest line of text above the row, which may be the heading of a group of rows."""
 
-    def required(self, key: str) -> Entry:
+    def required(self, key: str) -> CellEntry:
         """Return a mandatory cell. Raises ``FileError`` if it is empty."""
         if key not in self.cells:
             raise FileError(f"the {key} is missing", self.line)
@@ -133,7 +133,7 @@ class Table(msgspec.Struct, frozen=True):
     numbers: Callable[[int], Numbers]
     """A function that returns the number parser of a column."""
     dates: Callable[[], Dates]
-    remarks: tuple[Row, ...]
+    remarks: tuple[SheetRow, ...]
     """Titles above the header, and notes below it."""
     headers: dict[str, str]
     """Each column's header, as written."""
@@ -149,15 +149,15 @@ class Table(msgspec.Struct, frozen=True):
     """A function that returns the order of a column's dates of six digits; empty if unknown."""
     codes: Codes = frozenset()
     """The scenario's currencies, whose signs and languages the cells may use."""
-    read_dates: dict[int, dict[str, tuple[Entry, datetime.date]]] = {}
+    read_dates: dict[int, dict[str, tuple[CellEntry, datetime.date]]] = {}
     """By column and text, the first cell that was read as a date, and that date."""
     _marks: dict[str, frozenset[str]] = {}
 
-    def column(self, key: str) -> list[Entry]:
+    def column(self, key: str) -> list[CellEntry]:
         """The filled cells of a field."""
         return [record.cells[key] for record in self.records if key in record.cells]
 
-    def number(self, cell: Entry) -> tuple[Decimal, str]:
+    def number(self, cell: CellEntry) -> tuple[Decimal, str]:
         """A cell's number, and the unit beside it. Raises ``FileError``."""
         if isinstance(cell.value, Decimal):
             return cell.value, ""
@@ -178,14 +178,14 @@ class Table(msgspec.Struct, frozen=True):
             self._marks[key] = frozenset(re.sub(r"(?i) +cr\.?$", "", it) for it in units)
         return self._marks[key]
 
-    def figure(self, cell: Entry) -> tuple[Decimal, str]:
+    def figure(self, cell: CellEntry) -> tuple[Decimal, str]:
         """An amount or price with the sign that its cell shows, and the unit beside it. Raises
         ``FileError`` for a character that is neither, since it may be a sign."""
         if isinstance(cell.value, Decimal):
             codes = self.formats.get(cell.column, frozenset())
             return shown_number(cell.format, cell.value, codes) if cell.format else cell.value, ""
         text = plain_sign(str(cell.value))
-        number, unit = self.number(Entry(text, cell.line, cell.column))
+        number, unit = self.number(CellEntry(text, cell.line, cell.column))
         symbol = unit and stray_symbol(unit)
         may_be_scale = unit.lower() in ("k", "m", "b") and text.startswith(unit)
         if symbol or may_be_scale:  # as in S/5, and in K5, which is five kwacha
@@ -205,14 +205,14 @@ class Table(msgspec.Struct, frozen=True):
             raise FileError(text, cell.line, cell.column)
         return number, unit
 
-    def date(self, cell: Entry) -> datetime.date:
+    def date(self, cell: CellEntry) -> datetime.date:
         """A cell's date. Raises ``FileError``."""
         known = self.read_dates.setdefault(cell.column, {})
         if cell.text not in known:
             known[cell.text] = cell, self._parsed_date(cell)
         return known[cell.text][1]
 
-    def _parsed_date(self, cell: Entry) -> datetime.date:
+    def _parsed_date(self, cell: CellEntry) -> datetime.date:
         if isinstance(cell.value, datetime.date):
             return cell.value
         text = cell.text
@@ -229,5 +229,5 @@ class Table(msgspec.Struct, frozen=True):
             raise _at(cell, error) from None
 
 
-def _at(cell: Entry, error: Unclear) -> FileError:
+def _at(cell: CellEntry, error: Unclear) -> FileError:
     return FileError(str(error), cell.line, cell.column, Remedy.GENERAL.unless_stated(error))

@@ -89,7 +89,7 @@ def too_large(limit: int, what: str, line: int = 0, remedy: Remedy = Remedy.SIZE
     return FileError(f"the table has more than {limit:,} {what}", line, remedy=remedy)
 
 
-class Row(msgspec.Struct, frozen=True, gc=False):
+class SheetRow(msgspec.Struct, frozen=True, gc=False):
     """The cells of one row, with its line number from 1."""
 
     line: int
@@ -115,7 +115,7 @@ class Sheet(msgspec.Struct, frozen=True):
     """A candidate table: one worksheet, or a text file split at one separator."""
 
     name: str
-    rows: tuple[Row, ...]
+    rows: tuple[SheetRow, ...]
     separator: str = ""
     """The column separator of a text file; empty for a worksheet."""
     is_hidden: bool = False
@@ -227,7 +227,7 @@ def _separators(text: str) -> Iterable[str]:
     return tuple(mark for mark in _CANDIDATES if mark in text) or (",",)
 
 
-def _rows(text: str, separator: str, size: int) -> Iterator[Row]:
+def _rows(text: str, separator: str, size: int) -> Iterator[SheetRow]:
     """Parse delimited text into rows, skipping blank lines, code fences and rulers."""
     lines = re.findall(r".*\n|.+", text)
     reader = csv.reader(
@@ -240,7 +240,7 @@ def _rows(text: str, separator: str, size: int) -> Iterator[Row]:
     spaces = re.compile(rf'( *)(?:"[^"]*")*[^{mark}]*{mark}?')  # which the reader drops
     try:
         for cells in reader:
-            row = Row(line, tuple(map(trimmed, cells)), unclosed=reader.line_num > len(lines))
+            row = SheetRow(line, tuple(map(trimmed, cells)), unclosed=reader.line_num > len(lines))
             if cells and indented.search(lines[line - 1]):
                 written = map(add, spaces.findall(lines[line - 1]), cells)
                 row = msgspec.structs.replace(row, indents=tuple(map(_indent, written)))
@@ -264,7 +264,7 @@ def _indent(cell: object) -> int:
     return len(lead[0]) if (lead := _INDENT.match(str(cell))) else 0
 
 
-def _has_content(row: Row) -> bool:
+def _has_content(row: SheetRow) -> bool:
     return any(not isinstance(cell, str) or cell.strip("-=_:. ") for cell in row.cells)
 
 
@@ -327,12 +327,12 @@ def _workbook(data: bytes) -> list[Sheet]:
         raise FileError(text, remedy=Remedy.EXPORT.unless_stated(error)) from None
 
 
-def _grid_rows(values: list[list[object]], marks: Marks) -> Iterator[Row]:
+def _grid_rows(values: list[list[object]], marks: Marks) -> Iterator[SheetRow]:
     """The rows of a worksheet. A merged cell repeats in the rows below, but not to its right."""
     ends: dict[int, tuple[int, Cell]] = {}
     for line, raw in enumerate(values, start=1):
         cells = [marks.errors.get((line, n)) or typed(it) for n, it in enumerate(raw, start=1)]
-        has_content = _has_content(Row(line, tuple(cells)))
+        has_content = _has_content(SheetRow(line, tuple(cells)))
         ends = {n: it for n, it in ends.items() if it[0] >= line}
         merged = tuple(ends)
         for index, (_, value) in ends.items():
@@ -344,7 +344,7 @@ def _grid_rows(values: list[list[object]], marks: Marks) -> Iterator[Row]:
             formats = (marks.formats.get((line, n + 1), "") for n in range(len(cells)))
             styled = (marks.indents.get((line, n + 1), 0) for n in range(len(cells)))
             indents = tuple(map(add, styled, map(_indent, raw)))
-            yield Row(
+            yield SheetRow(
                 line,
                 tuple(cells),
                 formats=tuple(formats),

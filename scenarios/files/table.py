@@ -20,13 +20,13 @@ from scenarios.files.double_counting import doubt_double_counting
 from scenarios.files.formats import SIX_DIGITS, Dates, Numbers, order_near, written
 from scenarios.files.header import DEEPEST_HEADER, Column, Header, Places
 from scenarios.files.options import REST, OptionNeeded, Reading, SkippedLines
-from scenarios.files.records import ERRORS, SECTION, Entry, Record, Table
+from scenarios.files.records import ERRORS, SECTION, CellEntry, Record, Table
 from scenarios.files.sheets import (
     MAX_ROWS,
     Cell,
     FileError,
     Remedy,
-    Row,
+    SheetRow,
     folded,
     header_key,
     same,
@@ -130,9 +130,9 @@ def _check_options(found: Table, names: list[str], options: Reading) -> None:
         raise FileError(f"units.{key} has no effect: no column has the {key}", remedy=Remedy.OPTION)
 
 
-def _record(row: Row, places: Places, section: str = "") -> Record:
+def _record(row: SheetRow, places: Places, section: str = "") -> Record:
     cells = {
-        key: Entry(row.cells[n], row.line, n + 1, row.formats[n] if row.formats else "")
+        key: CellEntry(row.cells[n], row.line, n + 1, row.formats[n] if row.formats else "")
         for n, (key, _) in places.items()
         if n < len(row.cells) and row.cells[n] != ""
     }
@@ -141,14 +141,14 @@ def _record(row: Row, places: Places, section: str = "") -> Record:
 
 def _records(
     header: Header,
-    rows: list[Row],
+    rows: list[SheetRow],
     columns: tuple[Column, ...],
     options: Reading,
-    remarks: list[Row],
+    remarks: list[SheetRow],
 ) -> list[Record]:
     """Separate records from notes, which are appended to ``remarks``."""
     title, section = header.title, remarks[-1].text if remarks else ""
-    defaults = {key: Entry(value, 0, 0) for key, value in options.defaults.items()}
+    defaults = {key: CellEntry(value, 0, 0) for key, value in options.defaults.items()}
     summed = {n for n, (key, _) in header.places.items() if key in ("amount", "quantity")}
     needs_several = sum(column.required for column in columns) > 1
     records, skipped, titles = [], [], len(remarks)
@@ -219,7 +219,7 @@ def _shown_ids(header: Header, index: int, value: str) -> dict[int, str]:
     return {it.line: it.text for it in cells if folded(it.text) in wanted}
 
 
-def _refuse_split(row: Row, numbers: Iterable[Entry]) -> None:
+def _refuse_split(row: SheetRow, numbers: Iterable[CellEntry]) -> None:
     """Raises ``FileError`` if a row is too long because a comma may have split a number."""
     for cell in numbers:
         both = ",".join(map(str, row.cells[cell.column - 1 : cell.column + 1]))
@@ -298,7 +298,7 @@ def _texts(cells: Iterable[Cell]) -> Iterable[str]:
     return dict.fromkeys(cell for cell in cells if isinstance(cell, str))
 
 
-def _is_units(row: Row, places: Places, columns: tuple[Column, ...]) -> bool:
+def _is_units(row: SheetRow, places: Places, columns: tuple[Column, ...]) -> bool:
     """Whether a row contains only unit words in the numeric columns."""
     units = {column.key: column.units for column in columns if column.numeric}
     below = [
@@ -309,7 +309,7 @@ def _is_units(row: Row, places: Places, columns: tuple[Column, ...]) -> bool:
     return bool(below) and all(below)
 
 
-def _is_note(row: Row, options: Reading, *, needs_several: bool) -> bool:
+def _is_note(row: SheetRow, options: Reading, *, needs_several: bool) -> bool:
     """Whether a row is a single text that is marked as a note or cannot be a complete record."""
     filled = [cell for n, cell in enumerate(row.cells) if cell != "" and n not in row.merged]
     if len(filled) != 1 or not isinstance(filled[0], str) or filled[0] in ERRORS:

@@ -19,7 +19,7 @@ from scenarios.errors import ScenarioError
 from scenarios.market.genesis_merge import merged, overlay
 from scenarios.market.genesis_spec import GenesisSpec, SeriesSpec
 from scenarios.market.raw_genesis import Raw, RawGenesis, tables
-from scenarios.programmes.schedule import TIMES, Schedule, copy_of, numbered
+from scenarios.programmes.schedule import TIMES, AuctionSchedule, copy_of, numbered
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
 from scenarios.validation.genesis import cheap_keys, checked_genesis
@@ -92,7 +92,7 @@ class Programmes:
             is_late = any(getattr(first, name) > scenario.duration for name in TIMES)
             if is_late or first.series not in RawGenesis(self._document).series_units():
                 continue  # validation reports it
-            schedule = Schedule(first, repeat, timetable)
+            schedule = AuctionSchedule(first, repeat, timetable)
             if error := self._refusal(path, schedule, known, scenario):
                 self.errors.append(error)
                 continue
@@ -134,7 +134,7 @@ class Programmes:
         return replace(workload, repeat=None) if isinstance(workload, Auction) else workload
 
     def _refusal(
-        self, path: str, schedule: Schedule, known: Collection[str], scenario: Scenario
+        self, path: str, schedule: AuctionSchedule, known: Collection[str], scenario: Scenario
     ) -> ScenarioError | None:
         """The reason why an auction can't be repeated, if there is one."""
         first, count = schedule.first, schedule.repeat.count

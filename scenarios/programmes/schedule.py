@@ -59,7 +59,7 @@ def _lag(auction: Auction) -> int:
     return 1 if auction.settlement_days is None else auction.settlement_days
 
 
-class Schedule(msgspec.Struct, frozen=True):
+class AuctionSchedule(msgspec.Struct, frozen=True):
     """Derives the auctions of a programme, numbered from 1, from the first."""
 
     first: Auction

@@ -11,7 +11,7 @@ from pathlib import Path
 from chainsim.checks import CHECKS, ELECTIONS
 from chainsim.cli.list import _grouped
 from chainsim.cli.selftest.bench import runner
-from chainsim.cli.selftest.bench.measure import Row
+from chainsim.cli.selftest.bench.measure import BenchRow
 from consensus.encoding import encode
 from consensus.pbft.evidence import KINDS
 from consensus.records import HaltedRecord
@@ -122,7 +122,7 @@ def unseen_bugs() -> str:
 def bench_rows() -> str:
     """Tabulates the saved benchmark results."""
 
-    def cells(row: Row) -> Iterable[str]:
+    def cells(row: BenchRow) -> Iterable[str]:
         yield f"`{row.name}`"
         yield f"{row.ms_each:,.0f}" if row.ms_each >= 100 else f"{row.ms_each:g}"
         yield f"{row.delivered_per_s:,}" if row.delivered_per_s else ""

@@ -40,7 +40,7 @@ from consensus.messages import (
 from consensus.protocol import Parameters
 from consensus.types import ScheduledChange
 from nodes.client import Client
-from nodes.host import Disk, Host
+from nodes.host import Disk, EffectHost
 from nodes.validator import Validator
 from tests.unit.nodes.validator_bench import NAMES, World
 from tests.unit.pbft.tables import over
@@ -126,7 +126,7 @@ class Machine:
         self.me = NAMES[source.below(4)]
         self.client: Final[Client] = self.world.client
         self.seen: list[Message] = []
-        self.host: Final = Host(Disk())
+        self.host: Final = EffectHost(Disk())
         """Applies the validator's effects; writes are durable at once."""
         self.timers: Final = self.host.timers.due_us
         self.disk: dict[str, list[Any]] = {"log": [], "blocks": []}

@@ -14,7 +14,7 @@ from consensus.pbft.new_view import Selection, select
 from consensus.pbft.normal_case import NormalCase
 from consensus.pbft.timeouts import Timeouts
 from consensus.pbft.view_change import ViewChanger
-from consensus.pbft.view_entrance import Entrance, Entry
+from consensus.pbft.view_entrance import Entrance, PendingNewView
 from consensus.types import Sequence, View
 
 Patch = AbstractContextManager[None]
@@ -77,7 +77,7 @@ def signers_repeat() -> Patch:
             return False
         return all(self.core.authentic(proposal) for proposal in message.pre_prepares)
 
-    def check(self: Entrance, entry: Entry) -> None:
+    def check(self: Entrance, entry: PendingNewView) -> None:
         named = {sender for sender, _ in entry.new_view.view_changes}
         missing = self.core.committee.quorum - len(named)
         if missing > 0 and named <= set(entry.view_changes):
@@ -93,7 +93,7 @@ def signers_repeat() -> Patch:
 def selection_believed() -> Patch:
     """Backups don't check the proposals (O) of a NEW-VIEW."""
 
-    def check(self: Entrance, entry: Entry) -> None:
+    def check(self: Entrance, entry: PendingNewView) -> None:
         offered = tuple((p.sequence, p.digest) for p in entry.new_view.pre_prepares)
 
         def believed(view_changes: object) -> Selection:

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from chainsim.runs.settings import world_settings
 from chainsim.simulation.dispatch.dispatcher import Dispatcher
 from chainsim.simulation.dispatch.interface import Alarm, Appended, Conditions, Due, Submit
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.trace.records import Final, Offered, Submitted
 from consensus.messages import Batch, Certificate, Request
 from nodes.block import block_of
@@ -155,7 +155,7 @@ class Bench:
         for index, place in enumerate(places(plan, 0)):
             minute, self.now_us = minutes[index], index * MINUTE
             self._handle(Conditions(self.now_us, True, minute.down, minute.down))
-            self._handle(Due(self.now_us, Step(minute.payer, plan[index], index, place)))
+            self._handle(Due(self.now_us, DispatchStep(minute.payer, plan[index], index, place)))
             end_us = self.now_us + MINUTE - 1
             while self._ring(self.now_us) or self._block(minute.down) or self._ring(end_us):
                 pass

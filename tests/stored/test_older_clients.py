@@ -20,7 +20,7 @@ KNOWN_FIELDS = {
     "Holding": "asset free reserved frozen",
     "Referenced": "content chain number height index code detail",
     "Due": "business_day until steps queued",
-    "Step": "due type fields needs senders cost",
+    "DueStep": "due type fields needs senders cost",
     "Cost": "account currency amount shortfall",
 }
 """The fields in the first release that could ask for them: 0.3.0, or 0.5.0 for ``--due``."""

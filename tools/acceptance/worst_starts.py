@@ -19,7 +19,7 @@ from msgspec.structs import replace
 from chainsim.api import loading
 from chainsim.api.stress import Options, StressJob
 from chainsim.explore.sweep.executors import LOCAL
-from chainsim.studies.planning.variation import Row
+from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.outages.ranges import starts_us
 from chainsim.studies.stress.ranking import HELD_UP
@@ -166,7 +166,7 @@ def searched(scenario: dict[str, Any]) -> Analysis:
     return analyses[0]
 
 
-def _largest(rows: Sequence[Row]) -> dict[str, int]:
+def _largest(rows: Sequence[RunRow]) -> dict[str, int]:
     return {name: max(row.money.amount("PKR", name) or 0 for row in rows) for name in FIGURES}
 
 

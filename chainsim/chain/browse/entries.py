@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from chainsim.chain import lookup
 from chainsim.chain.browse.outcomes import Outcomes, Stage, deal_of
 from chainsim.chain.browse.source import Source
-from chainsim.chain.browse.values import Entry, Outcome
+from chainsim.chain.browse.values import Outcome, ShownEntry
 from chainsim.chain.lookup import ReceiptRow, RequestRow
 from chainsim.support.text.transactions import refusal_line, system_line, transaction_line
 from nodes.ledger import transactions as tx
@@ -61,7 +61,7 @@ def references_of(receipt: ReceiptRow) -> tuple[str, ...]:
     return tuple(dict.fromkeys(name for name in names if isinstance(name, str) and name))
 
 
-def total_wait_us(entry: Entry) -> int:
+def total_wait_us(entry: ShownEntry) -> int:
     """The time by which the list ``slowest`` ranks."""
     return (entry.wait_us or 0) + (entry.queued_us or 0)
 
@@ -79,7 +79,7 @@ class Entries:
             return system_line(receipt.type, receipt.data, subjects)
         return transaction_line(receipt.sender, receipt.body, subjects, is_accepted=is_accepted)
 
-    def of(self, receipt: ReceiptRow, *, has_line: bool = True) -> Entry:
+    def of(self, receipt: ReceiptRow, *, has_line: bool = True) -> ShownEntry:
         stages = self.outcomes.stages(receipt)
         end = stages[-1]
         request = self.request(receipt)
@@ -88,7 +88,7 @@ class Entries:
             queued_us = int(end.receipt.data["queued_us"])
         elif receipt.type in QUEUEING and end.outcome == "waiting":
             queued_us = max(0, self.source.end_us - receipt.time_us)
-        return Entry(
+        return ShownEntry(
             id=id_of(receipt),
             sender=receipt.sender,
             type=receipt.type,
@@ -145,7 +145,7 @@ class Entries:
             requests[name] = request
         return requests
 
-    def of_unordered(self, name: str) -> Entry:
+    def of_unordered(self, name: str) -> ShownEntry:
         request, subjects = self.unordered[name], self.source.subjects
         # Only blocks store bodies, but the table of requests has the facts of a payment.
         line = f"{request.party} requests {request.type or 'a transaction'}"
@@ -156,7 +156,7 @@ class Entries:
             line = transaction_line(request.party, body, subjects, is_accepted=False)
         reason = f"it is in no block of this chain; {_UNORDERED.get(request.outcome, '')}"
         reason += ", says an unsigned record"
-        return Entry(
+        return ShownEntry(
             id=name,
             sender=request.party,
             type=request.type,
@@ -173,22 +173,22 @@ class Entries:
         return {(receipt.height, receipt.position): receipt for receipt in receipts}
 
     @cached_property
-    def all(self) -> list[Entry]:
+    def all(self) -> list[ShownEntry]:
         """Every transaction in the order of the chain, then the requests that are in no block.
         Lines are costly, so ``with_line`` adds them only to the entries that are selected."""
         entries = [self.of(receipt, has_line=False) for receipt in self._ordered.values()]
         return [*entries, *map(self.of_unordered, self.unordered)]
 
-    def with_line(self, entry: Entry) -> Entry:
+    def with_line(self, entry: ShownEntry) -> ShownEntry:
         if entry.line:
             return entry
         return replace(entry, line=self.line(self._ordered[entry.height, entry.position]))
 
-    def sent_by(self, party: str) -> list[Entry]:
+    def sent_by(self, party: str) -> list[ShownEntry]:
         receipts = lookup.receipts(self.source.database, sender=party)
         names = [name for name, request in self.unordered.items() if request.party == party]
         return [*map(self.of, receipts), *map(self.of_unordered, names)]
 
-    def slowest(self) -> list[Entry]:
+    def slowest(self) -> list[ShownEntry]:
         """The transactions with a known wait, the longest first."""
         return sorted(filter(total_wait_us, self.all), key=total_wait_us, reverse=True)

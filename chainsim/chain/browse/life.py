@@ -20,7 +20,7 @@ from chainsim.chain.browse.blocks import BlockReader
 from chainsim.chain.browse.entries import QUEUEING, Entries, id_of, references_of
 from chainsim.chain.browse.holds import holds
 from chainsim.chain.browse.outcomes import Stage
-from chainsim.chain.browse.values import Entry, Event, Posting, Transaction
+from chainsim.chain.browse.values import Event, Posting, ShownEntry, Transaction
 from chainsim.chain.lookup import ReceiptRow, RequestRow
 from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.support.text.names import names, shown_node
@@ -57,7 +57,7 @@ class Lives:
         self._blocks: Final = blocks
         self._source: Final = entries.source
 
-    def transactions(self, entries: Sequence[Entry]) -> list[Transaction]:
+    def transactions(self, entries: Sequence[ShownEntry]) -> list[Transaction]:
         """Reads the trace for all entries together."""
         rows = list(map(self._rows, entries))
         spans = [self._span(request) for _, request in rows if request]
@@ -68,7 +68,7 @@ class Lives:
         pairs = zip(entries, rows, strict=True)
         return [self._transaction(entry, *row, records, held) for entry, row in pairs]
 
-    def _rows(self, entry: Entry) -> tuple[ReceiptRow | None, RequestRow | None]:
+    def _rows(self, entry: ShownEntry) -> tuple[ReceiptRow | None, RequestRow | None]:
         if entry.height is None:
             return None, self._entries.unordered[entry.id]
         database = self._source.database
@@ -84,7 +84,7 @@ class Lives:
 
     def _transaction(
         self,
-        entry: Entry,
+        entry: ShownEntry,
         receipt: ReceiptRow | None,
         request: RequestRow | None,
         records: list[Record],

@@ -48,7 +48,9 @@ class Chain:
 
     def transactions(self, names: Iterable[str]) -> list[values.Transaction]:
         """Like ``transaction`` for many names, but reads the trace only once."""
-        return self._with_lives([self._one(name, "transaction", values.Entry) for name in names])
+        return self._with_lives(
+            [self._one(name, "transaction", values.ShownEntry) for name in names]
+        )
 
     def account(self, name: str) -> values.Account:
         """The statements of an account, or of a party given by its id or its full name."""
@@ -72,7 +74,7 @@ class Chain:
         """Whatever ``chainsim show FOLDER NAME`` shows, such as the list ``refused``."""
         with self._source.reading():
             found = self._search.find(str(name))
-        if isinstance(found, values.Entry):
+        if isinstance(found, values.ShownEntry):
             return self._with_lives([found])[0]
         return self._drawn(found)
 
@@ -83,7 +85,7 @@ class Chain:
             raise NotFound(f"{name!r} is not a single {kind}; find({name!r}) shows what it is")
         return found
 
-    def _with_lives(self, entries: list[values.Entry]) -> list[values.Transaction]:
+    def _with_lives(self, entries: list[values.ShownEntry]) -> list[values.Transaction]:
         transactions = []
         with self._source.reading():
             for transaction in self._lives.transactions(entries):

@@ -25,7 +25,7 @@ from chainsim.chain.browse.entries import (
 )
 from chainsim.chain.browse.holdings import Holdings
 from chainsim.chain.browse.programme import class_of, programme_of
-from chainsim.chain.browse.values import Entry, Match, Matches, Outcome, Shown, Transactions
+from chainsim.chain.browse.values import Match, Matches, Outcome, Shown, ShownEntry, Transactions
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import valid_unicode
 from chainsim.support.text.foreign import one_line
@@ -68,7 +68,7 @@ MAX_SLOWEST: Final = 1_000
 _NUMBER: Final = r"([0-9]{1,18})"
 """A number that fits SQLite's integers."""
 
-Found = Shown | Entry
+Found = Shown | ShownEntry
 """A transaction is found as an entry, because its life costs a pass over the trace."""
 
 
@@ -188,7 +188,7 @@ class Search:
         if not (parts := re.fullmatch(rf"(.+?) ?[#: /](unsent-)?{_NUMBER}", name)):
             return None
         known = _named(parts[1], {id_: [full] for id_, full in self._source.parties.items()})
-        found: list[Entry] = []
+        found: list[ShownEntry] = []
         for sender in known or [parts[1]]:
             id_ = f"{sender}#{parts[2] or ''}{int(parts[3])}"
             if not parts[2]:
@@ -261,7 +261,7 @@ class Search:
         facts = self._source.roles.get(id_), self._source.parties[id_]
         return Match(id_, ": ".join(filter(None, facts)))
 
-    def _some(self, name: str, entries: list[Entry]) -> Found | None:
+    def _some(self, name: str, entries: list[ShownEntry]) -> Found | None:
         if len(entries) > 1:
             return Transactions(self._source.notes, name=name, transactions=tuple(entries))
         return entries[0] if entries else None

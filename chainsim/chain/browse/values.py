@@ -61,7 +61,7 @@ class Shown(msgspec.Struct, frozen=True, dict=True, tag_field="kind", tag=str.lo
         return notebook_html(self.screen(), _REMEDY)
 
 
-class Entry(msgspec.Struct, frozen=True, kw_only=True):
+class ShownEntry(msgspec.Struct, frozen=True, kw_only=True):
     """A transaction, an action of the ledger itself, or a request that reached no block."""
 
     id: str
@@ -105,7 +105,7 @@ class Event(msgspec.Struct, frozen=True):
 
 
 class Transaction(Shown, frozen=True, kw_only=True):
-    """An ``Entry``, whose fields it repeats, with its postings and its life."""
+    """An ``ShownEntry``, whose fields it repeats, with its postings and its life."""
 
     id: str
     sender: str
@@ -150,8 +150,8 @@ class Block(Shown, frozen=True, kw_only=True):
     proposer: str | None
     signers: tuple[str, ...]
     validators: tuple[str, ...]
-    transactions: tuple[Entry, ...]
-    actions: tuple[Entry, ...]
+    transactions: tuple[ShownEntry, ...]
+    actions: tuple[ShownEntry, ...]
     """The ledger's own actions, such as settling queued payments."""
 
 
@@ -195,7 +195,7 @@ class Transactions(Shown, frozen=True, kw_only=True):
     """The transactions that a name such as ``refused`` or ``slowest`` selects."""
 
     name: str
-    transactions: tuple[Entry, ...]
+    transactions: tuple[ShownEntry, ...]
 
 
 class Holding(msgspec.Struct, frozen=True):
@@ -215,7 +215,7 @@ class Account(Shown, frozen=True, kw_only=True):
     name: str
     """The owner's full name, if it has one."""
     statements: tuple[Statement, ...]
-    transactions: tuple[Entry, ...]
+    transactions: tuple[ShownEntry, ...]
     """For a party, everything that it sent."""
     licence: str | None = None
     """The state of the owner's licence, if it is an exchange."""

@@ -7,7 +7,7 @@ from typing import TypeVar
 
 from chainsim.chain.browse.layout import Cell, Link, Section, TableRow
 from chainsim.chain.browse.source import Source
-from chainsim.chain.browse.values import Amount, Entry
+from chainsim.chain.browse.values import Amount, ShownEntry
 from nodes.ledger.outcomes.deals import step_of
 
 T = TypeVar("T")
@@ -18,7 +18,7 @@ def link(name: object, kind: str = "") -> Link:
     return Link(str(name), f"{kind} {name}".lstrip())
 
 
-def entry_link(entry: Entry) -> Link:
+def entry_link(entry: ShownEntry) -> Link:
     """A link to a transaction by its place or its hash, which no other one shares."""
     if entry.height is None:
         return Link(entry.id, entry.hash or entry.id)
@@ -80,7 +80,7 @@ def cut(items: Sequence[T], limit: int | None) -> tuple[Sequence[T], int]:
     return shown, len(items) - len(shown)
 
 
-def told(entry: Entry) -> str:
+def told(entry: ShownEntry) -> str:
     """A transaction's line, with the reason for a refusal, or what a bid or an order got."""
     has_reason = entry.outcome in ("refused", "lapsed")
     if entry.reason and step_of(entry.type).kind in ("bid", "order"):
@@ -88,7 +88,7 @@ def told(entry: Entry) -> str:
     return f"{entry.line}: {entry.reason}" if has_reason else entry.line
 
 
-def entry_table(title: str, entries: Sequence[Entry], limit: int | None) -> Section:
+def entry_table(title: str, entries: Sequence[ShownEntry], limit: int | None) -> Section:
     """A list of transactions with their outcomes."""
     shown, omitted = cut(entries, limit)
     rows = []

@@ -12,7 +12,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from decimal import Decimal
 
-from chainsim.chain.entries import Chain, Entry, Taxed
+from chainsim.chain.entries import Chain, ChainEntry, Taxed
 from chainsim.support.text.foreign import harmless
 from scenarios.units import NO_DECIMALS, Decimals, places_of
 
@@ -64,7 +64,7 @@ def journal(
     return "\n".join(lines) + "\n"
 
 
-def _transaction(entry: Entry, day: str, names: _Names) -> Iterator[str]:
+def _transaction(entry: ChainEntry, day: str, names: _Names) -> Iterator[str]:
     who = entry.sender or "the ledger"
     yield f'{day} * "{_quoted(who)}" "{entry.type}"'
     yield f"  height: {entry.height}"

@@ -21,7 +21,7 @@ from urllib.parse import quote
 
 import msgspec
 
-from chainsim.chain.entries import Chain, Entry
+from chainsim.chain.entries import Chain, ChainEntry
 from chainsim.chain.export.goaml_settings import Settings, decimals
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import write_private
@@ -54,7 +54,7 @@ class Report(msgspec.Struct, frozen=True):
     client: Client
     code: str
     day: str
-    entries: tuple[Entry, ...]
+    entries: tuple[ChainEntry, ...]
     balance: int
     """The account's balance in minor units after the last reported transaction."""
     currency: str = "PKR"
@@ -114,14 +114,14 @@ def cash_currencies(chain: Chain) -> set[str]:
     return set(map(_cash_currency, chain.entries)) - {""}
 
 
-def _cash_currency(entry: Entry) -> str:
+def _cash_currency(entry: ChainEntry) -> str:
     """The currency of a banknote deposit or withdrawal; "" for any other entry."""
     amount = entry.body.get("amount")
     is_cash = entry.type in PHYSICAL and entry.code == "OK" and entry.body.get("physical") is True
     return str(amount["asset"]) if is_cash and isinstance(amount, dict) else ""
 
 
-def minor_units(entry: Entry) -> int:
+def minor_units(entry: ChainEntry) -> int:
     """The amount of a cash deposit or withdrawal, in minor units."""
     return int(entry.body["amount"]["amount"])
 
@@ -150,7 +150,7 @@ class _Clients:
             for account in genesis.accounts
         }
 
-    def read(self, entry: Entry) -> None:
+    def read(self, entry: ChainEntry) -> None:
         """Records the party or account that an entry creates, if any."""
         body = entry.body
         if (entry.type, entry.code) == ("PARTY_REGISTER", "OK"):

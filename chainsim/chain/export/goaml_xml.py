@@ -13,7 +13,7 @@ from typing import Final
 from xml.etree import ElementTree
 from xml.etree.ElementTree import Element, SubElement
 
-from chainsim.chain.entries import Entry
+from chainsim.chain.entries import ChainEntry
 from chainsim.chain.export.goaml import Report, minor_units
 from chainsim.support.text.foreign import harmless
 
@@ -50,7 +50,7 @@ def as_xml(report: Report) -> bytes:
     return bytes(content) + b"\n"
 
 
-def _transaction(root: Element, report: Report, entry: Entry) -> None:
+def _transaction(root: Element, report: Report, entry: ChainEntry) -> None:
     """Adds a cash deposit (owner to account) or withdrawal (account to owner)."""
     client, codes = report.client, report.settings.codes
     is_deposit = entry.type == "CASH_MINT"

@@ -20,15 +20,15 @@ from msgspec.structs import replace
 from chainsim.checks.money import coupon_books, eligibility, programme_cap, securities, terms
 from chainsim.checks.money.bids import auction_in, by_yield, is_valid_yield
 from chainsim.checks.money.books import Books
-from chainsim.checks.money.entries import Auction, Entry
+from chainsim.checks.money.entries import Auction, BookEntry
 from chainsim.checks.money.step import (
     AUCTIONS,
+    AuditStep,
     Delivery,
     MoneyProperty,
     Objection,
     Objections,
     Rule,
-    Step,
 )
 from chainsim.checks.money.versions import AuditRules
 from nodes.ledger.transactions import AuctionAllot, AuctionClose, AuctionSettle
@@ -54,7 +54,7 @@ class Auctions(MoneyProperty):
         return f"{settled:,} of {len(auctions):,} auctions settled as their {bids:,} bids demand"
 
 
-def _ranked(auction: Auction) -> list[Entry]:
+def _ranked(auction: Auction) -> list[BookEntry]:
     """Competitive bids by price, reference and arrival; then the others by arrival."""
     entries = auction.entries.values()
     priced = [entry for entry in entries if entry.worth is not None]
@@ -62,18 +62,18 @@ def _ranked(auction: Auction) -> list[Entry]:
     return priced + [entry for entry in entries if entry.worth is None]
 
 
-def _split(auction: Auction, cutoff_e4: int) -> tuple[list[Entry], list[Entry]]:
+def _split(auction: Auction, cutoff_e4: int) -> tuple[list[BookEntry], list[BookEntry]]:
     """The bids that are better than the cut-off, and those at it, in order of rank."""
     cutoff, ranked = -cutoff_e4 if auction.by_rate else cutoff_e4, _ranked(auction)
     better = [entry for entry in ranked if entry.worth is not None and entry.worth > cutoff]
     return better, [entry for entry in ranked if entry.worth == cutoff]
 
 
-def _demand(entries: list[Entry]) -> int:
+def _demand(entries: list[BookEntry]) -> int:
     return sum(entry.bid.amount for entry in entries)
 
 
-def _close(step: Step, body: AuctionClose) -> Objections:
+def _close(step: AuditStep, body: AuctionClose) -> Objections:
     auction = auction_in(step.books, body.auction, "open")
     better, marginal = _split(auction, body.cutoff_e4)
     yield from eligibility.whole_units(step.books, auction.security.terms.id, body.amount)
@@ -125,7 +125,7 @@ def _average_price(auction: Auction, shares: Counter[int]) -> float:
     return pricer.price(weighted / shares.total())
 
 
-def _allot(step: Step, body: AuctionAllot) -> Objections:
+def _allot(step: AuditStep, body: AuctionAllot) -> Objections:
     auction = auction_in(step.books, body.auction, "closed")
     security, entries = auction.security, auction.entries
     unit = security.terms.denomination
@@ -165,7 +165,7 @@ def _allot(step: Step, body: AuctionAllot) -> Objections:
             yield Objection(AUCTIONS, what, given, exact)
 
 
-def _price_e4(auction: Auction, entry: Entry) -> Fraction | int:
+def _price_e4(auction: Auction, entry: BookEntry) -> Fraction | int:
     if terms.term(auction.security.terms, "pricing") == "uniform":
         quote = auction.cutoff_e4
     elif entry.worth is None:
@@ -177,7 +177,7 @@ def _price_e4(auction: Auction, entry: Entry) -> Fraction | int:
     return terms.PAR_E4 if auction.by_rate else quote
 
 
-def _delivery(books: Books, auction: Auction, entry: Entry) -> Delivery:
+def _delivery(books: Books, auction: Auction, entry: BookEntry) -> Delivery:
     """The securities allotted to a bid, with their price including accrued interest."""
     series, due, cum = auction.security.terms, auction.due, auction.cum
     skipped = terms.forgone(series, due, books.closed)
@@ -189,12 +189,12 @@ def _delivery(books: Books, auction: Auction, entry: Entry) -> Delivery:
     return Delivery(series, "", entry.bid.securities_account, entry.allotted, due, cum, cash, clean)
 
 
-def cost_of(books: Books, auction: Auction, entry: Entry) -> int:
+def cost_of(books: Books, auction: Auction, entry: BookEntry) -> int:
     """The price of a bid's allotment, with accrued interest."""
     return _delivery(books, auction, entry).cash
 
 
-def _settle(step: Step, body: AuctionSettle) -> Objections:
+def _settle(step: AuditStep, body: AuctionSettle) -> Objections:
     books = step.books
     auction = auction_in(books, body.auction, "allotted")
     security, series = auction.security, auction.security.terms

@@ -40,10 +40,10 @@ from chainsim.checks.money.step import (
     RESTRAINTS,
     SECURITIES,
     UNDECIDED,
+    AuditStep,
     MoneyProperty,
     Objection,
     Objections,
-    Step,
 )
 from chainsim.checks.money.versions import readable
 from chainsim.checks.results import ENVELOPE_CODES, is_resubmitted, label
@@ -152,7 +152,7 @@ class Audit:
         opening = [it for it in block.system_receipts if it.type not in CYCLE_TYPES]
         postings = tuple(it for receipt in opening for it in receipt.postings)
         receipt = Receipt(record.sequence, SYSTEM_INDEX, "the ledger", 0, DVP_EXPIRE, "OK")
-        step = Step(books, replace(receipt, postings=postings), None)
+        step = AuditStep(books, replace(receipt, postings=postings), None)
         for id_ in books.overdue(books.trade_deadlines):
             dvp.release(step, books.trades[id_])
         self._book(record, step, DVP)
@@ -183,7 +183,7 @@ class Audit:
         self._forward(record, receipt)
 
     def _judge_settlement(self, record: Executed, cycle: queues.Cycle, receipt: Receipt) -> None:
-        step = Step(self._books, replace(receipt, client="the ledger"), None)
+        step = AuditStep(self._books, replace(receipt, client="the ledger"), None)
         for objection in cycle.judge(step):
             self._report(record, label(step.receipt), objection)
         self._book(record, step, step.judged_by)
@@ -192,7 +192,7 @@ class Audit:
     def _judge_request(self, record: Executed, request: Request, receipt: Receipt) -> None:
         books = self._books
         transaction = readable(request.operation, books.rules_version)
-        step = Step(books, receipt, transaction.body if transaction else None)
+        step = AuditStep(books, receipt, transaction.body if transaction else None)
         check = RULES[type(transaction.body)][0] if transaction else CONSENT
         objections = self._objections(step, request, transaction)
         # Taken first, because KEY_RECOVER may replace the sender's numbering.
@@ -209,7 +209,7 @@ class Audit:
             if next(objections, None) is None:
                 what = "refused with {}, though no rule forbids it"
                 self._report(record, label(receipt), Objection(REFUSALS, what, receipt.code))
-            step, check = Step(books, receipt, step.body), CONSENT
+            step, check = AuditStep(books, receipt, step.body), CONSENT
         if numbering is not None:
             if transaction is not None and transaction.reference:
                 first = (receipt.code, receipt.height, receipt.index)
@@ -219,7 +219,7 @@ class Audit:
         self._book(record, step, check)
 
     def _objections(
-        self, step: Step, request: Request, transaction: Transaction | None
+        self, step: AuditStep, request: Request, transaction: Transaction | None
     ) -> Objections:
         if transaction is None:
             yield Objection(AUTHORITY, "the request is not a transaction")
@@ -256,7 +256,7 @@ class Audit:
         below = max(0, numbering.highest - self._books.policies.request_window)
         return request.number in numbering.used or not below < request.number <= MAX_NUMBER
 
-    def _book(self, record: Executed, step: Step, check: str) -> None:
+    def _book(self, record: Executed, step: AuditStep, check: str) -> None:
         """Check a receipt's postings, apply them to the audit's books, and check invariants."""
         receipt = step.receipt
         excess = {key: -delta for key, delta in step.expected.items()}
@@ -285,7 +285,7 @@ class Audit:
             check.fail_at(record, Text("{}: {}", subject, objection), objection.category)
 
 
-def _wrong_postings(step: Step, check: str, excess: dict[BalanceKey, int]) -> Objections:
+def _wrong_postings(step: AuditStep, check: str, excess: dict[BalanceKey, int]) -> Objections:
     """Yield one objection for each money check that the unexpected postings violate."""
     found: dict[tuple[str, str], Text] = {}
     category = {DVP: dvp.HALF, ENTITLEMENTS: entitlements.AMOUNT}.get(check, "")
@@ -313,7 +313,7 @@ def _wrong_postings(step: Step, check: str, excess: dict[BalanceKey, int]) -> Ob
     return (Objection(name, "{}", what, category=kind) for (name, kind), what in found.items())
 
 
-def _wrong_results(step: Step, check: str) -> Objections:
+def _wrong_results(step: AuditStep, check: str) -> Objections:
     reported = dict(step.receipt.data)
     for name, right in step.results.items():
         found = reported.get(name, "nothing")

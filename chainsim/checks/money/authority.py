@@ -26,11 +26,11 @@ from chainsim.checks.money.dual_control import AUTHORITIES, KeyOrigins
 from chainsim.checks.money.step import (
     AUTHORITY,
     UNDECIDED,
+    AuditStep,
     MoneyProperty,
     Objection,
     Objections,
     Rule,
-    Step,
 )
 from chainsim.checks.results import label
 from chainsim.trace.records import Executed
@@ -72,7 +72,7 @@ class Authority(MoneyProperty):
         self._origins: Final = KeyOrigins()
         self._doubt = ""
 
-    def on_success(self, record: Executed, step: Step) -> None:
+    def on_success(self, record: Executed, step: AuditStep) -> None:
         """Judge whether the authorities that signed a transaction are independent."""
         sole = self._origins.sole_control(step) if step.signers else None
         self._origins.follow(step)
@@ -130,7 +130,7 @@ def _permissions() -> dict[tuple[str, str], _Permission]:
 
 
 def approved(
-    step: Step, request: Request, transaction: Transaction, verifier: Verifier
+    step: AuditStep, request: Request, transaction: Transaction, verifier: Verifier
 ) -> Objections:
     """Yield objections to used, expired or invalid approvals; record the valid ones' signers."""
     books, approvals, body = step.books, transaction.approvals, transaction.body
@@ -155,7 +155,7 @@ def approved(
             step.signers += (each.party,)
 
 
-def permitted(step: Step, request: Request) -> Objections:
+def permitted(step: AuditStep, request: Request) -> Objections:
     """Yield objections if a request has wrong keys or lacks permission; set ``step.signers``."""
     books, rows = step.books, _permissions()
     assert step.body is not None, "malformed requests have no rule"
@@ -202,7 +202,7 @@ def _is_joint(books: Books, role: str) -> bool:
     return is_covered and not began_with_one_authority(books)
 
 
-def admitted(step: Step, role: str) -> Objections:
+def admitted(step: AuditStep, role: str) -> Objections:
     """Yield an objection if the registration of a party lacks a second authority that it needs."""
     books = step.books
     if not _is_joint(books, role):
@@ -211,7 +211,7 @@ def admitted(step: Step, role: str) -> Objections:
         yield Objection(AUTHORITY, "no authority of another role co-signed")
 
 
-def _needs_two_authorities(step: Step) -> bool:
+def _needs_two_authorities(step: AuditStep) -> bool:
     books = step.books
     sender = books.parties.get(step.sender)
     if sender is None or sender.role not in AUTHORITIES:
@@ -222,7 +222,7 @@ def _needs_two_authorities(step: Step) -> bool:
     return row is not None and bool(row.authorities)
 
 
-def _is_cosigned(step: Step, wanted: str, own_role: str) -> bool:
+def _is_cosigned(step: AuditStep, wanted: str, own_role: str) -> bool:
     books, signed = step.books, {step.sender, *step.signers}
     roles = [books.parties[id_].role for id_ in step.signers]
     match wanted, step.body:
@@ -245,7 +245,7 @@ def _schedule(books: Books, receipt: Receipt, members: dict[str, str]) -> None:
     books.epoch_ends = int(dict(receipt.data).get("effective", 0))
 
 
-def _update_validators(step: Step, body: ValidatorUpdate) -> Objections:
+def _update_validators(step: AuditStep, body: ValidatorUpdate) -> Objections:
     books, id_ = step.books, body.validator
     members, key = dict(books.members), (body.public_key or b"").hex()
     if books.next_members is not None:
@@ -303,11 +303,11 @@ def _removal_problems(books: Books, receipt: Receipt) -> Iterator[str]:
     _schedule(books, receipt, {it: key for it, key in books.members.items() if it != id_})
 
 
-def _evidence(step: Step, body: Evidence) -> Objections:
+def _evidence(step: AuditStep, body: Evidence) -> Objections:
     yield UNDECIDED  # the consensus protocol defines valid evidence; it moves no money
 
 
-def _upgrade(step: Step, body: RulesUpgrade) -> tuple[()]:
+def _upgrade(step: AuditStep, body: RulesUpgrade) -> tuple[()]:
     if step.succeeded and body.version > step.books.rules_version:
         step.books.rules_version = body.version
     step.results["version"] = step.books.rules_version

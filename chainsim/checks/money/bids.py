@@ -9,8 +9,8 @@ from msgspec.structs import astuple
 
 from chainsim.checks.money import eligibility, securities, terms
 from chainsim.checks.money.books import Books, Unknown
-from chainsim.checks.money.entries import Auction, Entry
-from chainsim.checks.money.step import AUCTIONS, CONSENT, Objection, Objections, Rule, Step
+from chainsim.checks.money.entries import Auction, BookEntry
+from chainsim.checks.money.step import AUCTIONS, CONSENT, AuditStep, Objection, Objections, Rule
 from consensus.encoding import encode
 from nodes.ledger.transactions import AuctionOpen, Bid, BidCommit, BidReveal
 
@@ -26,7 +26,7 @@ def auction_in(books: Books, id_: str, status: str) -> Auction:
     return auction
 
 
-def _open(step: Step, body: AuctionOpen) -> Objections:
+def _open(step: AuditStep, body: AuctionOpen) -> Objections:
     books = step.books
     days = body.settlement_days if isinstance(body.settlement_days, int) else 1
     security, due = books.security(body.series), books.day(days)
@@ -62,13 +62,13 @@ def _in_time(books: Books, auction: Auction, *, sealed: bool) -> Objections:
         yield Objection(AUCTIONS, "the bid is late")
 
 
-def _bid(step: Step, body: Bid) -> Objections:
+def _bid(step: AuditStep, body: Bid) -> Objections:
     auction = auction_in(step.books, body.auction, "open")
     yield from _in_time(step.books, auction, sealed=False)
     yield from _enter(step, auction, body)
 
 
-def _commit(step: Step, body: BidCommit) -> Objections:
+def _commit(step: AuditStep, body: BidCommit) -> Objections:
     auction = auction_in(step.books, body.auction, "open")
     yield from _in_time(step.books, auction, sealed=True)
     if (step.sender, body.reference) in auction.commitments:
@@ -77,7 +77,7 @@ def _commit(step: Step, body: BidCommit) -> Objections:
         auction.commitments[step.sender, body.reference] = body.commitment
 
 
-def _reveal(step: Step, body: BidReveal) -> Objections:
+def _reveal(step: AuditStep, body: BidReveal) -> Objections:
     auction = auction_in(step.books, body.auction, "open")
     if not _has_closed(step.books, auction):
         yield Objection(AUCTIONS, "bids are still sealed")
@@ -87,7 +87,7 @@ def _reveal(step: Step, body: BidReveal) -> Objections:
     yield from _enter(step, auction, body)
 
 
-def _enter(step: Step, auction: Auction, bid: Bid | BidReveal) -> Objections:
+def _enter(step: AuditStep, auction: Auction, bid: Bid | BidReveal) -> Objections:
     books, name = step.books, (step.sender, bid.reference)
     accounts = books.account(bid.cash_account), books.account(bid.securities_account)
     investor = accounts[0].owner
@@ -110,7 +110,7 @@ def _enter(step: Step, auction: Auction, bid: Bid | BidReveal) -> Objections:
     number = len(auction.entries) + 1
     step.results["number"] = number
     if step.succeeded:
-        auction.entries[name] = Entry(number, step.sender, investor, bid, worth)
+        auction.entries[name] = BookEntry(number, step.sender, investor, bid, worth)
 
 
 def _ceiling(books: Books, auction: Auction) -> int:

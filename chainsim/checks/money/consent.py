@@ -17,11 +17,11 @@ from chainsim.checks.money.step import (
     AUTHORITY,
     CONSENT,
     ELIGIBILITY,
+    AuditStep,
     MoneyProperty,
     Objection,
     Objections,
     Rule,
-    Step,
 )
 from nodes.ledger.transactions import CashBurn, CashMint, MinterAuthorise, MinterRevoke, Transfer
 from nodes.ledger.values.records import MAX_SUPPLY
@@ -40,7 +40,7 @@ class Consent(MoneyProperty):
         return f"{self.books.counts['moved']:,} movements follow from signatures, orders or terms"
 
 
-def _transfer(step: Step, body: Transfer) -> Objections:
+def _transfer(step: AuditStep, body: Transfer) -> Objections:
     books, asset, amount = step.books, body.amount.asset, body.amount.amount
     source, target = books.account(body.source), books.account(body.target)
     if source.owner != step.sender:
@@ -61,7 +61,7 @@ def _transfer(step: Step, body: Transfer) -> Objections:
     step.pay(source.id, target.id, asset, amount)
 
 
-def _mint(step: Step, body: CashMint) -> Objections:
+def _mint(step: AuditStep, body: CashMint) -> Objections:
     books, asset, amount = step.books, body.amount.asset, body.amount.amount
     account = books.account(body.account)
     if asset not in books.genesis.currencies:
@@ -75,7 +75,7 @@ def _mint(step: Step, body: CashMint) -> Objections:
     step.post(account.id, asset, amount)
 
 
-def _burn(step: Step, body: CashBurn) -> Objections:
+def _burn(step: AuditStep, body: CashBurn) -> Objections:
     asset, amount = body.amount.asset, body.amount.amount
     owner = step.books.account(body.account).owner
     if owner not in (step.sender, *step.signers):
@@ -87,7 +87,7 @@ def _burn(step: Step, body: CashBurn) -> Objections:
     step.post(body.account, asset, -amount)
 
 
-def _may_issue(step: Step, token: str, minted: int) -> Objections:
+def _may_issue(step: AuditStep, token: str, minted: int) -> Objections:
     books = step.books
     if books.party(step.sender).role != "sbp":
         limit = books.minters[step.sender].get(token, 0)
@@ -98,7 +98,7 @@ def _may_issue(step: Step, token: str, minted: int) -> Objections:
             yield Objection(AUTHORITY, what, books.shown(limit, token))
 
 
-def _authorise(step: Step, body: MinterAuthorise) -> Objections:
+def _authorise(step: AuditStep, body: MinterAuthorise) -> Objections:
     books, token = step.books, body.limit.asset
     if books.party(body.party).role not in ("vasp", "dealer"):
         yield Objection(AUTHORITY, "{} can't be an issuer of tokens", body.party)
@@ -108,7 +108,7 @@ def _authorise(step: Step, body: MinterAuthorise) -> Objections:
         books.minters[body.party][token] = body.limit.amount
 
 
-def _revoke(step: Step, body: MinterRevoke) -> Objections:
+def _revoke(step: AuditStep, body: MinterRevoke) -> Objections:
     if body.currency not in step.books.minters[body.party]:
         yield Objection(AUTHORITY, "{} has no authority over {}", body.party, body.currency)
     elif step.succeeded:

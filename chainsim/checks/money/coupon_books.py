@@ -12,7 +12,7 @@ from sortedcontainers import SortedDict
 from chainsim.checks.money import eligibility, taxes, terms
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Cum, DueCoupon, Income, Orders, Security, Trade
-from chainsim.checks.money.step import ENTITLEMENTS, Delivery, Objection, Objections, Step
+from chainsim.checks.money.step import ENTITLEMENTS, AuditStep, Delivery, Objection, Objections
 from nodes.ledger.transactions import ForcedTransfer
 
 RECORD_HORIZON: Final = timedelta(days=400)
@@ -108,7 +108,9 @@ def record(books: Books, security: Security, number: int, day: date, with_claims
                 books.claiming[trade.id] = trade
 
 
-def credit_frozen(step: Step, account: str, currency: str, amount: int, orders: Orders) -> None:
+def credit_frozen(
+    step: AuditStep, account: str, currency: str, amount: int, orders: Orders
+) -> None:
     """Expect a credit of frozen cash, and split it pro rata among the freeze ``orders``."""
     step.post(account, currency, amount, "frozen")
     if step.succeeded and orders:
@@ -119,7 +121,7 @@ def credit_frozen(step: Step, account: str, currency: str, amount: int, orders: 
             step.books.freeze(account, currency, order, share)
 
 
-def _adjust(step: Step, coupon: DueCoupon, account: str, amount: int) -> None:
+def _adjust(step: AuditStep, coupon: DueCoupon, account: str, amount: int) -> None:
     if step.succeeded:
         coupon.claims[account] = coupon.claims.get(account, 0) + amount
 
@@ -135,7 +137,7 @@ def frozen_part(books: Books, security: Security, coupon: DueCoupon, account: st
 
 
 def _attached(
-    step: Step, security: Security, coupon: DueCoupon, account: str, quantity: int
+    step: AuditStep, security: Security, coupon: DueCoupon, account: str, quantity: int
 ) -> tuple[int, int]:
     """Return the coupon earned by ``quantity`` bonds, and how much the account can pass on."""
     held, rate = coupon.held.get(account, 0), terms.coupon_rate(security.terms, coupon.number)
@@ -167,7 +169,7 @@ def claimed(books: Books, trade: Trade) -> list[DueCoupon]:
     ]
 
 
-def pass_on(step: Step, trade: Trade) -> Objections:
+def pass_on(step: AuditStep, trade: Trade) -> Objections:
     """Expect a settling trade's coupons to pass to the buyer: as an entitlement, or in cash if
     either side was paid already or the seller's unfrozen entitlement is too small."""
     books, quantity = step.books, trade.delivery.amount.amount
@@ -217,7 +219,7 @@ def pass_on(step: Step, trade: Trade) -> Objections:
             step.pay(payer, payee, currency, amount)
 
 
-def deliver_issue(step: Step, security: Security, issue: Delivery) -> Objections:
+def deliver_issue(step: AuditStep, security: Security, issue: Delivery) -> Objections:
     """Record newly issued securities, and credit the buyer with any past coupons they carry."""
     series, buyer = security.terms, issue.buyer
     issuer, currency = series.issuer_account, series.currency
@@ -235,7 +237,7 @@ def deliver_issue(step: Step, security: Security, issue: Delivery) -> Objections
                 _adjust(step, coupon, buyer, amount)
 
 
-def seize(step: Step, security: Security, body: ForcedTransfer) -> Objections:
+def seize(step: AuditStep, security: Security, body: ForcedTransfer) -> Objections:
     """Move the unpaid coupons of seized securities to the account that receives them."""
     for coupon in security.coupons.values():
         if coupon.has_paid(body.source):

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from chainsim.checks.base import Text, Words
 from chainsim.checks.context import CheckContext
-from chainsim.checks.money.step import COUPONS, MoneyProperty, Step
+from chainsim.checks.money.step import COUPONS, AuditStep, MoneyProperty
 from nodes.ledger.transactions import CouponPay
 
 
@@ -25,7 +25,7 @@ class Coupons(MoneyProperty):
         super().__init__(context)
         self._paid: dict[tuple[str, int], set[str]] = {}
 
-    def on_postings(self, step: Step) -> Iterator[Words]:
+    def on_postings(self, step: AuditStep) -> Iterator[Words]:
         body = step.body
         if not isinstance(body, CouponPay) or body.series not in self.books.securities:
             return

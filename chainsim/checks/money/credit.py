@@ -17,10 +17,10 @@ from chainsim.checks.money.step import (
     CONSENT,
     RESTRAINTS,
     SECURITIES,
+    AuditStep,
     Objection,
     Objections,
     Rule,
-    Step,
 )
 from chainsim.checks.money.terms import PAR_E4
 from nodes.ledger.transactions import CollateralSet, CreditDraw, CreditRepay
@@ -34,7 +34,7 @@ def lending_value(books: Books, series: str, face: int) -> int:
     return floor(face * Fraction(value_e4, PAR_E4) * (1 - Fraction(haircut_e4, PAR_E4)))
 
 
-def _pledges(step: Step, bank: str, currency: str) -> dict[tuple[str, str], int]:
+def _pledges(step: AuditStep, bank: str, currency: str) -> dict[tuple[str, str], int]:
     """A bank's pledged face values by (series, account), after the postings expected so far."""
     pledges = {}
     for series in step.books.collateral:
@@ -45,14 +45,14 @@ def _pledges(step: Step, bank: str, currency: str) -> dict[tuple[str, str], int]
     return pledges
 
 
-def _uncovered(step: Step, bank: str, currency: str) -> int:
+def _uncovered(step: AuditStep, bank: str, currency: str) -> int:
     """A bank's debt less the lending value of its pledges; negative if it has pledged more."""
     pledges = _pledges(step, bank, currency).items()
     cover = sum(lending_value(step.books, series, face) for (series, _), face in pledges)
     return step.books.debts[bank, currency] - cover
 
 
-def _lend(step: Step, account: str, currency: str, amount: int) -> Amount:
+def _lend(step: AuditStep, account: str, currency: str, amount: int) -> Amount:
     """Book a loan into ``account``, or a repayment if ``amount`` is negative. Return the debt."""
     books = step.books
     bank = books.account(account).owner
@@ -63,7 +63,7 @@ def _lend(step: Step, account: str, currency: str, amount: int) -> Amount:
     return Amount(books.debts[bank, currency], currency)
 
 
-def _may_use(step: Step, id_: str) -> Objections:
+def _may_use(step: AuditStep, id_: str) -> Objections:
     account = step.books.account(id_)
     if account.owner != step.sender:
         yield Objection(CONSENT, "uses {} without the consent of {}", id_, account.owner)
@@ -72,14 +72,14 @@ def _may_use(step: Step, id_: str) -> Objections:
         yield Objection(RESTRAINTS, "uses {}, which is {}", id_, step.books.describe_freeze(id_))
 
 
-def _set_terms(step: Step, body: CollateralSet) -> Objections:
+def _set_terms(step: AuditStep, body: CollateralSet) -> Objections:
     if step.books.security(body.series).terms.metal:
         yield Objection(SECURITIES, "{} is a commodity, which can't be collateral", body.series)
     if step.succeeded:
         step.books.collateral[body.series] = (body.value_e4, body.haircut_e4)
 
 
-def _draw(step: Step, body: CreditDraw) -> Objections:
+def _draw(step: AuditStep, body: CreditDraw) -> Objections:
     books = step.books
     series = books.security(body.series).terms
     account = body.securities_account
@@ -107,7 +107,7 @@ def _draw(step: Step, body: CreditDraw) -> Objections:
     step.results["debt"] = _lend(step, body.cash_account, series.currency, cash)
 
 
-def _repay(step: Step, body: CreditRepay) -> Objections:
+def _repay(step: AuditStep, body: CreditRepay) -> Objections:
     books = step.books
     currency = body.currency
     yield from _may_use(step, body.cash_account)
@@ -132,7 +132,7 @@ def _repay(step: Step, body: CreditRepay) -> Objections:
         _release(step, series, account, face)
 
 
-def _release(step: Step, id_: str, account: str, limit: int) -> None:
+def _release(step: AuditStep, id_: str, account: str, limit: int) -> None:
     """Expect the release of the most whole units, up to ``limit``, that leave the debt covered."""
     books = step.books
     series = books.securities[id_].terms
@@ -146,7 +146,7 @@ def _release(step: Step, id_: str, account: str, limit: int) -> None:
     step.shift(account, id_, units * series.denomination, "pledged", "free")
 
 
-def redeem_pledge(step: Step, series: Series, account: str, proceeds: int) -> None:
+def redeem_pledge(step: AuditStep, series: Series, account: str, proceeds: int) -> None:
     """Expect the ``proceeds`` of a pledge to repay the debt that its redemption left uncovered."""
     uncovered = _uncovered(step, step.books.account(account).owner, series.currency)
     if repaid := max(0, min(proceeds, uncovered)):

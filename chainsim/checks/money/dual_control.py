@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
-from chainsim.checks.money.step import Step
+from chainsim.checks.money.step import AuditStep
 from nodes.ledger.transactions import KeyRecover, KeyRotate, PartyRegister
 
 AUTHORITIES: Final = ("mof", "sbp", "pvara")
@@ -41,7 +41,7 @@ class KeyOrigins:
         self._own_keys: Final[set[tuple[str, bytes]]] = set()
         """The (authority, key) pairs over which no other party has had control."""
 
-    def sole_control(self, step: Step) -> SoleControl | None:
+    def sole_control(self, step: AuditStep) -> SoleControl | None:
         """The party behind all authorities that signed, if they are several and there is one."""
         signers = _signing_authorities(step)
         if len(signers) < 2:
@@ -53,7 +53,7 @@ class KeyOrigins:
         others = tuple(id_ for id_ in signers if id_ != party)
         return SoleControl(party, others, party in control.under_old_rules)
 
-    def follow(self, step: Step) -> None:
+    def follow(self, step: AuditStep) -> None:
         """Note the key that a successful transaction gives to an authority."""
         match step.body:
             case PartyRegister(id=owner, public_key=key) | KeyRecover(party=owner, public_key=key):
@@ -64,7 +64,7 @@ class KeyOrigins:
                 if len(self._of(step.sender).parties) == 1:
                     self._own_keys.add((step.sender, key))
 
-    def _bring_in(self, step: Step, owner: str, key: bytes) -> None:
+    def _bring_in(self, step: AuditStep, owner: str, key: bytes) -> None:
         books = step.books
         control = self._shared(_signing_authorities(step) or [step.sender])
         is_first_key = any(p.id == owner and p.public_key == key for p in books.genesis.parties)
@@ -87,10 +87,10 @@ class KeyOrigins:
         return Control(parties, old & parties)
 
 
-def _is_authority(step: Step, id_: str) -> bool:
+def _is_authority(step: AuditStep, id_: str) -> bool:
     party = step.books.parties.get(id_)
     return party is not None and party.role in AUTHORITIES
 
 
-def _signing_authorities(step: Step) -> list[str]:
+def _signing_authorities(step: AuditStep) -> list[str]:
     return [id_ for id_ in dict.fromkeys((step.sender, *step.signers)) if _is_authority(step, id_)]

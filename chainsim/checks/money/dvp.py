@@ -21,11 +21,11 @@ from chainsim.checks.money.step import (
     DVP,
     ENTITLEMENTS,
     RESTRAINTS,
+    AuditStep,
     MoneyProperty,
     Objection,
     Objections,
     Rule,
-    Step,
 )
 from nodes.ledger.transactions import DvpAccept, DvpCancel, DvpPropose, DvpSettle
 from nodes.ledger.values.receipts import Posting
@@ -75,7 +75,7 @@ class DeliveryVersusPayment(MoneyProperty):
         )
 
 
-def release(step: Step, trade: Trade) -> None:
+def release(step: AuditStep, trade: Trade) -> None:
     """End a trade without settlement, and expect its reservations to be freed."""
     for leg in trade.legs if trade.accepted else ():
         step.shift(leg.source, leg.amount.asset, leg.amount.amount, "reserved", "free")
@@ -96,19 +96,19 @@ def _accounts(books: Books, trade: Trade) -> list[Account]:
     return [books.account(id_) for leg in trade.legs for id_ in (leg.source, leg.target)]
 
 
-def _by_a_side(step: Step, trade: Trade) -> Objections:
+def _by_a_side(step: AuditStep, trade: Trade) -> Objections:
     if step.sender not in (trade.proposer, trade.counterparty):
         yield Objection(CONSENT, "the sender is not a side of {}", trade.id)
 
 
-def may_agree(step: Step, trade: Trade) -> Objections:
+def may_agree(step: AuditStep, trade: Trade) -> Objections:
     """Yield an objection if the finance ministry is trading its own debt securities."""
     security = step.books.securities.get(trade.series)
     if step.books.party(step.sender).role == "mof" and security and not security.terms.metal:
         yield Objection(CONSENT, "the ministry trades its own debt")
 
 
-def _propose(step: Step, body: DvpPropose) -> Objections:
+def _propose(step: AuditStep, body: DvpPropose) -> Objections:
     books, sold = step.books, body.delivery.amount
     trade = Trade(
         id=body.id,
@@ -147,7 +147,7 @@ def _propose(step: Step, body: DvpPropose) -> Objections:
     yield from eligibility.may_receive(books, is_paid)
 
 
-def _accept(step: Step, body: DvpAccept) -> Objections:
+def _accept(step: AuditStep, body: DvpAccept) -> Objections:
     books = step.books
     trade = _live(books, body.id)
     if trade.accepted or trade.id in books.matched:
@@ -163,7 +163,7 @@ def _accept(step: Step, body: DvpAccept) -> Objections:
     yield from reserve(step, trade)
 
 
-def reserve(step: Step, trade: Trade) -> Objections:
+def reserve(step: AuditStep, trade: Trade) -> Objections:
     """Expect postings that reserve a trade's bonds and cash; yield any rule that forbids it."""
     books = step.books
     for leg in trade.legs:
@@ -177,7 +177,7 @@ def reserve(step: Step, trade: Trade) -> Objections:
         step.shift(source.id, asset, amount, "free", "reserved")
 
 
-def _settle(step: Step, body: DvpSettle) -> Objections:
+def _settle(step: AuditStep, body: DvpSettle) -> Objections:
     books = step.books
     trade = _live(books, body.id)
     if not trade.accepted:
@@ -190,7 +190,7 @@ def _settle(step: Step, body: DvpSettle) -> Objections:
     yield from deliver(step, trade)
 
 
-def deliver(step: Step, trade: Trade) -> Objections:
+def deliver(step: AuditStep, trade: Trade) -> Objections:
     """Expect postings that exchange a trade's bonds and cash; yield any rule that forbids it."""
     books = step.books
     if trade.due and books.day() < trade.due:
@@ -218,7 +218,7 @@ def deliver(step: Step, trade: Trade) -> Objections:
     yield from coupon_books.pass_on(step, trade)
 
 
-def _cancel(step: Step, body: DvpCancel) -> Objections:
+def _cancel(step: AuditStep, body: DvpCancel) -> Objections:
     trade = _live(step.books, body.id)
     yield from _by_a_side(step, trade)
     release(step, trade)

@@ -23,7 +23,7 @@ from chainsim.checks.base import CheckResult, Words
 from chainsim.checks.context import CheckContext
 from chainsim.checks.money import coupon_books, terms
 from chainsim.checks.money.entries import DueCoupon, Security
-from chainsim.checks.money.step import Delivery, MoneyProperty, Step
+from chainsim.checks.money.step import AuditStep, Delivery, MoneyProperty
 from nodes.ledger.transactions import CouponPay, ForcedTransfer, OfferSettle
 from nodes.ledger.versions import RULES_V3
 
@@ -59,7 +59,7 @@ class Economics(MoneyProperty):
         """The first finding that earlier rules versions allowed; it is reported only as a note."""
         self._deals = 0
 
-    def on_postings(self, step: Step) -> Iterator[Words]:
+    def on_postings(self, step: AuditStep) -> Iterator[Words]:
         touched = defaultdict[tuple[str, int], set[str]](set)
         for delivery in step.deliveries:
             for key in self._deliver(delivery):
@@ -120,7 +120,7 @@ class Economics(MoneyProperty):
                 how = "more than" if error > 0 else "less than"
                 yield f"{name} gets {amount} {how} it paid for of coupon {key[1]} of {key[0]}"
 
-    def _compare_orders(self, step: Step, id_: str) -> Iterator[str]:
+    def _compare_orders(self, step: AuditStep, id_: str) -> Iterator[str]:
         offer = self.books.offers[id_]
         self._allotted[id_].update(step.allotted)
         pairs = sorted(self._allotted.pop(id_)) if offer.status == "SETTLED" else []

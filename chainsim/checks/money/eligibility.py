@@ -18,11 +18,11 @@ from chainsim.checks.money.step import (
     ELIGIBILITY,
     RESTRAINTS,
     SECURITIES,
+    AuditStep,
     MoneyProperty,
     Objection,
     Objections,
     Rule,
-    Step,
 )
 from nodes.ledger.transactions import ClaimAdd, ClaimRevoke
 from nodes.ledger.values.records import Account, Claim, Party, Series
@@ -73,7 +73,7 @@ def may_receive(books: Books, account: Account) -> Objections:
         yield Objection(RESTRAINTS, what, account.id, firm.id, firm.licence)
 
 
-def may_spend(step: Step, check: str, account: str, asset: str, amount: int) -> Objections:
+def may_spend(step: AuditStep, check: str, account: str, asset: str, amount: int) -> Objections:
     """Yield an objection to a debit from a frozen account, or beyond the free balance."""
     if step.books.is_frozen(account):
         frozen = step.books.describe_freeze(account)
@@ -96,7 +96,7 @@ def whole_units(books: Books, asset: str, amount: int) -> Objections:
             yield Objection(SECURITIES, what, books.shown(amount, asset), books.shown(unit, asset))
 
 
-def may_hold(step: Step, series: Series, owner: str, amount: int) -> Objections:
+def may_hold(step: AuditStep, series: Series, owner: str, amount: int) -> Objections:
     """Yield an objection if the series' rules don't let ``owner`` receive ``amount`` more."""
     books, rules = step.books, series.rules
     if rules.countries and books.party(owner).country not in rules.countries:
@@ -113,7 +113,7 @@ def may_hold(step: Step, series: Series, owner: str, amount: int) -> Objections:
 
 
 def may_transfer(
-    step: Step, asset: str, amount: int, seller: str, buyer: str, *, final: bool = True
+    step: AuditStep, asset: str, amount: int, seller: str, buyer: str, *, final: bool = True
 ) -> Objections:
     """Object to a transfer that breaks a series' holding limits, transfer limit or approval rule. A
     successful ``final`` one counts towards the limit and consumes the approval."""
@@ -148,7 +148,7 @@ def _is_protected(books: Books, subject: Party, topic: str) -> bool:
     return books.rules.independent_claims and is_supervisor and topic == "identity"
 
 
-def _add_claim(step: Step, body: ClaimAdd) -> Objections:
+def _add_claim(step: AuditStep, body: ClaimAdd) -> Objections:
     books = step.books
     names = {step.sender, books.party(step.sender).role}
     topics = books.policies.claim_topics
@@ -173,7 +173,7 @@ def _add_claim(step: Step, body: ClaimAdd) -> Objections:
         books.claims[key] = [*kept, new]
 
 
-def _revoke_claim(step: Step, body: ClaimRevoke) -> Objections:
+def _revoke_claim(step: AuditStep, body: ClaimRevoke) -> Objections:
     books, key = step.books, (body.subject, body.topic, body.scope)
     subject, claims = books.party(body.subject), books.claims.get(key, [])
     if _is_protected(books, subject, body.topic):

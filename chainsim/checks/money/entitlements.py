@@ -20,11 +20,11 @@ from chainsim.checks.money.entries import DueCoupon, Security
 from chainsim.checks.money.step import (
     COUPONS,
     ENTITLEMENTS,
+    AuditStep,
     MoneyProperty,
     Objection,
     Objections,
     Rule,
-    Step,
 )
 from nodes.ledger.conventions.terms import Fixing
 from nodes.ledger.transactions import CouponDeclare, CouponPay, RateFixing
@@ -82,7 +82,7 @@ def _is_next(books: Books, security: Security, number: int) -> Objections:
         yield Objection(COUPONS, "{} overtakes an unpaid coupon", name)
 
 
-def _declare(step: Step, body: CouponDeclare) -> Objections:
+def _declare(step: AuditStep, body: CouponDeclare) -> Objections:
     security = step.books.security(body.series)
     yield from _is_next(step.books, security, body.number)
     if coupon := security.coupons.get(body.number):
@@ -94,7 +94,7 @@ def _declare(step: Step, body: CouponDeclare) -> Objections:
         coupon.declared |= step.succeeded
 
 
-def _pay(step: Step, body: CouponPay) -> Objections:
+def _pay(step: AuditStep, body: CouponPay) -> Objections:
     books = step.books
     security = books.security(body.series)
     yield from _is_next(books, security, body.number)
@@ -127,7 +127,7 @@ def _pay(step: Step, body: CouponPay) -> Objections:
             yield Objection(ENTITLEMENTS, what, category=AMOUNT)
 
 
-def _fix_rate(step: Step, body: RateFixing) -> Objections:
+def _fix_rate(step: AuditStep, body: RateFixing) -> Objections:
     books = step.books
     security = books.security(body.series)
     series, dates = security.terms, terms.periods(security.terms)

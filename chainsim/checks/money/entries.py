@@ -159,7 +159,7 @@ class Security(msgspec.Struct):
     """Unencumbered fine weight, less what was handed out since its attestation."""
 
 
-class Entry(msgspec.Struct):
+class BookEntry(msgspec.Struct):
     """A bid in an auction's book."""
 
     number: int
@@ -188,7 +188,7 @@ class Auction(msgspec.Struct):
     cum: Cum
     status: str = "open"
     commitments: dict[tuple[str, int], bytes] = field(default_factory=dict)
-    entries: dict[tuple[str, int], Entry] = field(default_factory=dict)
+    entries: dict[tuple[str, int], BookEntry] = field(default_factory=dict)
     """The bids by (dealer, reference), in order of arrival."""
     cutoff_e4: int = 0
     amount: int = 0

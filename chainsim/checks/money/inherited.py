@@ -17,9 +17,9 @@ from chainsim.checks.money import coupon_books, offers, terms
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import (
     Auction,
+    BookEntry,
     Cum,
     DueCoupon,
-    Entry,
     Numbering,
     Offer,
     Orders,
@@ -226,7 +226,7 @@ def _auctions(books: Books, entries: Entries) -> None:
             rate_e4=it.rate_e4,
         )
         worth = it.price_e4 if it.rate_e4 is None else -it.rate_e4
-        entry = Entry(it.number, it.dealer, it.investor, bid, worth, it.allotted)
+        entry = BookEntry(it.number, it.dealer, it.investor, bid, worth, it.allotted)
         books.auctions[id_].entries[it.dealer, it.reference] = entry
 
 

@@ -25,12 +25,12 @@ from chainsim.checks.money.step import (
     CONSENT,
     OFFERS,
     RESTRAINTS,
+    AuditStep,
     Delivery,
     MoneyProperty,
     Objection,
     Objections,
     Rule,
-    Step,
 )
 from chainsim.checks.money.versions import MAX_PRICE_E4
 from nodes.ledger.transactions import OfferClose, OfferOpen, OfferSettle, Subscribe, Tender
@@ -91,7 +91,7 @@ def _includes_unpayable_coupon(books: Books, security: Security, due: date) -> b
     return terms.record_day(series, number, books.closed) < books.day()
 
 
-def _open(step: Step, body: OfferOpen) -> Objections:
+def _open(step: AuditStep, body: OfferOpen) -> Objections:
     books, size = step.books, body.amount.amount
     security = books.security(body.amount.asset)
     series, treasury = security.terms, books.account(security.terms.issuer_account)
@@ -129,7 +129,7 @@ def _open(step: Step, body: OfferOpen) -> Objections:
         security.buybacks += [body.id] if body.buyback else []
 
 
-def _order(step: Step, body: Subscribe | Tender) -> Objections:
+def _order(step: AuditStep, body: Subscribe | Tender) -> Objections:
     books, face, sells = step.books, body.amount.amount, isinstance(body, Tender)
     offer = _offer(books, body.offer)
     series = offer.security.terms
@@ -177,7 +177,7 @@ def _order(step: Step, body: Subscribe | Tender) -> Objections:
         books.offers_of[source].append(body.offer)
 
 
-def _close(step: Step, body: OfferClose) -> Objections:
+def _close(step: AuditStep, body: OfferClose) -> Objections:
     offer = _offer(step.books, body.offer)
     if offer.status != "OPEN" and not (body.cancel and offer.status == "CLOSED"):
         yield Objection(OFFERS, "the offer is {}", offer.status)
@@ -228,7 +228,7 @@ def shares(offer: Offer, accounts: list[str]) -> Iterator[Share]:
         yield Share(source, order.target, face, cash, order.reserved)
 
 
-def _lapses(step: Step, offer: Offer, source: str, face: int, issued: int) -> bool:
+def _lapses(step: AuditStep, offer: Offer, source: str, face: int, issued: int) -> bool:
     books, target = step.books, offer.orders[source].target
     series = offer.security.terms
     end = series.maturity_date
@@ -249,7 +249,7 @@ def _lapses(step: Step, offer: Offer, source: str, face: int, issued: int) -> bo
     )
 
 
-def _settle(step: Step, body: OfferSettle) -> Objections:
+def _settle(step: AuditStep, body: OfferSettle) -> Objections:
     books = step.books
     offer = _offer(books, body.offer)
     security, series, due = offer.security, offer.security.terms, offer.terms.settlement_date
@@ -303,7 +303,7 @@ def _settle(step: Step, body: OfferSettle) -> Objections:
     step.results.update(settled=Amount(settled, series.id), paid=Amount(paid, series.currency))
 
 
-def withdraw(step: Step, account: str, asset: str, wanted: int) -> None:
+def withdraw(step: AuditStep, account: str, asset: str, wanted: int) -> None:
     """Cancel an account's orders in offers until ``wanted`` is free to be frozen or seized."""
     for id_ in sorted(set(step.books.offers_of.get(account, ()))):
         offer = step.books.offers[id_]

@@ -18,10 +18,10 @@ from chainsim.checks.money.books import Books
 from chainsim.checks.money.step import (
     PROGRAMME_CAP,
     UNDECIDED,
+    AuditStep,
     MoneyProperty,
     Objection,
     Objections,
-    Step,
 )
 from chainsim.support.text.amounts import amount
 
@@ -57,7 +57,7 @@ class ProgrammeCap(MoneyProperty):
         named = ", ".join(series) if len(series) <= 3 else f"{len(series)} series"
         return f"; opening holdings of {named} don't count without per_usd" if series else ""
 
-    def on_postings(self, step: Step) -> Iterator[Words]:
+    def on_postings(self, step: AuditStep) -> Iterator[Words]:
         books = self.books
         changes: dict[str, Counter[str]] = {}
         for posting in step.receipt.postings:
@@ -73,7 +73,7 @@ class ProgrammeCap(MoneyProperty):
             self._highest = max(self._highest, int(counted))
             yield from miscounted(books, int(counted))
 
-    def _move(self, step: Step, asset: str, moved: Counter[str]) -> None:
+    def _move(self, step: AuditStep, asset: str, moved: Counter[str]) -> None:
         """Update each account's US-cent share of the programme after an issue or transfer."""
         books = self.books
         value = Fraction(step.unit_cents * max(0, moved.total()))
@@ -102,7 +102,7 @@ def miscounted(books: Books, cents: int) -> Iterator[str]:
         yield f"counts {_dollars(cents)}, but {_dollars(books.programme_cents)} are outstanding"
 
 
-def fits(step: Step, quantity: int, issues: int) -> Objections:
+def fits(step: AuditStep, quantity: int, issues: int) -> Objections:
     """Yield an objection if issuing ``quantity`` more would exceed the programme's dollar cap."""
     books = step.books
     cents, cap = (

@@ -24,10 +24,10 @@ from chainsim.checks.money.step import (
     ELIGIBILITY,
     REFUSALS,
     RESTRAINTS,
+    AuditStep,
     Objection,
     Objections,
     Rule,
-    Step,
 )
 from chainsim.checks.money.wakeups import Holding
 from nodes.ledger.transactions import DayOpen, DvpMatch, Leg, PaymentCancel, PaymentQueue
@@ -55,7 +55,7 @@ _TRIAL: Final = Receipt(0, SYSTEM_INDEX, "", 0, DVP_SETTLE, "")
 """A placeholder receipt for trying a settlement without changing the books."""
 
 
-def _take_place(step: Step) -> Objections:
+def _take_place(step: AuditStep) -> Objections:
     books = step.books
     length = len(books.payments) + len(books.matched)
     if length >= MAX_WAITING or books.waiting[step.sender] >= MAX_WAITING_PER_PARTY:
@@ -95,7 +95,7 @@ def _names(books: Books, order: PaymentQueue | Leg) -> Iterator[str]:
         yield from (account.id, account.owner, *(firm.id for firm in firms if firm))
 
 
-def wake(step: Step) -> None:
+def wake(step: AuditStep) -> None:
     """Mark for retry the queued payments and trades that a receipt's changes may unblock."""
     books, body = step.books, step.body
     for posting in step.receipt.postings:
@@ -113,7 +113,7 @@ def wake(step: Step) -> None:
             books.payment_alarms.ring(name)
 
 
-def _queue(step: Step, body: PaymentQueue) -> Objections:
+def _queue(step: AuditStep, body: PaymentQueue) -> Objections:
     books = step.books
     source, target = books.account(body.source), books.account(body.target)
     id_ = body.id or f"{step.sender}#{books.entered[step.sender] + 1}"
@@ -146,7 +146,7 @@ def _is_overdue(books: Books, payment: QueuedPayment) -> bool:
     return payment.deadline_us is not None and books.has_passed(payment.deadline_us)
 
 
-def _remove(step: Step, id_: str) -> QueuedPayment:
+def _remove(step: AuditStep, id_: str) -> QueuedPayment:
     """Take a payment out of the queue, and expect the receipt to give its details."""
     books = step.books
     if id_ not in books.payments:
@@ -163,7 +163,7 @@ def _remove(step: Step, id_: str) -> QueuedPayment:
     return payment
 
 
-def _cancel(step: Step, body: PaymentCancel) -> Objections:
+def _cancel(step: AuditStep, body: PaymentCancel) -> Objections:
     payment = _remove(step, body.id)
     if payment.payer != step.sender:
         yield Objection(CONSENT, "cancels a payment of {}", payment.payer)
@@ -171,7 +171,7 @@ def _cancel(step: Step, body: PaymentCancel) -> Objections:
         yield Objection(CONSENT, "the deadline has passed")
 
 
-def _match(step: Step, body: DvpMatch) -> Objections:
+def _match(step: AuditStep, body: DvpMatch) -> Objections:
     books = step.books
     trade = books.trades.get(body.id)
     if trade is None or trade.accepted or trade.id in books.matched:
@@ -232,7 +232,7 @@ def _largest_set(books: Books, ids: list[str]) -> list[str]:
     return [id_ for id_ in ids if id_ in kept]
 
 
-def _settle_trade(step: Step, trade: Trade) -> Objections:
+def _settle_trade(step: AuditStep, trade: Trade) -> Objections:
     books = step.books
     if books.paused_since_us is not None:
         yield Objection(AUTHORITY, "not allowed while the ledger is paused")
@@ -261,7 +261,7 @@ def _put_to_sleep(books: Books, trade: Trade) -> bool:
     events: list[Hashable] = [name for leg in trade.legs for name in _names(books, leg)]
     if not any(any(_restraints(books, leg)) for leg in trade.legs):
         seller, buyer = (books.account(leg.source).owner for leg in trade.legs)
-        trial, sold = Step(books, _TRIAL, None), trade.delivery.amount
+        trial, sold = AuditStep(books, _TRIAL, None), trade.delivery.amount
         if not any(eligibility.may_transfer(trial, sold.asset, sold.amount, seller, buyer)):
             return False
         rules = books.securities[sold.asset].terms.rules
@@ -280,7 +280,7 @@ class Cycle:
         """The payments that a netting has paid, and whose own receipts are still to come."""
         self._passes = 0
 
-    def judge(self, step: Step) -> Objections:
+    def judge(self, step: AuditStep) -> Objections:
         """Yield objections to an end-of-block settlement receipt; set its expected postings."""
         books, type_name, data = self._books, step.receipt.type, dict(step.receipt.data)
         step.judged_by = DVP if type_name == DVP_SETTLE else CONSENT
@@ -303,7 +303,7 @@ class Cycle:
         except Unknown as missing:
             yield Objection(step.judged_by, str(missing))
 
-    def _net(self, step: Step) -> None:
+    def _net(self, step: AuditStep) -> None:
         ids = _settleable(self._books)
         self._netted.update(ids)
         step.results["payments"] = len(ids)
@@ -330,7 +330,7 @@ class Cycle:
         awake -= {id_ for id_ in awake if id_ not in books.matched}
         for trade in sorted((books.trades[id_] for id_ in awake), key=lambda it: it.place):
             try:
-                trial = Step(books, _TRIAL, None)
+                trial = AuditStep(books, _TRIAL, None)
                 if not _put_to_sleep(books, trade) and not any(_settle_trade(trial, trade)):
                     yield trade.id
             except Unknown:

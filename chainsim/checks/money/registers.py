@@ -21,11 +21,11 @@ from chainsim.checks.money.entries import Numbering
 from chainsim.checks.money.step import (
     AUTHORITY,
     REGISTERS,
+    AuditStep,
     MoneyProperty,
     Objection,
     Objections,
     Rule,
-    Step,
 )
 from nodes.ledger.conventions.currencies import CURRENCIES
 from nodes.ledger.transactions import (
@@ -81,7 +81,7 @@ class Registers(MoneyProperty):
         return f"{self.books.counts[REGISTERS]:,} changes of parties, accounts, days and rates"
 
 
-def _register(step: Step, body: PartyRegister) -> Objections:
+def _register(step: AuditStep, body: PartyRegister) -> Objections:
     books = step.books
     by_custodian = books.party(step.sender).role in CUSTODIANS
     if by_custodian != (body.role == "investor"):
@@ -103,7 +103,7 @@ def _register(step: Step, body: PartyRegister) -> Objections:
         books.leis.add(body.lei)
 
 
-def _change_key(step: Step, party: Party, key: bytes) -> Objections:
+def _change_key(step: AuditStep, party: Party, key: bytes) -> Objections:
     books = step.books
     if key in books.keys:
         yield Objection(REGISTERS, "the new key is in use")
@@ -114,11 +114,11 @@ def _change_key(step: Step, party: Party, key: bytes) -> Objections:
         books.parties[party.id] = replace(party, public_key=key)
 
 
-def _rotate_key(step: Step, body: KeyRotate) -> Objections:
+def _rotate_key(step: AuditStep, body: KeyRotate) -> Objections:
     return _change_key(step, step.books.party(step.sender), body.new_public_key)
 
 
-def _recover_key(step: Step, body: KeyRecover) -> Objections:
+def _recover_key(step: AuditStep, body: KeyRecover) -> Objections:
     books, party = step.books, step.books.party(body.party)
     if books.party(step.sender).role in CUSTODIANS and party.custodian != step.sender:
         yield Objection(AUTHORITY, "{} is not a client of the sender", party.id)
@@ -128,7 +128,7 @@ def _recover_key(step: Step, body: KeyRecover) -> Objections:
         books.numbering[party.id] = earlier or Numbering(restarted=True)
 
 
-def _open_account(step: Step, body: AccountOpen) -> Objections:
+def _open_account(step: AuditStep, body: AccountOpen) -> Objections:
     books, owner = step.books, step.books.party(body.owner)
     if body.id in books.accounts:
         yield Objection(REGISTERS, "account {} exists", body.id)
@@ -154,13 +154,13 @@ def _open_account(step: Step, body: AccountOpen) -> Objections:
         books.names.add(body.id.casefold())
 
 
-def _commence(step: Step, body: RegulationsCommence) -> Objections:
+def _commence(step: AuditStep, body: RegulationsCommence) -> Objections:
     if step.books.regulated:
         yield Objection(REGISTERS, "the regulations are in force already")
     step.books.regulated |= step.succeeded
 
 
-def _set_licence(step: Step, body: LicenceSet) -> Objections:
+def _set_licence(step: AuditStep, body: LicenceSet) -> Objections:
     books, firm = step.books, step.books.party(body.party)
     if firm.role != "vasp" or firm.licence not in LICENCE_BEFORE.get(body.state, ()):
         yield Objection(REGISTERS, "{} can't go from {} to {}", firm.id, firm.licence, body.state)
@@ -172,7 +172,7 @@ def _set_licence(step: Step, body: LicenceSet) -> Objections:
             books.revoked.add(firm.id)
 
 
-def _prepare_licence(step: Step, body: GoamlAttest | SecpIncorporate) -> Objections:
+def _prepare_licence(step: AuditStep, body: GoamlAttest | SecpIncorporate) -> Objections:
     firm = step.books.party(body.party)
     if firm.licence != "NOC_GRANTED":
         yield Objection(REGISTERS, "{} holds no no-objection certificate", firm.id)
@@ -181,14 +181,14 @@ def _prepare_licence(step: Step, body: GoamlAttest | SecpIncorporate) -> Objecti
         step.books.parties[firm.id] = replace(firm, **{done: True})
 
 
-def _pause(step: Step, body: Pause) -> Objections:
+def _pause(step: AuditStep, body: Pause) -> Objections:
     if step.books.paused_since_us is not None:
         yield Objection(REGISTERS, "the ledger is paused already")
     elif step.succeeded:
         step.books.paused_since_us = step.books.now_us
 
 
-def _unpause(step: Step, body: Unpause) -> Objections:
+def _unpause(step: AuditStep, body: Unpause) -> Objections:
     books = step.books
     if books.paused_since_us is None:
         yield Objection(REGISTERS, "the ledger is not paused")
@@ -197,7 +197,7 @@ def _unpause(step: Step, body: Unpause) -> Objections:
         books.paused_since_us = None
 
 
-def _open_day(step: Step, body: DayOpen) -> Objections:
+def _open_day(step: AuditStep, body: DayOpen) -> Objections:
     books = step.books
     following = books.day(1) if books.today else books.genesis.first_business_day
     if body.date != following:
@@ -215,7 +215,7 @@ def _open_day(step: Step, body: DayOpen) -> Objections:
     books.today = body.date
 
 
-def _add_holidays(step: Step, body: HolidaysAdd) -> Objections:
+def _add_holidays(step: AuditStep, body: HolidaysAdd) -> Objections:
     books = step.books
     new = set(body.dates) - books.closed.holidays
     today = books.today or books.genesis.first_business_day
@@ -239,7 +239,7 @@ def _add_holidays(step: Step, body: HolidaysAdd) -> Objections:
         books.record_days.update((date.min, id_) for id_ in books.securities)
 
 
-def _fix(step: Step, body: FxFixing | PriceFixing) -> Objections:
+def _fix(step: AuditStep, body: FxFixing | PriceFixing) -> Objections:
     books = step.books
     if isinstance(body, FxFixing):
         currency = body.currency or books.genesis.currency

@@ -19,11 +19,11 @@ from chainsim.checks.money import coupon_books, dvp, eligibility, offers
 from chainsim.checks.money.step import (
     CONSENT,
     RESTRAINTS,
+    AuditStep,
     MoneyProperty,
     Objection,
     Objections,
     Rule,
-    Step,
 )
 from nodes.ledger.transactions import (
     ForcedTransfer,
@@ -49,7 +49,7 @@ class Restraints(MoneyProperty):
     name = RESTRAINTS
     phrase = "frozen or protected assets moved"
 
-    def on_postings(self, step: Step) -> Iterator[Words]:
+    def on_postings(self, step: AuditStep) -> Iterator[Words]:
         books, type_name = self.books, step.receipt.type
         redeemed = step.body.series if isinstance(step.body, Redeem) else None
         changes: dict[tuple[str, str], int] = {}
@@ -106,7 +106,7 @@ class Restraints(MoneyProperty):
         return held + (f", {restrained:,} full freezes or bans imposed" if restrained else "")
 
 
-def _reach(step: Step, account: str, asset: str, amount: int, frozen: int = 0) -> Objections:
+def _reach(step: AuditStep, account: str, asset: str, amount: int, frozen: int = 0) -> Objections:
     """Expect an account's trades and orders to be cancelled until ``amount`` is free to freeze or
     seize. Yield an objection if the account has too little."""
     is_short = step.balance(account, asset) + frozen < amount
@@ -121,7 +121,7 @@ def _reach(step: Step, account: str, asset: str, amount: int, frozen: int = 0) -
     yield from eligibility.whole_units(step.books, asset, amount)
 
 
-def _freeze(step: Step, body: FreezeOrder) -> Objections:
+def _freeze(step: AuditStep, body: FreezeOrder) -> Objections:
     books, order = step.books, (step.sender, body.order)
     if not body.order:
         yield Objection(RESTRAINTS, _NO_REFERENCE)
@@ -139,7 +139,7 @@ def _freeze(step: Step, body: FreezeOrder) -> Objections:
         books.counts["restrained"] += 1
 
 
-def _unfreeze(step: Step, body: UnfreezeOrder) -> Objections:
+def _unfreeze(step: AuditStep, body: UnfreezeOrder) -> Objections:
     books, order, target = step.books, (step.sender, body.order), (body.account, body.party)
     if body.amount is not None:
         asset, amount = body.amount.asset, body.amount.amount
@@ -159,7 +159,7 @@ def _unfreeze(step: Step, body: UnfreezeOrder) -> Objections:
             del books.full_freezes[target]
 
 
-def _force(step: Step, body: ForcedTransfer) -> Objections:
+def _force(step: AuditStep, body: ForcedTransfer) -> Objections:
     books, asset, amount = step.books, body.amount.asset, body.amount.amount
     source, target = books.account(body.source), books.account(body.target)
     if not body.order:
@@ -184,7 +184,7 @@ def _force(step: Step, body: ForcedTransfer) -> Objections:
         yield from coupon_books.seize(step, security, body)
 
 
-def _bar(step: Step, body: PartyBar | PartyReadmit) -> Objections:
+def _bar(step: AuditStep, body: PartyBar | PartyReadmit) -> Objections:
     books, bars = step.books, isinstance(body, PartyBar)
     if books.party(body.party).role in ("mof", "sbp", "pvara", "secp"):
         yield Objection(RESTRAINTS, "{} supervises the market", body.party)

@@ -31,11 +31,11 @@ from chainsim.checks.money.entries import Security
 from chainsim.checks.money.step import (
     CONSENT,
     SECURITIES,
+    AuditStep,
     MoneyProperty,
     Objection,
     Objections,
     Rule,
-    Step,
 )
 from nodes.ledger.transactions import (
     AssetRegister,
@@ -59,7 +59,7 @@ class Securities(MoneyProperty):
     name = SECURITIES
     phrase = "securities were issued or redeemed against their terms"
 
-    def on_postings(self, step: Step) -> Iterator[Words]:
+    def on_postings(self, step: AuditStep) -> Iterator[Words]:
         books = self.books
         for posting in step.receipt.postings:
             if posting.asset in books.securities:
@@ -88,7 +88,9 @@ def backed(books: Books, security: Security, supply: int) -> Objections:
         yield Objection(SECURITIES, "leaves {}, but there is backing for {}", left, cover)
 
 
-def may_issue(step: Step, security: Security, id_: str, amount: int, issued: int) -> Objections:
+def may_issue(
+    step: AuditStep, security: Security, id_: str, amount: int, issued: int
+) -> Objections:
     """Yield objections to issuing ``amount`` to account ``id_``, on top of ``issued``."""
     account = step.books.account(id_)
     yield from eligibility.verified(step.books, account)
@@ -96,7 +98,7 @@ def may_issue(step: Step, security: Security, id_: str, amount: int, issued: int
     yield from may_grow(step, security, id_, amount, issued)
 
 
-def may_grow(step: Step, security: Security, id_: str, amount: int, issued: int) -> Objections:
+def may_grow(step: AuditStep, security: Security, id_: str, amount: int, issued: int) -> Objections:
     """Yield objections if an issue breaks the series' holding rules, supply limit or backing."""
     books, series = step.books, security.terms
     account, supply = books.account(id_), books.supply[series.id] + issued + amount
@@ -122,7 +124,7 @@ def unit_cents(books: Books, security: Security) -> Fraction:
     return Fraction(books.fixing(series.metal), 10 * books.fixing())
 
 
-def _register_asset(step: Step, body: AssetRegister) -> Objections:
+def _register_asset(step: AuditStep, body: AssetRegister) -> Objections:
     books = step.books
     if body.id in books.asset_values or body.title in books.titles:
         yield Objection(SECURITIES, "asset {} or its title is registered already", body.id)
@@ -135,7 +137,7 @@ def _register_asset(step: Step, body: AssetRegister) -> Objections:
         books.titles.add(body.title)
 
 
-def _define(step: Step, body: SeriesDefine) -> Objections:
+def _define(step: AuditStep, body: SeriesDefine) -> Objections:
     books, series = step.books, Series(**asdict(body))
     if body.id in books.securities or body.id in books.genesis.currencies:
         yield Objection(SECURITIES, "{} exists", body.id)
@@ -171,7 +173,7 @@ def _define(step: Step, body: SeriesDefine) -> Objections:
             coupon_books.record_due(books, security, books.today, books.day(1))
 
 
-def _redeem(step: Step, body: Redeem) -> Objections:
+def _redeem(step: AuditStep, body: Redeem) -> Objections:
     books = step.books
     security = books.security(body.series)
     series = security.terms
@@ -201,7 +203,7 @@ def _redeem(step: Step, body: Redeem) -> Objections:
         step.results["days_late"] = books.days_late(series, series.maturity_date)
 
 
-def _convert(step: Step, security: Security, account: str) -> None:
+def _convert(step: AuditStep, security: Security, account: str) -> None:
     """Expect a holding's redemption at par, less tax. The cash is free, frozen, or reserved for
     trades, as the securities were."""
     books, series = step.books, security.terms
@@ -229,7 +231,7 @@ def _convert(step: Step, security: Security, account: str) -> None:
         credit.redeem_pledge(step, series, account, taxes.net_of(faces["pledged"], gross, tax))
 
 
-def _cancel(step: Step, body: SecuritiesCancel) -> Objections:
+def _cancel(step: AuditStep, body: SecuritiesCancel) -> Objections:
     books, asset, amount = step.books, body.amount.asset, body.amount.amount
     if not books.is_issuers(books.security(asset), body.account):
         what = "destroys securities in {}, which isn't the issuer's"
@@ -245,7 +247,7 @@ def _commodity(books: Books, id_: str) -> Security:
     return books.security(id_)
 
 
-def _attest(step: Step, body: VaultAttest) -> Objections:
+def _attest(step: AuditStep, body: VaultAttest) -> Objections:
     books = step.books
     security, today = _commodity(books, body.series), books.day()
     if security.vault not in ("", step.sender):
@@ -266,7 +268,7 @@ def _attest(step: Step, body: VaultAttest) -> Objections:
         security.vault, security.attested, security.metal = step.sender, today, weight
 
 
-def _mint_metal(step: Step, body: CommodityMint) -> Objections:
+def _mint_metal(step: AuditStep, body: CommodityMint) -> Objections:
     books = step.books
     security = _commodity(books, body.series)
     yield from may_issue(step, security, body.account, body.amount, 0)
@@ -275,7 +277,7 @@ def _mint_metal(step: Step, body: CommodityMint) -> Objections:
     step.post(body.account, body.series, body.amount)
 
 
-def _withdraw_metal(step: Step, body: CommodityRedeem) -> Objections:
+def _withdraw_metal(step: AuditStep, body: CommodityRedeem) -> Objections:
     security = _commodity(step.books, body.series)
     owner = step.books.account(body.account).owner
     if owner != step.sender:
@@ -289,7 +291,7 @@ def _withdraw_metal(step: Step, body: CommodityRedeem) -> Objections:
         step.results["fine_units"] = Amount(security.metal, body.series)
 
 
-def in_its_units(step: Step, units: tuple[str, ...]) -> Objections:
+def in_its_units(step: AuditStep, units: tuple[str, ...]) -> Objections:
     """Yield an objection for each amount whose unit is neither the series nor its currency."""
     books, body = step.books, step.body
     if not units:

@@ -42,7 +42,7 @@ UNDECIDED: Final = Objection("", "")
 """An objection for cases that the audit can't decide: success and refusal both pass."""
 
 Objections: TypeAlias = Iterator[Objection]
-Rule: TypeAlias = Callable[["Step", Any], Iterable[Objection]]
+Rule: TypeAlias = Callable[["AuditStep", Any], Iterable[Objection]]
 
 
 class Delivery(NamedTuple):
@@ -60,7 +60,7 @@ class Delivery(NamedTuple):
     """The price of a minor unit without interest; None if the sides set the cash themselves."""
 
 
-class Step:
+class AuditStep:
     """The audit's working state for one receipt: the postings and results expected on success."""
 
     __slots__ = (
@@ -136,7 +136,7 @@ class MoneyProperty(Check):
     books: Books
     """Set by the audit, unless the chain has no genesis."""
 
-    def on_postings(self, step: Step) -> Iterable[Words]:
+    def on_postings(self, step: AuditStep) -> Iterable[Words]:
         """Describe each invariant that is broken once a receipt's balance changes are applied."""
         return ()
 

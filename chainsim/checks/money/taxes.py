@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from chainsim.checks.money import terms
 from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import Income
-from chainsim.checks.money.step import SECURITIES, Objection, Objections, Step
+from chainsim.checks.money.step import SECURITIES, AuditStep, Objection, Objections
 from nodes.ledger.conventions.terms import HolderRate
 from nodes.ledger.transactions import TaxRateSet
 from nodes.ledger.values.records import Series
@@ -32,7 +32,7 @@ def owed(books: Books, series: Series, account: str, income: int) -> int:
     return terms.half_up(income * Fraction(rate_e4, terms.PAR_E4))
 
 
-def set_rate(step: Step, body: TaxRateSet) -> Objections:
+def set_rate(step: AuditStep, body: TaxRateSet) -> Objections:
     """Follow TAX_RATE_SET, which replaces any earlier rate of a registered party."""
     security, party = step.books.security(body.series), step.books.party(body.party).id
     series = security.terms
@@ -47,7 +47,12 @@ def set_rate(step: Step, body: TaxRateSet) -> Objections:
 
 
 def pay_income(
-    step: Step, series: Series, account: str, gross: int, number: int = 0, bound: Iterable[int] = ()
+    step: AuditStep,
+    series: Series,
+    account: str,
+    gross: int,
+    number: int = 0,
+    bound: Iterable[int] = (),
 ) -> int:
     """Expect the credits of coupon ``number`` (0: the redemption) to the tax account and to the
     holder, except for the frozen or reserved parts ``bound`` of ``gross``, which the caller posts.
@@ -86,13 +91,13 @@ def net_of(part: int, gross: int, tax: int) -> int:
     return part - -(-tax * part // gross) if tax else part
 
 
-def issued(step: Step, series: Series, account: str, face: int, cash: int) -> None:
+def issued(step: AuditStep, series: Series, account: str, face: int, cash: int) -> None:
     """Record the taxable discount (face value less price) of a bill issued to ``account``."""
     if step.succeeded and terms.taxes_discount(series) and face > cash:
         step.books.discounts[account, series.id] += face - cash
 
 
-def follow_discounts(step: Step) -> None:
+def follow_discounts(step: AuditStep) -> None:
     """Move discounts pro rata with the bills that a receipt moves. Call before it is posted."""
     books, changes = step.books, Counter[tuple[str, str]]()
     for posting in step.receipt.postings if books.discounts else ():

@@ -9,7 +9,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.links import CHANCE_BITS, LinkRule
 from chainsim.simulation.world import World
 from consensus.rejections import Rejection
@@ -81,7 +81,7 @@ def take_probe(world: World) -> Probe:
     )
 
 
-def _node(world: World, host: Host) -> NodeProbe:
+def _node(world: World, host: SimHost) -> NodeProbe:
     node = host.node
     view, active, executed, _ = (0, True, 0, 0) if node is None else node.status()  # type: ignore[attr-defined]
     return NodeProbe(
@@ -102,7 +102,7 @@ def _node(world: World, host: Host) -> NodeProbe:
     )
 
 
-def _links_from(world: World, host: Host) -> str:
+def _links_from(world: World, host: SimHost) -> str:
     return "".join(
         " " if other is host else _mark(world.now_us, host.rules.get(other.instance, ()))
         for other in world.validators

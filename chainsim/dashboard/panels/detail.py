@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from chainsim.dashboard.drawing.rows import Row, cells, heading, row, span
 from chainsim.dashboard.model.facts import RunInfo
 from chainsim.dashboard.sentences.wording import with_names
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.world import World
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.quantities import seconds
@@ -38,7 +38,7 @@ def detail(world: World, info: RunInfo, id_: str, width: int, height: int) -> li
     return rows
 
 
-def _machine(world: World, host: Host) -> Iterator[Row]:
+def _machine(world: World, host: SimHost) -> Iterator[Row]:
     disk = host.disk
     busy_us = max(0, host.busy_until_us - world.now_us)
     cpu = "frozen" if host.paused else f"busy for {busy_us} us" if busy_us else "idle"
@@ -51,7 +51,7 @@ def _machine(world: World, host: Host) -> Iterator[Row]:
     )
 
 
-def _timers(world: World, host: Host) -> Iterator[Row]:
+def _timers(world: World, host: SimHost) -> Iterator[Row]:
     armed = {event_id: key for key, event_id in host.timers.ids.items()}
     due = sorted((at, armed[id_]) for at, _, id_, _, _ in world.scheduler.heap if id_ in armed)
     words = [

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from chainsim.explore.exhaust.bound import Bound, Setting, byzantine_messages
-from chainsim.explore.exhaust.host import Facts, Host
+from chainsim.explore.exhaust.host import Facts, ReplicaHost
 from chainsim.explore.exhaust.labels import Label, Labels, is_vote, renamed
 from consensus.messages import Message, NewView, ViewChange
 
@@ -94,12 +94,12 @@ class Actors:
             self.mail.number(m, bound.honest) for m in byzantine_messages(bound, setting)
         )
         self.start: Final = tuple(
-            self._intern(Host(bound, setting, name), None, ()) for name in bound.honest
+            self._intern(ReplicaHost(bound, setting, name), None, ()) for name in bound.honest
         )
 
     # -- states -----------------------------------------------------------------------------
 
-    def _intern(self, host: Host, parent: Local | None, events: tuple[Event, ...]) -> Local:
+    def _intern(self, host: ReplicaHost, parent: Local | None, events: tuple[Event, ...]) -> Local:
         sent = [self.mail.number(message, to) for message, to in host.sent]
         timers = tuple(sorted(host.timers.items()))
         inside = (self.labels.replica(host.replica.core, host.pool), host.fired, timers, host.fault)
@@ -140,19 +140,19 @@ class Actors:
             place = self.bound.honest.index(names.get(name, name))
             yield self._forms.setdefault(key, len(self._forms)) << WIDTH * place
 
-    def _host(self, local: Local) -> Host:
+    def _host(self, local: Local) -> ReplicaHost:
         """Rebuild a replica in state ``local`` by replaying its events from boot."""
         path: list[Event] = []
         at: Local | None = local
         while at is not None:
             path.extend(reversed(at.events))
             at = at.parent
-        host = Host(self.bound, self._setting, self.bound.honest[local.owner])
+        host = ReplicaHost(self.bound, self._setting, self.bound.honest[local.owner])
         for event in reversed(path):
             self._apply(host, event)
         return host
 
-    def _apply(self, host: Host, event: Event) -> None:
+    def _apply(self, host: ReplicaHost, event: Event) -> None:
         if isinstance(event, str):
             host.fire(event)
         else:

@@ -51,7 +51,7 @@ def clash(one: Facts, other: Facts) -> tuple[str, str] | None:
     return None
 
 
-class Host:
+class ReplicaHost:
     """Boots one honest replica, feeds it events, and records its messages and decisions."""
 
     def __init__(self, bound: Bound, setting: Setting, name: str) -> None:
@@ -83,7 +83,7 @@ class Host:
         )
         self.now_us = 0
         self.fired = 0
-        self._order: Final = nodes.host.Host(nodes.host.Disk())
+        self._order: Final = nodes.host.EffectHost(nodes.host.Disk())
         """Applies effects in order. Replicas never crash here, so no effect waits for the disk."""
         self.sent: list[Sent] = []
         self.prepared: dict[tuple[int, int], bytes] = {}

@@ -14,7 +14,7 @@ import msgspec
 
 from chainsim.explore.exhaust.actors import Event
 from chainsim.explore.exhaust.bound import Bound, Setting, byzantine_messages, setting_of
-from chainsim.explore.exhaust.host import Host, clash
+from chainsim.explore.exhaust.host import ReplicaHost, clash
 from chainsim.explore.exhaust.labels import Labels, description
 from chainsim.explore.exhaust.search import Counterexample, Search, is_dead
 from chainsim.support.exit_codes import Refused
@@ -39,7 +39,7 @@ class Move(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     events: tuple[str, ...]
 
 
-class Schedule(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class SavedSchedule(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The contents of a schedule file: a violation and the steps that reach it."""
 
     check: str
@@ -51,14 +51,14 @@ class Schedule(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     """The searched scenario as TOML text."""
 
 
-def schedule_of(search: Search, scenario: Scenario, found: Counterexample) -> Schedule:
+def schedule_of(search: Search, scenario: Scenario, found: Counterexample) -> SavedSchedule:
     """Convert a counterexample to a schedule that can be saved."""
     labels = search.actors.mail.labels
 
     def name(event: Event) -> str:
         return TIMER + event if isinstance(event, str) else description(labels[event])
 
-    return Schedule(
+    return SavedSchedule(
         check=found.check,
         kind=found.kind,
         detail=found.detail,
@@ -68,7 +68,7 @@ def schedule_of(search: Search, scenario: Scenario, found: Counterexample) -> Sc
     )
 
 
-def write(folder: Path, name: str, schedule: Schedule) -> Path:
+def write(folder: Path, name: str, schedule: SavedSchedule) -> Path:
     """Save as ``exhaust-NAME.json``, numbered if that file exists. Raises ``OSError``."""
     folder.mkdir(parents=True, exist_ok=True)
     number = 1
@@ -82,17 +82,17 @@ def write(folder: Path, name: str, schedule: Schedule) -> Path:
             number += 1
 
 
-def read(path: Path) -> Schedule:
+def read(path: Path) -> SavedSchedule:
     """Load a schedule file. Raises ``BadSchedule``."""
     try:
-        return decode_json(path.read_bytes(), Schedule)
+        return decode_json(path.read_bytes(), SavedSchedule)
     except OSError as error:
         raise BadSchedule(f"can't read {path}: {error.strerror}") from None
     except (msgspec.DecodeError, msgspec.ValidationError) as error:
         raise BadSchedule(f"{path} is not an exhaust schedule: {error}") from None
 
 
-def play(schedule: Schedule) -> Iterator[tuple[Move, str]]:
+def play(schedule: SavedSchedule) -> Iterator[tuple[Move, str]]:
     """Replay a schedule on fresh replicas; yield each step with its violation, or "".
 
     Raises ``BadSchedule`` at a step that is impossible.
@@ -112,7 +112,7 @@ class _Replay:
     def __init__(self, bound: Bound, setting: Setting) -> None:
         self._bound = bound
         self._labels = Labels(setting.batches, proofs=bound.views > 1, votes=bound.plain)
-        self._hosts = {name: Host(bound, setting, name) for name in bound.honest}
+        self._hosts = {name: ReplicaHost(bound, setting, name) for name in bound.honest}
         self._known: dict[tuple[str, str], Message] = {}
         for message in byzantine_messages(bound, setting):
             for name in bound.honest:
@@ -141,7 +141,7 @@ class _Replay:
         """Whether the replicas are deadlocked, assuming that no more messages arrive."""
         return is_dead(self._bound, [(host.facts, host.timers) for host in self._hosts.values()])
 
-    def _apply(self, number: int, host: Host, event: str) -> None:
+    def _apply(self, number: int, host: ReplicaHost, event: str) -> None:
         if event.startswith(TIMER):
             timer = event.removeprefix(TIMER)
             if timer not in host.timers:

@@ -65,7 +65,7 @@ class Shrunk(msgspec.Struct, frozen=True, kw_only=True):
         return msgspec.structs.replace(self.scenario, title=title, description=text)
 
 
-class Step(msgspec.Struct, frozen=True):
+class ShrinkStep(msgspec.Struct, frozen=True):
     """A progress report during shrinking, with the size of the smallest failing scenario so far."""
 
     name: str
@@ -77,7 +77,7 @@ class Step(msgspec.Struct, frozen=True):
     """The length of its schedule, if it has one in the place of faults."""
 
 
-OnProgress = Callable[[Step], None]
+OnProgress = Callable[[ShrinkStep], None]
 
 
 class _OutOfTime(Exception):
@@ -162,7 +162,7 @@ def _shrink_steps(
     def on_run(name: str) -> None:
         if tell is not None:
             best = work.scenario
-            tell(Step(name, work.runs, 0, len(best.validators), len(steps_of(best))))
+            tell(ShrinkStep(name, work.runs, 0, len(best.validators), len(steps_of(best))))
 
     work = StepShrinker(scenario, failure, on_run)
     with time_limit(limit_s):
@@ -270,7 +270,7 @@ class Shrinker:
             self._refused.add(key)
         if self._on_progress is not None:
             best = self.scenario
-            self._on_progress(Step(name, self.runs, len(best.faults), len(best.validators)))
+            self._on_progress(ShrinkStep(name, self.runs, len(best.faults), len(best.validators)))
         return self.scenario is candidate
 
     def _outcome_of(self, candidate: Scenario) -> Outcome | None:

@@ -12,7 +12,7 @@ from chainsim.explore.generate.strategies.aimed import DECIDED, Aimer, Sending
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
 from chainsim.runs.build import Simulation
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.status import Progress
 from chainsim.support.stopping import checkpoint
 from consensus.messages import Message, Reply, Request
@@ -45,7 +45,7 @@ def aim(job: Job, scenario: Scenario, kind: type[Aimer] = Aimer) -> tuple[Outcom
         world = simulation.world
 
         def watcher(
-            now_us: int, event: str, host: Host, sequence: int | None, message: Message | None
+            now_us: int, event: str, host: SimHost, sequence: int | None, message: Message | None
         ) -> list[Fault]:
             added: list[Fault] = []
             if now_us >= aimer.stop_us:

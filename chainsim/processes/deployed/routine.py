@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from chainsim.processes.deployed.folder import Folder
 from chainsim.support import wall_clock
-from nodes.ledger.due import DAY_OPEN, Cost, Step, amount_owed, steps_due
+from nodes.ledger.due import DAY_OPEN, Cost, DueStep, amount_owed, steps_due
 from nodes.ledger.execution import Ledger
 from nodes.ledger.store import kinds
 
@@ -31,15 +31,15 @@ class Due(msgspec.Struct, frozen=True):
 
     business_day: datetime.date | None
     until: datetime.date
-    steps: tuple[Step, ...]
+    steps: tuple[DueStep, ...]
     queued: int
     """The number of queued payments and matched trades, which the ledger settles by itself."""
 
-    def is_overdue(self, step: Step, today: datetime.date) -> bool:
+    def is_overdue(self, step: DueStep, today: datetime.date) -> bool:
         """Whether the step's date has passed; ``today`` is the ``calendar_date``."""
         return step.due < min(self.until, today)
 
-    def ready_for(self, party: str) -> list[Step]:
+    def ready_for(self, party: str) -> list[DueStep]:
         """The steps that ``party`` can send now, up to the first day that it can't open."""
         ready = []
         for step in self.steps:
@@ -112,7 +112,7 @@ def count_overdue(folder: Folder, ledger: Ledger) -> int:
     return sum(due.is_overdue(it, today) for it in due.steps)
 
 
-def file_text(steps: list[Step], height: int) -> str:
+def file_text(steps: list[DueStep], height: int) -> str:
     """A file for ``submit --file`` with the ``steps`` listed at ``height``; ``[]`` if none."""
     lines = []
     for step in steps:

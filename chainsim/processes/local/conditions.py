@@ -12,7 +12,7 @@ from typing import Final
 from chainsim.processes.journal import FaultEffects, Traffic
 from chainsim.processes.local.commands import ActiveFault
 from chainsim.simulation.faults.windows import Planned, Window
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.scheduler import INSTANCE_SHIFT
 from chainsim.simulation.settings import WorldSettings
@@ -26,7 +26,7 @@ from nodes.touched import Deeds
 from scenarios.faults.primitives import FullDisk, PowerCut
 
 
-class Site(Host):
+class Site(SimHost):
     """A stand-in for a simulated host that holds only a node's clock, handler and speed."""
 
     deliver: Callable[[NodeId, Message, int], None]
@@ -57,12 +57,12 @@ class Conditions(World):
         self.interpreter: Final = self.faults.interpreter
         self._primary: NodeId = ""
 
-    def _host(self, spec: NodeSpec) -> Host:
+    def _host(self, spec: NodeSpec) -> SimHost:
         site = self.sites[spec.id] = Site(self, spec)
         site.busy_until_us = 0
         return site
 
-    def primary(self) -> Host:
+    def primary(self) -> SimHost:
         return self.sites[self._primary]
 
     def follow(self, now_us: int, faults: Sequence[ActiveFault]) -> None:

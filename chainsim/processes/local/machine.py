@@ -12,7 +12,7 @@ from chainsim.processes.local.disk import RealDisk
 from chainsim.processes.local.supervisor import Supervisor
 from chainsim.simulation import user
 from chainsim.simulation.devices.disk import Survival
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.world import World
 from chainsim.trace import records
@@ -54,7 +54,7 @@ class Remote:
         raise AssertionError("this node's events are handled in its own process")
 
 
-class Machine(Host):
+class Machine(SimHost):
     """A host that controls one node's process, files and pending transactions."""
 
     REMOTE = True

@@ -18,7 +18,7 @@ from chainsim.processes.local.supervisor import Supervisor
 from chainsim.runs.setup import Setup
 from chainsim.simulation.faults.selectors import Selection
 from chainsim.simulation.faults.windows import Window
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.settings import WorldSettings
 from chainsim.simulation.status import MessageCounts
@@ -77,7 +77,7 @@ class RealWorld(World):
         for kind in _PARENT_RECORDS:
             self.recorder.subscribe(kind, self.processes.merge.add)
 
-    def _host(self, spec: NodeSpec) -> Host:
+    def _host(self, spec: NodeSpec) -> SimHost:
         machine = self.machines[spec.id] = Machine(self, spec, self.folder, self.processes)
         return machine
 

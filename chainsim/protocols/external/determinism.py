@@ -15,7 +15,7 @@ from typing import Final
 
 from chainsim.protocols.external.child import ChildFailure, difference
 from chainsim.protocols.external.hash_seed import fixed
-from chainsim.protocols.external.host import EVENT, Host
+from chainsim.protocols.external.host import EVENT, ObjectHost
 from chainsim.protocols.external.wire import without_notes
 from chainsim.support import stopping
 from chainsim.support.guard import timeout_s
@@ -27,10 +27,10 @@ NESTED_VARIABLE: Final = "CHAINSIM_REPEATING"
 """Set in the new process, so that a module that runs a scenario on import starts no further one."""
 
 
-def check_in_process(first: Host, transcript: Transcript) -> None:
+def check_in_process(first: ObjectHost, transcript: Transcript) -> None:
     """Repeat the events one node after another, which also reveals state that nodes share.
     Raises ``ChildFailure``."""
-    second = Host(first.protocol, first.codec)
+    second = ObjectHost(first.protocol, first.codec)
     with _unobserved():
         for line, answer in sorted(transcript, key=lambda pair: -EVENT.decode(pair[0]).instance):
             advice = (
@@ -40,7 +40,7 @@ def check_in_process(first: Host, transcript: Transcript) -> None:
             _compare(second, line, answer, second.exchange(line), advice)
 
 
-def check_in_new_process(host: Host, transcript: Transcript) -> None:
+def check_in_new_process(host: ObjectHost, transcript: Transcript) -> None:
     """Repeat the events with the hashes of strings that a replay has. Raises ``ChildFailure``."""
     if NESTED_VARIABLE in os.environ or host.protocol.startswith("__"):  # such as __main__
         return
@@ -68,7 +68,7 @@ def check_in_new_process(host: Host, transcript: Transcript) -> None:
         raise
 
 
-def _compare(host: Host, line: bytes, answer: bytes, again: bytes, advice: str) -> None:
+def _compare(host: ObjectHost, line: bytes, answer: bytes, again: bytes, advice: str) -> None:
     if answer != again and without_notes(answer) != without_notes(again):
         host.line = line
         what = f"is not deterministic: a new node answered the same events differently. {advice}"
@@ -114,7 +114,7 @@ def _answer_standard_input(protocol: str) -> None:
     lines = sys.stdin.buffer.readlines()
     output = sys.stdout.buffer
     with _unobserved():
-        host = Host(protocol)
+        host = ObjectHost(protocol)
         for line in lines:
             output.write(b"%b%b\n" % (NESTED_VARIABLE.encode(), host.exchange(line)))
 

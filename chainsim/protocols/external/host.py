@@ -33,7 +33,7 @@ EVENT: Final = msgspec.json.Decoder(wire.AnyEvent)
 FRAMES_SHOWN: Final = 20
 
 
-class Host:
+class ObjectHost:
     """The ``Node`` objects of one run. Raises ``ChildFailure``."""
 
     def __init__(self, protocol: str, codec: Codec | None = None) -> None:

@@ -11,7 +11,7 @@ from typing import Final, NoReturn
 from chainsim.protocols.external import commands, determinism, wire
 from chainsim.protocols.external.child import Child, ChildFailure, difference
 from chainsim.protocols.external.forging import Grammar
-from chainsim.protocols.external.host import Host
+from chainsim.protocols.external.host import ObjectHost
 from chainsim.protocols.external.node_class import allows_skipping
 from consensus.effects import Effect
 from consensus.encoding import digest_of
@@ -37,7 +37,7 @@ SEEMS_DISKLESS: Final = (
 )
 
 Exchange = tuple[wire.Event, list[wire.Effect], str, int | None]
-"""An event, the child's answer, what it wrote to standard error meanwhile, and ``Host.deferred``,
+"""An event, the child's answer, its standard error meanwhile, and ``ObjectHost.deferred``,
 which is None unless the protocol is a ``Node`` class."""
 
 _runs: Final[Counter[str]] = Counter()
@@ -81,7 +81,7 @@ class Session:
         self._kinds: Final[dict[str | None, type[Packet]]] = {}
         self._transcript: Final[list[tuple[bytes, bytes]]] = []
         self._transcript_bytes = 0
-        self.host: Final = Host(protocol) if command_of(protocol) is None else None
+        self.host: Final = ObjectHost(protocol) if command_of(protocol) is None else None
         """The objects of a ``Node`` class, in the place of the child; None for a command."""
         self.allows_skipping: Final = allows_skipping(protocol)
         self.on_invariant: Callable[[NodeId, int, str], None] | None = None
@@ -93,7 +93,7 @@ class Session:
         self._release: weakref.finalize[[Child], Session] | None = None
 
     @property
-    def child(self) -> Child | Host:
+    def child(self) -> Child | ObjectHost:
         if self.host is not None:
             return self.host
         if self._child is None:
@@ -211,7 +211,7 @@ class Session:
                 raise
             return f"nondeterminism, so a replay may differ: {' '.join(str(failure).split())}"
 
-    def _repeat_nodes(self, host: Host, *, has_failed: bool) -> None:
+    def _repeat_nodes(self, host: ObjectHost, *, has_failed: bool) -> None:
         determinism.check_in_process(host, self._transcript)
         if (self._protocol, has_failed) not in _repeated_elsewhere:  # Python starts slowly
             determinism.check_in_new_process(host, self._transcript)

@@ -14,7 +14,7 @@ import msgspec
 
 from chainsim.protocols.external import wire
 from chainsim.protocols.external.forging import Fields, Grammar
-from chainsim.protocols.external.host import Host
+from chainsim.protocols.external.host import ObjectHost
 from chainsim.protocols.external.limits import Oversized
 from chainsim.protocols.external.node import Node
 from chainsim.protocols.external.values import Codec
@@ -31,7 +31,7 @@ class NodeProgram:
     """Implements ``Program``. Payloads and records are ``Packed``."""
 
     def __init__(self, protocol: str) -> None:
-        self._host: Final = Host(protocol)
+        self._host: Final = ObjectHost(protocol)
         self.greeting: Final = self._host.greeting
         self.has_invariant: Final = self._host.has_invariant
         self.codec: Final = self._host.codec
@@ -80,7 +80,7 @@ class NodeInstance:
     node: Node
     _port: ObjectPort
 
-    def __init__(self, host: Host) -> None:
+    def __init__(self, host: ObjectHost) -> None:
         self._host: Final = host
         self._codec = host.codec
 
@@ -171,7 +171,7 @@ class NodeInstance:
 class NodeImage(NamedTuple):
     """The state of a running node at one moment."""
 
-    host: Host
+    host: ObjectHost
     boot: wire.Boot
     pickled: bytes
     decided: int

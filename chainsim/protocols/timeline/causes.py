@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from itertools import zip_longest
 from typing import Final
 
-from chainsim.protocols.timeline.steps import LEADERSHIP, OUTAGES, Step
+from chainsim.protocols.timeline.steps import LEADERSHIP, OUTAGES, TimelineStep
 
 NEAR: Final = 1
 RELATED: Final = 2
@@ -22,7 +22,9 @@ MAX_COPIES: Final = 2
 """The number of messages from one peer that are shown among the votes for a step."""
 
 
-def behind(steps: list[Step], ends: list[Step], index: int) -> Iterator[list[Step]]:
+def behind(
+    steps: list[TimelineStep], ends: list[TimelineStep], index: int
+) -> Iterator[list[TimelineStep]]:
     """Yield the violating steps ``ends`` with their votes, then their causes, nearest first.
 
     ``index`` is the log position that they decide, or 0.
@@ -44,11 +46,11 @@ def behind(steps: list[Step], ends: list[Step], index: int) -> Iterator[list[Ste
                 heapq.heappush(queue, (distance + more, -number))
 
 
-def _earlier(steps: list[Step], step: Step) -> list[Step]:
+def _earlier(steps: list[TimelineStep], step: TimelineStep) -> list[TimelineStep]:
     return [it for it in steps if it.lane == step.lane and it.number < step.number]
 
 
-def _proposal(steps: list[Step], end: Step, index: int) -> int:
+def _proposal(steps: list[TimelineStep], end: TimelineStep, index: int) -> int:
     """The number of the first step that proposed the value which ``end`` decides; 0 if none."""
     tokens = {it.tokens for it in end.effects if it.what == "decide" and it.index == index}
     for step in steps:
@@ -59,7 +61,7 @@ def _proposal(steps: list[Step], end: Step, index: int) -> int:
 
 
 def _reasons(
-    earlier: list[Step], votes: list[Step], suspects: set[str], index: int
+    earlier: list[TimelineStep], votes: list[TimelineStep], suspects: set[str], index: int
 ) -> Iterator[tuple[int, int]]:
     """Yield (distance, step number) for the causes of ``votes``; nearer ones are shown first.
     Senders of a quorum's votes rank as far, except ``suspects``, who voted for both outcomes."""
@@ -75,7 +77,7 @@ def _reasons(
             yield distance, last.number
 
 
-def _votes(steps: list[Step], step: Step) -> list[Step]:
+def _votes(steps: list[TimelineStep], step: TimelineStep) -> list[TimelineStep]:
     """The earlier steps in which a node received votes that match the message of ``step``.
 
     Votes match by term and index and, unless the step decides, by kind. If a decision then lacks a
@@ -103,14 +105,14 @@ def _votes(steps: list[Step], step: Step) -> list[Step]:
     return votes
 
 
-def during_stall(steps: list[Step], index: int, node: str) -> Iterator[list[Step]]:
+def during_stall(steps: list[TimelineStep], index: int, node: str) -> Iterator[list[TimelineStep]]:
     """Yield the first and last step of a stall, then the latest example of each kind of step.
 
     Examples alternate between the stuck ``node``, the undecided ``index``, lost messages, outages
     and elections, and all other steps.
     """
     yield [steps[0], steps[-1]]
-    topics: tuple[Callable[[Step], bool], ...] = (
+    topics: tuple[Callable[[TimelineStep], bool], ...] = (
         lambda step: step.lane == node,
         lambda step: any(item.index == index for item in step.items),
         lambda step: any(item.fate for item in step.effects),

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from chainsim.protocols.external import wire
 from chainsim.protocols.timeline import steps
-from chainsim.protocols.timeline.steps import ALTERED, UNSENT, Item, Step, Timeline
+from chainsim.protocols.timeline.steps import ALTERED, UNSENT, Item, Timeline, TimelineStep
 from chainsim.support.output_files import write_file
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
@@ -41,7 +41,7 @@ WAITING: Final = 4096
 """The number of messages that are remembered on one link, before and after the network."""
 LARGE_PACKET_BYTES: Final = 4096
 
-Sending = tuple[Step, Item]
+Sending = tuple[TimelineStep, Item]
 Waiting = deque[tuple[object, Sending]]
 """The ``_identity`` of each message, with its send."""
 
@@ -54,7 +54,7 @@ class Collector:
         self.has_enough: Callable[[int], bool] = lambda _at_us: False
         """Whether the steps up to a time include those that are wanted."""
         self._size = 0
-        self._last: Final[dict[str, Step]] = {}
+        self._last: Final[dict[str, TimelineStep]] = {}
         """The last step of each validator."""
         self._leaving: Final[dict[tuple[str, str], Waiting]] = defaultdict(_waiting)
         self._flights: dict[int, Sending] = {}
@@ -63,7 +63,7 @@ class Collector:
         """By lane and type: the syncs, and the messages to itself, that await their events."""
         self._is_node = False
         """Whether the protocol is a ``Node`` class."""
-        self._deferring: Final[dict[str, deque[Step]]] = defaultdict(deque)
+        self._deferring: Final[dict[str, deque[TimelineStep]]] = defaultdict(deque)
         """By lane: for each effect of a ``Node`` that waits for a sync, the step of its handler."""
 
     def listen(self, recorder: Recorder) -> None:
@@ -81,7 +81,7 @@ class Collector:
         if self.timeline.steps:
             write_file(path, gzip.compress(msgspec.json.encode(self.timeline), 3, mtime=0))
 
-    def _add(self, at_us: int, lane: str, event: Item, effects: list[Item]) -> Step:
+    def _add(self, at_us: int, lane: str, event: Item, effects: list[Item]) -> TimelineStep:
         kept = self.timeline.steps
         if self._size > MAX_SIZE and not self.timeline.is_cut:
             self.timeline.is_cut = self.has_enough(at_us)
@@ -89,8 +89,8 @@ class Collector:
                 del kept[: len(kept) // 2]
                 self._size = sum(map(_size, kept))
                 self._flights = dict(list(self._flights.items())[-WAITING:])
-        last = kept[-1] if kept else Step(0, 0, "", event)
-        step = Step(last.number + 1, max(at_us, last.at_us), lane, event, effects)
+        last = kept[-1] if kept else TimelineStep(0, 0, "", event)
+        step = TimelineStep(last.number + 1, max(at_us, last.at_us), lane, event, effects)
         if not self.timeline.is_cut:
             kept.append(step)
             self._size += _size(step)
@@ -170,7 +170,7 @@ class Collector:
                     if packet is not None:
                         self._leaving[node, effect.to].append((_identity(packet), sending))
 
-    def _find_cause(self, step: Step, node: str, arrival: Sending | None) -> None:
+    def _find_cause(self, step: TimelineStep, node: str, arrival: Sending | None) -> None:
         """Link an external protocol's step to the one that sent its message or began its sync."""
         event = step.event
         awaited = self._awaited[step.lane, event.what]
@@ -188,7 +188,7 @@ class Collector:
                 step.event = replace(origin[1], what="receive", peer=origin[0].lane)
                 step.event.fate = _fate_on_arrival(origin)
 
-    def _attribute(self, step: Step, items: list[Item]) -> list[Sending]:
+    def _attribute(self, step: TimelineStep, items: list[Item]) -> list[Sending]:
         """Pair the effects of a step with the steps that chose them.
 
         A ``Node`` has no handler for a sync, which only releases the effects of earlier handlers.
@@ -254,5 +254,5 @@ def _take(sends: list[tuple[str, Message]], send: wire.Send) -> Message | None:
     return None
 
 
-def _size(step: Step) -> int:
+def _size(step: TimelineStep) -> int:
     return sum(ITEM_SIZE + len(item.text) for item in step.items)

@@ -9,7 +9,14 @@ from typing import Final
 import msgspec
 
 from chainsim.protocols.timeline import causes
-from chainsim.protocols.timeline.steps import CHANGES, LEADERSHIP, OUTAGES, Item, Step, Timeline
+from chainsim.protocols.timeline.steps import (
+    CHANGES,
+    LEADERSHIP,
+    OUTAGES,
+    Item,
+    Timeline,
+    TimelineStep,
+)
 from chainsim.results.summary import ClaimLine, FaultLine, FirstViolation, RunSummary
 from consensus.claims import QUORUM_RULES
 
@@ -31,7 +38,7 @@ class Filter(msgspec.Struct, frozen=True):
     until_us: int | None = None
     everything: bool = False
 
-    def admits(self, step: Step) -> bool:
+    def admits(self, step: TimelineStep) -> bool:
         """Whether a step lies in the chosen period, and is a fault or belongs to a chosen node."""
         is_at_node = not self.nodes or not {step.lane, step.lane.rstrip("'")}.isdisjoint(self.nodes)
         is_late = self.until_us is not None and step.at_us > self.until_us
@@ -39,11 +46,11 @@ class Filter(msgspec.Struct, frozen=True):
 
 
 def brief(
-    steps: list[Step],
-    ends: list[Step],
+    steps: list[TimelineStep],
+    ends: list[TimelineStep],
     summary: RunSummary | None,
-    fits: Callable[[list[Step]], bool],
-) -> tuple[list[Step], str]:
+    fits: Callable[[list[TimelineStep]], bool],
+) -> tuple[list[TimelineStep], str]:
     """Select the steps that best explain the first violation, as many as ``fits`` accepts. Return
     them with a description. ``ends`` are the violating steps, from ``conflict``."""
     violation = summary.first_violation if summary else None
@@ -56,8 +63,8 @@ def brief(
         stall, index = _stall(honest, violation)
         groups = causes.during_stall(stall, index, violation.node)
         what = f"the last decision, and the latest events while index {index} stays undecided"
-    chosen: dict[int, Step] = {}
-    shown: list[Step] = []
+    chosen: dict[int, TimelineStep] = {}
+    shown: list[TimelineStep] = []
     for group in groups:
         chosen |= {step.number: step for step in group}
         period = [chosen[number] for number in sorted(chosen)]
@@ -68,7 +75,9 @@ def brief(
     return shown, what
 
 
-def _faults(steps: list[Step], shown: list[Step], faults: Sequence[FaultLine]) -> list[Step]:
+def _faults(
+    steps: list[TimelineStep], shown: list[TimelineStep], faults: Sequence[FaultLine]
+) -> list[TimelineStep]:
     """The steps that start or end the latest faults that were active during the ``shown`` steps."""
     lanes = {step.lane for step in steps}
     active = [
@@ -86,19 +95,19 @@ def _faults(steps: list[Step], shown: list[Step], faults: Sequence[FaultLine]) -
     return [*changes.values()]
 
 
-def honest_steps(steps: list[Step], summary: RunSummary | None) -> list[Step]:
+def honest_steps(steps: list[TimelineStep], summary: RunSummary | None) -> list[TimelineStep]:
     """The steps of the validators that are never Byzantine."""
     hostile = {"", *(summary.byzantine if summary else ())}
     return [step for step in steps if step.lane.rstrip("'") not in hostile]
 
 
-def until_stall(steps: list[Step], violation: FirstViolation) -> list[Step]:
+def until_stall(steps: list[TimelineStep], violation: FirstViolation) -> list[TimelineStep]:
     """The steps up to the time at which a stall was reported or diagnosed, whichever is later."""
     until_us = max(violation.at_us, violation.stall.seen_us if violation.stall else 0)
     return [step for step in steps if step.at_us <= until_us] or steps[:1]
 
 
-def _stall(steps: list[Step], violation: FirstViolation) -> tuple[list[Step], int]:
+def _stall(steps: list[TimelineStep], violation: FirstViolation) -> tuple[list[TimelineStep], int]:
     """The steps from the last decision to the violation, and the next index to decide.
 
     If the violation names a validator, only its decisions count: the others may be going on.
@@ -117,8 +126,11 @@ def _stall(steps: list[Step], violation: FirstViolation) -> tuple[list[Step], in
 
 
 def select(
-    steps: list[Step], ends: list[Step], violation: FirstViolation | None, wanted: Filter
-) -> tuple[list[Step], str]:
+    steps: list[TimelineStep],
+    ends: list[TimelineStep],
+    violation: FirstViolation | None,
+    wanted: Filter,
+) -> tuple[list[TimelineStep], str]:
     """The steps that the user asks for, and a description of them."""
     shown, what = steps, "all events"
     is_default = wanted == Filter(wanted.nodes)
@@ -151,7 +163,7 @@ def select(
     return shown[:MAX_SHOWN], f"{what}; only the first {MAX_SHOWN}"
 
 
-def conflict(timeline: Timeline, summary: RunSummary | None) -> list[Step]:
+def conflict(timeline: Timeline, summary: RunSummary | None) -> list[TimelineStep]:
     """Return the step of the first violation, preceded by any honest step that it contradicts.
     Empty for a stall. If the run failed without a summary, return its last step."""
     steps = timeline.steps
@@ -190,7 +202,7 @@ def conflict(timeline: Timeline, summary: RunSummary | None) -> list[Step]:
     return own[-1:] or [step for step, _ in outcomes[:1]] or before[-1:]
 
 
-def _claiming(steps: list[Step], claim: ClaimLine, is_quorum: bool) -> list[Step]:
+def _claiming(steps: list[TimelineStep], claim: ClaimLine, is_quorum: bool) -> list[TimelineStep]:
     """Find the step that made ``claim``; empty if it is no longer in ``steps``. Claims take effect
     only once durable, so this need not be the last step that claimed the same key."""
     found = [
@@ -210,7 +222,7 @@ def _contradict(one: Item, other: Item) -> bool:
     return one.tokens != other.tokens or len(digests) > 1
 
 
-def folded(steps: list[Step]) -> list[Step]:
+def folded(steps: list[TimelineStep]) -> list[TimelineStep]:
     """The steps without those that change nothing and repeat earlier ones, such as heartbeats."""
     seen: dict[str, set[object]] = defaultdict(set)
     shapes: dict[str, Counter[object]] = {}
@@ -233,7 +245,7 @@ def folded(steps: list[Step]) -> list[Step]:
     return kept
 
 
-def concerning(steps: list[Step], index: int) -> list[Step]:
+def concerning(steps: list[TimelineStep], index: int) -> list[TimelineStep]:
     """Select the steps about log position ``index``, and the elections around it.
 
     A step is about a position if it names it, or mentions a request that was decided there. Each

@@ -82,7 +82,7 @@ class Item(Struct, omit_defaults=True):
         return self.text if self.term is None and not self.index else (self.term, self.index)
 
 
-class Step(Struct, omit_defaults=True):
+class TimelineStep(Struct, omit_defaults=True):
     """One timeline entry: an event at node ``lane`` with its effects, or a fault (no ``lane``)."""
 
     number: int
@@ -117,7 +117,7 @@ class Step(Struct, omit_defaults=True):
 class Timeline(Struct):
     """Consecutive steps of a run, numbered from 1 at its start."""
 
-    steps: list[Step] = []
+    steps: list[TimelineStep] = []
     is_cut: bool = False
     """Whether the run went on after the last step."""
     format: Literal[1, 2] = 1

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from itertools import groupby
 from typing import Final
 
-from chainsim.protocols.timeline.steps import MAX_TEXT, UNSENT, Item, Step, shortened
+from chainsim.protocols.timeline.steps import MAX_TEXT, UNSENT, Item, TimelineStep, shortened
 from chainsim.support.text.foreign import harmless
 from chainsim.support.text.quantities import seconds
 
@@ -41,8 +41,8 @@ class View:
 
     def __init__(
         self,
-        every: list[Step],
-        marked: list[Step],
+        every: list[TimelineStep],
+        marked: list[TimelineStep],
         width: int,
         length: int,
         key: str = "",
@@ -56,7 +56,7 @@ class View:
         self._tokens = {token for decision in decisions for token in decision.tokens}
         self._marked, self._width, self._length, self._key = marked, width, length, key
 
-    def lines(self, shown: list[Step]) -> Iterator[str]:
+    def lines(self, shown: list[TimelineStep]) -> Iterator[str]:
         name_width = max(map(len, self._lanes), default=0)
         indexes = {step.event.index for step in shown if step.lane}
         before = 0
@@ -74,7 +74,7 @@ class View:
             for words in self._effects(step, indexes):
                 yield from _wrapped(words, " " * len(head) + "→ ", self._width)
 
-    def _gutter(self, step: Step) -> str:
+    def _gutter(self, step: TimelineStep) -> str:
         mark = "✗" if step in self._marked else "●"
         if len(self._lanes) > MAX_LANES:
             return mark
@@ -85,7 +85,7 @@ class View:
             return self._length != BRIEF or effect.name == self._key
         return self._length == COMPLETE or effect.what not in ("timer", "cancel")
 
-    def _effects(self, step: Step, indexes: set[int]) -> list[str]:
+    def _effects(self, step: TimelineStep, indexes: set[int]) -> list[str]:
         """Describe a step's effects."""
         effects = filter(self._is_shown, step.effects)
         groups = groupby(
@@ -134,7 +134,7 @@ def _rank(item: Item, violated: int, indexes: set[int]) -> tuple[bool, ...]:
     )
 
 
-def waiting(steps: list[Step], width: int) -> Iterator[str]:
+def waiting(steps: list[TimelineStep], width: int) -> Iterator[str]:
     """A paragraph for each node: its state, height and running timers after ``steps``."""
     yield f"The honest nodes and their timers at {_time(steps[-1].at_us)}:"
     lanes = defaultdict(list)
@@ -149,7 +149,7 @@ def waiting(steps: list[Step], width: int) -> Iterator[str]:
         yield f"{len(lanes) - MAX_LANES} more nodes are left out."
 
 
-def _pending(steps: list[Step]) -> list[str]:
+def _pending(steps: list[TimelineStep]) -> list[str]:
     """Describe the timers that are running after the steps of one node."""
     timers: dict[str, str] = {}
     for step in steps:

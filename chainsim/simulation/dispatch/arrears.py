@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from nodes.block import Block
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
@@ -38,7 +38,7 @@ _TYPES: Final = (
 class _Delivery(NamedTuple):
     """Securities that are to leave a free balance."""
 
-    step: Step
+    step: DispatchStep
     holding: Holding
     face: int
     day: datetime.date
@@ -58,17 +58,17 @@ class Arrears:
         self._closed = genesis.closed
         self._today = self._yesterday = datetime.date.min
         self._proposals: Final[dict[str, tx.DvpPropose]] = {}
-        self._open: Final[dict[Step | str, _Delivery]] = {}
+        self._open: Final[dict[DispatchStep | str, _Delivery]] = {}
         """By the step that takes the securities, or by the id of a matched trade."""
         self._ended: Final[dict[Holding, Counter[datetime.date]]] = defaultdict(Counter)
         """The face value that was delivered or called off, by the day on which it was due."""
-        self._draw_days: Final[dict[Step, datetime.date]] = {}
+        self._draw_days: Final[dict[DispatchStep, datetime.date]] = {}
         self._pledged: Final[dict[str, set[Holding]]] = defaultdict(set)
         """The holdings against which each bank has drawn."""
-        self._owed_until: Final[dict[Step, datetime.date]] = {}
+        self._owed_until: Final[dict[DispatchStep, datetime.date]] = {}
         """For each draw and repayment: the last day whose deliveries its plan takes as made."""
 
-    def on_due(self, step: Step) -> None:
+    def on_due(self, step: DispatchStep) -> None:
         plan = step.plan
         if plan.expect_code not in ("", OK):
             return
@@ -92,7 +92,7 @@ class Arrears:
             case tx.CreditRepay() if plan.ordering == "day-end":
                 self._owed_until[step] = self._today
 
-    def _on_agreement(self, step: Step, trade: tx.DvpPropose) -> None:
+    def _on_agreement(self, step: DispatchStep, trade: tx.DvpPropose) -> None:
         leg = trade.delivery
         delivery = _Delivery(step, (leg.source, leg.amount.asset), leg.amount.amount, self._today)
         if step.plan.type == "DVP_MATCH":
@@ -101,16 +101,16 @@ class Arrears:
         elif step.place is not None:  # an acceptance reserves the securities at once
             self._enter(step, delivery)
 
-    def _enter(self, key: Step | str, delivery: _Delivery) -> None:
+    def _enter(self, key: DispatchStep | str, delivery: _Delivery) -> None:
         if delivery.holding[1] not in self._currencies:
             self._open[key] = delivery
 
-    def _end(self, key: Step | str) -> None:
+    def _end(self, key: DispatchStep | str) -> None:
         delivery = self._open.pop(key, None)
         if delivery and delivery.day > datetime.date.min:  # no draw precedes the first day
             self._ended[delivery.holding][delivery.day] += delivery.face
 
-    def on_success(self, step: Step) -> None:
+    def on_success(self, step: DispatchStep) -> None:
         """Note that the ledger has executed a step."""
         self._end(step)
 
@@ -121,7 +121,7 @@ class Arrears:
                 if name == "dvp" and receipt.type != "DVP_MATCH":
                     self._end(value)
 
-    def operation(self, step: Step) -> bytes | None:
+    def operation(self, step: DispatchStep) -> bytes | None:
         """The transaction of a draw or repayment for what is owed now; None for other steps."""
         if step not in self._owed_until:
             return None
@@ -147,7 +147,7 @@ class Arrears:
         ended = self._ended[holding].items()
         return sum(face for due, face in ended if payment_day(due, self._closed) == day)
 
-    def _owed(self, step: Step) -> dict[Holding, int]:
+    def _owed(self, step: DispatchStep) -> dict[Holding, int]:
         """The overdue face value of each holding that the step's bank pledges."""
         owed: dict[Holding, int] = defaultdict(int)
         pledged, last_day = self._pledged[step.plan.party], self._owed_until[step]

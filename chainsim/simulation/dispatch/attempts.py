@@ -17,7 +17,7 @@ from chainsim.simulation.dispatch.interface import (
     Netted,
 )
 from chainsim.simulation.dispatch.resending import Resending
-from chainsim.simulation.dispatch.steps import CleanUp, Queues, Sender, Step
+from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Queues, Sender
 from chainsim.simulation.dispatch.waiting import Waiting
 from consensus.types import Digest, NodeId
 from nodes.block import Block
@@ -39,7 +39,7 @@ class Attempts:
         arrears: Arrears | None,
         answer_us: int,
         effects: list[Effect],
-        on_done: Callable[[int, Step], None],
+        on_done: Callable[[int, DispatchStep], None],
     ) -> None:
         """``answer_us`` is the time that a reply may take. Alarms are appended to ``effects``.
         ``on_done`` gets the time and each finished step, before later steps stop waiting for it."""
@@ -52,14 +52,14 @@ class Attempts:
         self._arrears: Final = arrears
         self._answer_us: Final = answer_us
         self._effects: Final = effects
-        self._unexecuted: Final[dict[Digest, Step]] = {}
+        self._unexecuted: Final[dict[Digest, DispatchStep]] = {}
         """The requests that ``senders`` have signed, and that no block contains yet."""
-        self.unfunded: Final[set[Step]] = set()
+        self.unfunded: Final[set[DispatchStep]] = set()
         """The held steps that were refused for lack of funds, and don't have them yet."""
         self.doubts_receipts = False
         """If so, a bid counts only once a block shows it."""
 
-    def begin(self, now_us: int, step: Step) -> None:
+    def begin(self, now_us: int, step: DispatchStep) -> None:
         """Mark a step as sent, with the operation that fits the ledger now."""
         step.operation = self._operation(step)
         step.state = "sent"
@@ -68,11 +68,11 @@ class Attempts:
             self._resending.unwatch(step)
             step.answer = step.receipt = None
 
-    def on_signed(self, digest: Digest, step: Step) -> None:
+    def on_signed(self, digest: Digest, step: DispatchStep) -> None:
         """Note the digest by which a block will name a step's request."""
         self._unexecuted[digest] = step
 
-    def _operation(self, step: Step) -> bytes:
+    def _operation(self, step: DispatchStep) -> bytes:
         if step.plan.verb:  # Its close follows its bid, so there is nothing to fit.
             return step.plan.operation
         if self._arrears and (operation := self._arrears.operation(step)):
@@ -107,7 +107,7 @@ class Attempts:
             self._funds.timeline.enter_payments(netted.positions, netted.settled)
             self._release_credited(now_us)
 
-    def _on_executed(self, now_us: int, step: Step, code: str) -> None:
+    def _on_executed(self, now_us: int, step: DispatchStep, code: str) -> None:
         step.executed_us = self._senders[step.client].served_us = now_us
         if step.place is not None and self._waiting.is_disturbed and step.state == "sent":
             self._resending.watch(step, code)
@@ -127,12 +127,12 @@ class Attempts:
                 self._hold_unfunded(now_us, parked)
             self._release_displaced(now_us, account)
 
-    def is_early(self, step: Step, code: str) -> bool:
+    def is_early(self, step: DispatchStep, code: str) -> bool:
         """Whether a real client reports a deferred step's success before the block is seen. Refused
         steps depend on that block, so the result is taken from it."""
         return code == OK and step.executed_us < step.sent_us and self._resending.was_deferred(step)
 
-    def on_result(self, now_us: int, answered: Step, code: str) -> None:
+    def on_result(self, now_us: int, answered: DispatchStep, code: str) -> None:
         """Mark a step as done, or keep it for resending if its refusal may not last."""
         if answered.state != "sent":  # the ledger showed its result before its client got it
             return
@@ -144,7 +144,7 @@ class Attempts:
             self.finish(now_us, answered)
         self._waiting.review_closings()
 
-    def finish(self, now_us: int, ended: Step) -> None:
+    def finish(self, now_us: int, ended: DispatchStep) -> None:
         """Mark a step as done, and also the parked steps that have nothing left to wait for."""
         undecided = [ended]
         for step in undecided:
@@ -159,7 +159,7 @@ class Attempts:
             for (account, _), _ in step.debits if step.last_absent else ():
                 self._release_displaced(now_us, account)
 
-    def _keep_refused(self, now_us: int, step: Step) -> bool:
+    def _keep_refused(self, now_us: int, step: DispatchStep) -> bool:
         """Hold or park a refused step for another attempt; return False if it gets none."""
         if isinstance(step, CleanUp):  # its verb decides what follows
             return False
@@ -179,17 +179,17 @@ class Attempts:
         self._waiting.defer(now_us, step, "")
         return True
 
-    def _hold_unfunded(self, now_us: int, step: Step) -> None:
+    def _hold_unfunded(self, now_us: int, step: DispatchStep) -> None:
         self.unfunded.add(step)
         self._waiting.hold(step)
         self._waiting.defer(now_us, step, "")
 
-    def is_funded(self, step: Step) -> bool:
+    def is_funded(self, step: DispatchStep) -> bool:
         """Whether the funds that a step lacked have arrived, from steps planned before it."""
         funds, is_credited = self._funds, step in self._resending.credited
         return is_credited and funds.can_pay(step) and funds.covers_as_planned(step)
 
-    def _is_displaced(self, step: Step) -> bool:
+    def _is_displaced(self, step: DispatchStep) -> bool:
         """Whether steps that overtook a step have spent the funds that it has by the plan."""
         funds = self._funds
         return bool(step.last_absent) and not funds.can_pay(step) and funds.covers_as_planned(step)

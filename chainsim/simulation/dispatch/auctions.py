@@ -7,7 +7,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.codes import OK
@@ -23,16 +23,16 @@ class Auctions:
     def __init__(self, genesis: Genesis, answer_us: int) -> None:
         self.books: Final = Books(genesis)
         self._answer_us: Final = answer_us
-        self._steps: Final[dict[str, list[tuple[Step, tx.Body]]]] = defaultdict(list)
+        self._steps: Final[dict[str, list[tuple[DispatchStep, tx.Body]]]] = defaultdict(list)
         """By auction: the bids and closes that are due, unless they expect a refusal."""
 
-    def on_due(self, step: Step) -> None:
+    def on_due(self, step: DispatchStep) -> None:
         if step.plan.type in BIDS or step.plan.type == "AUCTION_CLOSE":
             body = step.intended_body()
             if isinstance(body, tx.Bid | tx.BidCommit | tx.BidReveal | tx.AuctionClose):
                 self._steps[body.auction].append((step, body))
 
-    def operation(self, step: Step) -> bytes:
+    def operation(self, step: DispatchStep) -> bytes:
         """A step's transaction. That of a close or an allotment follows from the ledger."""
         plan = step.plan
         stated = step.intended_body() if plan.type in _DECISIONS else None

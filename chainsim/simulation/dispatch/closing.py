@@ -15,7 +15,7 @@ from collections import defaultdict
 from collections.abc import Collection, Mapping
 from typing import Final, Literal
 
-from chainsim.simulation.dispatch.steps import Probe, Sender, Step
+from chainsim.simulation.dispatch.steps import DispatchStep, Probe, Sender
 from consensus.types import NodeId
 from nodes.ledger import transactions as tx
 
@@ -23,7 +23,7 @@ CLOSES: Final = ("AUCTION_CLOSE", "OFFER_CLOSE")
 _BIDS: Final = ("BID", "BID_COMMIT", "BID_REVEAL", "SUBSCRIBE", "TENDER")
 
 
-def _sale(step: Step) -> tuple[str, str] | None:
+def _sale(step: DispatchStep) -> tuple[str, str] | None:
     """The kind and id of the sale that a step bids in or closes. A cancellation needs no bids."""
     match body := step.intended_body():
         case tx.Bid() | tx.BidCommit() | tx.BidReveal() | tx.AuctionClose():
@@ -33,7 +33,7 @@ def _sale(step: Step) -> tuple[str, str] | None:
     return None
 
 
-def _bids_before(close: Step, senders: Mapping[NodeId, Sender]) -> list[Step]:
+def _bids_before(close: DispatchStep, senders: Mapping[NodeId, Sender]) -> list[DispatchStep]:
     """The unfinished bids of a sale that are planned before its close, in the plan's order."""
     if (sale := _sale(close)) is None:
         return []
@@ -45,8 +45,8 @@ def _bids_before(close: Step, senders: Mapping[NodeId, Sender]) -> list[Step]:
 class Closing:
     """A close that is due, and the probes that decide when it is sent."""
 
-    def __init__(self, close: Step, senders: Mapping[NodeId, Sender]) -> None:
-        self._bids: Final[dict[NodeId, list[Step]]] = defaultdict(list)
+    def __init__(self, close: DispatchStep, senders: Mapping[NodeId, Sender]) -> None:
+        self._bids: Final[dict[NodeId, list[DispatchStep]]] = defaultdict(list)
         for bid in _bids_before(close, senders):
             self._bids[bid.client].append(bid)
         self._active = dict.fromkeys(self._bids)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import OrderedDict
 from typing import Final
 
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 
 
 class DayEnd:
@@ -16,18 +16,18 @@ class DayEnd:
     """
 
     def __init__(self) -> None:
-        self.unordered: Final[OrderedDict[Step, None]] = OrderedDict()
+        self.unordered: Final[OrderedDict[DispatchStep, None]] = OrderedDict()
         """The steps without an order that await their results, oldest first."""
-        self.waiting: Final[OrderedDict[Step, None]] = OrderedDict()
+        self.waiting: Final[OrderedDict[DispatchStep, None]] = OrderedDict()
 
-    def must_wait(self, now_us: int, step: Step) -> bool:
+    def must_wait(self, now_us: int, step: DispatchStep) -> bool:
         """Whether a step still waits for a straggler."""
         if now_us >= step.plan.cut_off_us:
             return False
         oldest = next(iter(self.unordered), None)
         return step.would_overtake() or (oldest is not None and oldest.index < step.index)
 
-    def released(self, now_us: int) -> list[Step]:
+    def released(self, now_us: int) -> list[DispatchStep]:
         """Remove and return the steps whose stragglers have ended, or whose cut-off has come."""
         steps = []
         while self.waiting and not self.must_wait(now_us, next(iter(self.waiting))):

@@ -30,7 +30,7 @@ from chainsim.simulation.dispatch.newcomers import Newcomers
 from chainsim.simulation.dispatch.patience import Patience
 from chainsim.simulation.dispatch.permissions import Permissions
 from chainsim.simulation.dispatch.resending import Resending
-from chainsim.simulation.dispatch.steps import CleanUp, Probe, Queues, Sender, Step
+from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Probe, Queues, Sender
 from chainsim.simulation.dispatch.verbs import Verbs
 from chainsim.simulation.dispatch.waiting import Waiting
 from chainsim.simulation.settings import WorldSettings
@@ -79,7 +79,7 @@ class Dispatcher:
         )
         self._congested_until_us = 0
         """The time by which clients have sent again what the last full block left waiting."""
-        self._withheld: Final[list[Step]] = []
+        self._withheld: Final[list[DispatchStep]] = []
         """The steps that may not overtake a deferred step yet; see ``_waits_for_return``."""
         self._will_examine = self._will_look = False
         """Whether an alarm is already set for ``_examine_next`` and for ``_look``."""
@@ -201,7 +201,7 @@ class Dispatcher:
 
     # Sending
 
-    def _on_due(self, now_us: int, step: Step) -> None:
+    def _on_due(self, now_us: int, step: DispatchStep) -> None:
         if self._arrears:
             self._arrears.on_due(step)
         self._verbs.on_due(now_us, step)
@@ -227,7 +227,7 @@ class Dispatcher:
         if step.state == "held":
             self._effects.append(Held(now_us, step.client, step.index, step.waited_for))
 
-    def _review_unordered(self, now_us: int, step: Step) -> None:
+    def _review_unordered(self, now_us: int, step: DispatchStep) -> None:
         """Send or drop a verb's step that has no order, unless it must still wait."""
         if step not in self._verbs.held or self._verbs.awaited(now_us, step):
             return
@@ -252,7 +252,7 @@ class Dispatcher:
             if sender.backlog:
                 self._waiting.unexamined.extend(sender.next_of_backlog())
 
-    def _sendable(self, now_us: int, step: Step, sender: Sender) -> Step | None:
+    def _sendable(self, now_us: int, step: DispatchStep, sender: Sender) -> DispatchStep | None:
         """Return a held step if it may be sent now, or the probe that must precede it. A step that
         must wait is queued behind whatever blocks it."""
         absent = step.client if sender.is_absent else self._newcomers.awaited.get(step, "")
@@ -301,13 +301,13 @@ class Dispatcher:
             is_free = move == "close"
         return step if is_free and not sender.wait_for_room(step) else None
 
-    def _may_overlap(self, step: Step) -> bool:
+    def _may_overlap(self, step: DispatchStep) -> bool:
         """Whether a step can do without the money that recent steps may bring."""
         if step in self._attempts.unfunded:
             return False
         return not (step.place and step.place.needs_funds) or self._funds.covers(step)
 
-    def _waits_for_return(self, now_us: int, step: Step) -> bool:
+    def _waits_for_return(self, now_us: int, step: DispatchStep) -> bool:
         """Whether a step must not overtake deferred steps yet. A client that is offline would send
         it on its return, in a race with those that return too; and one that has just come back
         gives them time. A step waits for only one such period, however often its client returns."""
@@ -337,7 +337,7 @@ class Dispatcher:
             self._effects.append(Alarm(closing.review_us, "extension"))
         return True
 
-    def _send(self, now_us: int, step: Step) -> None:
+    def _send(self, now_us: int, step: DispatchStep) -> None:
         client, plan = step.client, step.plan
         ticket = self._tickets[client] = self._tickets[client] + 1
         self._attempts.begin(now_us, step)
@@ -387,7 +387,7 @@ class Dispatcher:
         if sender.backlog:
             self._waiting.unexamined.extend(sender.next_of_backlog())
 
-    def _on_probed(self, now_us: int, probe: Step, code: str) -> None:
+    def _on_probed(self, now_us: int, probe: DispatchStep, code: str) -> None:
         """If the network serves, go on without the dealers that it has passed over. If not, extend
         the sale by the time in which clients send their requests again."""
         closings = self._waiting.closings.values()

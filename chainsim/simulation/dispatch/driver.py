@@ -22,7 +22,7 @@ from chainsim.simulation.dispatch.interface import (
     Submit,
     Withheld,
 )
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.trace.availability import Availability
 from chainsim.trace.recorder import Recorder
@@ -79,7 +79,7 @@ class DispatchDriver:
         self._block_limit: Callable[[Batch], str] = lambda _batch: ""
         self._on_withheld: Callable[[int, NodeId], None] = lambda _now_us, _client: None
         self._planned = self._height = 0
-        self.on_due: Callable[[int, Step], None] = lambda _now_us, _step: None
+        self.on_due: Callable[[int, DispatchStep], None] = lambda _now_us, _step: None
         """Called before the dispatcher sees a step, to start the nodes that the step needs."""
         self.on_verb: Callable[[VerbRun], None] = lambda _run: None
         """Called when a verb has begun or ended, or its clean-up has."""
@@ -115,7 +115,7 @@ class DispatchDriver:
         self._censored = censored
         availability.subscribe(recorder, self._on_record)
 
-    def add(self, step: Step) -> None:
+    def add(self, step: DispatchStep) -> None:
         """Schedule a planned transaction. Steps that may wait must be added in the plan's order."""
         self._planned += 1
         self._world.scheduler.push_far(step.plan.at_us, self._on_due, step)
@@ -156,7 +156,7 @@ class DispatchDriver:
     def _on_epoch(self, record: Reached) -> None:
         self.handle(EpochEntered(record.at_us, record.node, record.sequence))
 
-    def _on_due(self, now_us: int, event_id: int, step: Step) -> None:
+    def _on_due(self, now_us: int, event_id: int, step: DispatchStep) -> None:
         self._world.scheduler.bring_near(event_id)
         self._planned -= 1
         if not self._world.closed:

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.dispatch.timeline import Timeline
 from nodes.block import Block
 from nodes.ledger.genesis import OpeningBalance
@@ -27,14 +27,14 @@ class Funds:
         """The total debits of all steps that have become due."""
         self._ended: Final[Counter[Holding]] = Counter()
         """The part of ``_due`` that the ledger has booked, or that it never will."""
-        self._totals: Final[dict[Step, list[int]]] = {}
+        self._totals: Final[dict[DispatchStep, list[int]]] = {}
         """For each debit of a step that has not ended: ``_due`` up to and including that debit."""
         self.timeline: Final = Timeline(self._free)
         for balance in opening:
             if balance.partition == "free":
                 self._free[balance.account, balance.asset] += balance.amount
 
-    def on_due(self, step: Step) -> None:
+    def on_due(self, step: DispatchStep) -> None:
         for holding, amount in step.debits:
             self._due[holding] += amount
             self._totals.setdefault(step, []).append(self._due[holding])
@@ -49,13 +49,13 @@ class Funds:
         for holding, amount in free.items():
             self._free[holding] = amount
 
-    def on_ended(self, step: Step) -> None:
+    def on_ended(self, step: DispatchStep) -> None:
         """Note that a block contains the step's success, or that the step is done."""
         if self._totals.pop(step, None):
             for holding, amount in step.debits:
                 self._ended[holding] += amount
 
-    def can_pay(self, step: Step) -> bool:
+    def can_pay(self, step: DispatchStep) -> bool:
         """Whether the ledger would find a step's funds now."""
         return all(self._free[holding] >= amount for holding, amount in step.debits)
 
@@ -63,12 +63,12 @@ class Funds:
         """Whether an account has an amount free now."""
         return self._free[need.account, need.asset] >= need.amount
 
-    def covers_as_planned(self, step: Step) -> bool:
+    def covers_as_planned(self, step: DispatchStep) -> bool:
         """Whether the money of the steps that are planned before a step suffices for it."""
         balance_before = self.timeline.balance_before
         return all(balance_before(holding, step.index) >= amount for holding, amount in step.debits)
 
-    def covers(self, step: Step) -> bool:
+    def covers(self, step: DispatchStep) -> bool:
         """Whether a step has its funds, in whatever order it and the earlier steps execute."""
         return all(
             self._free[holding] >= max(amount, total - self._ended[holding])

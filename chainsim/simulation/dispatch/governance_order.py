@@ -14,7 +14,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import Final
 
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from nodes.ledger.transactions import AccountOpen, PartyRegister
 from scenarios.plan.order import body_of
@@ -27,7 +27,7 @@ class GovernanceOrder:
     def __init__(self) -> None:
         self._by_subject: Final[dict[str, list[VerbRun]]] = defaultdict(list)
         self._of_seats: Final[list[VerbRun]] = []
-        self._registrations: Final[dict[str, dict[Step, None]]] = defaultdict(dict)
+        self._registrations: Final[dict[str, dict[DispatchStep, None]]] = defaultdict(dict)
         """By party: the steps outside verbs that register it, or open an account for it."""
 
     def enter(self, run: VerbRun) -> None:
@@ -53,17 +53,17 @@ class GovernanceOrder:
                 runs.remove(run)
         run.prerequisites.clear()
 
-    def on_due(self, step: Step) -> None:
+    def on_due(self, step: DispatchStep) -> None:
         """Note a step outside verbs."""
         if party := _party_served(step):
             self._registrations[party][step] = None
 
-    def on_done(self, step: Step) -> None:
+    def on_done(self, step: DispatchStep) -> None:
         """Forget a step outside verbs."""
         if party := _party_served(step):
             self._registrations[party].pop(step, None)
 
-    def unfinished_before(self, run: VerbRun, *, may_pass: bool = False) -> Iterator[Step]:
+    def unfinished_before(self, run: VerbRun, *, may_pass: bool = False) -> Iterator[DispatchStep]:
         """Yield the steps for whose end a verb's first step still waits. With ``may_pass``, it
         doesn't wait for the admission of another party that lacks its registration or licence."""
         for step in run.registrations:
@@ -109,7 +109,7 @@ def _replaces(verb: PlannedVerb, earlier: PlannedVerb) -> bool:
     return str(verb.spec) == str(earlier.spec) and verb.owner != earlier.owner
 
 
-def _party_served(step: Step) -> str:
+def _party_served(step: DispatchStep) -> str:
     """The party that a step registers, or opens an account for; empty for any other step."""
     if step.plan.type not in ("PARTY_REGISTER", "ACCOUNT_OPEN"):
         return ""

@@ -7,7 +7,7 @@ from typing import Literal
 
 import msgspec
 
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.trace import records
 from consensus.types import Digest, NodeId
@@ -30,7 +30,7 @@ class Due(msgspec.Struct, frozen=True, gc=False):
     """The planned time of a step has come. Steps must become due in the order of the plan."""
 
     at_us: int
-    step: Step
+    step: DispatchStep
 
 
 class Conditions(msgspec.Struct, frozen=True):
@@ -83,7 +83,7 @@ class Alarm(msgspec.Struct, frozen=True):
 
     at_us: int
     timer: Timer
-    step: Step | None = None
+    step: DispatchStep | None = None
 
 
 class Submit(msgspec.Struct, frozen=True, gc=False):

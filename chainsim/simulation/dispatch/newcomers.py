@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from scenarios.verbs.register import Register
 
 
@@ -17,10 +17,10 @@ class Newcomers:
 
     def __init__(self, register: Register) -> None:
         self._register: Final = register
-        self.awaited: Final[dict[Step, str]] = {}
+        self.awaited: Final[dict[DispatchStep, str]] = {}
         """The party for whose registration each step waits."""
 
-    def wait(self, step: Step) -> str:
+    def wait(self, step: DispatchStep) -> str:
         """Make a step wait for a signer that is not registered; return that party, if any."""
         if step.plan.verb:
             return ""
@@ -30,7 +30,7 @@ class Newcomers:
                 return party
         return ""
 
-    def released(self) -> list[Step]:
+    def released(self) -> list[DispatchStep]:
         """Remove and return the steps whose signer is registered by now."""
         released = [step for step, it in self.awaited.items() if self._register.has_party(it)]
         for step in released:

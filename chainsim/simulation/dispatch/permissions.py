@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from consensus.limits import MAX_COSIGNATURES
 from consensus.types import FaultBound, NodeId, Quorum, Sequence
 from nodes.block import Block
@@ -14,7 +14,7 @@ from nodes.ledger.values.receipts import EPOCH_END, VALIDATOR_REMOVAL
 from scenarios.verbs.register import REGISTERED_TYPES, Register
 
 
-def changes_seats(step: Step) -> bool:
+def changes_seats(step: DispatchStep) -> bool:
     """Whether a step is the transaction with which ``admit`` or ``expel`` orders its change."""
     return step.plan.verb is not None and step.plan.type == "VALIDATOR_UPDATE"
 
@@ -81,7 +81,7 @@ class Permissions:
                 has_changes = True
         return has_changes
 
-    def cosigners(self, step: Step) -> tuple[str, ...]:
+    def cosigners(self, step: DispatchStep) -> tuple[str, ...]:
         """The co-signers of a step. Of a verb's candidates, those sign that have a seat now."""
         if not changes_seats(step):
             return step.plan.cosigners

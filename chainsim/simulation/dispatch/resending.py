@@ -14,7 +14,7 @@ from itertools import takewhile
 from operator import attrgetter
 from typing import Final
 
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from nodes.ledger.values.codes import E_FUNDS, E_PAUSED, OK
 from scenarios.plan import remedies
 from scenarios.plan.remedies import Key
@@ -28,15 +28,15 @@ class _Index:
     """A set of steps that can be looked up by key, in the order of the plan."""
 
     def __init__(self) -> None:
-        self.keys: Final[dict[Step, list[Key]]] = {}
-        self.steps: Final[dict[Key, list[Step]]] = defaultdict(list)
+        self.keys: Final[dict[DispatchStep, list[Key]]] = {}
+        self.steps: Final[dict[Key, list[DispatchStep]]] = defaultdict(list)
 
-    def add(self, step: Step, keys: list[Key]) -> None:
+    def add(self, step: DispatchStep, keys: list[Key]) -> None:
         self.keys[step] = keys
         for key in keys:
             insort(self.steps[key], step, key=_INDEX)
 
-    def remove(self, step: Step) -> list[Key]:
+    def remove(self, step: DispatchStep) -> list[Key]:
         """Remove a step if it is a member, and return its keys."""
         keys = self.keys.pop(step, [])
         for key in keys:
@@ -53,11 +53,11 @@ class Resending:
         """The steps that have been deferred and are not done, by the keys that they provide."""
         self._parked: Final = _Index()
         """The parked steps, by the keys that they lack."""
-        self._succeeded: Final[dict[Key, list[Step]]] = defaultdict(list)
+        self._succeeded: Final[dict[Key, list[DispatchStep]]] = defaultdict(list)
         """The deferred steps that have succeeded, in order of time."""
         self._uncredited: Final = _Index()
         """The steps that lacked funds and have not been credited since, by their accounts."""
-        self.credited: Final[set[Step]] = set()
+        self.credited: Final[set[DispatchStep]] = set()
         self._displaced: Final = _Index()
         """The parked steps whose funds have come, but were spent by steps that overtook them."""
 
@@ -71,18 +71,18 @@ class Resending:
         """Whether any unfinished step is or was deferred."""
         return bool(self._open.keys)
 
-    def was_deferred(self, step: Step) -> bool:
+    def was_deferred(self, step: DispatchStep) -> bool:
         """Whether an unfinished step is or was deferred, so that refused steps may wait for it."""
         return step in self._open.keys
 
-    def on_deferred(self, step: Step) -> bool:
+    def on_deferred(self, step: DispatchStep) -> bool:
         """Note a deferred step; return whether it is deferred for the first time."""
         is_first = not self.was_deferred(step)
         if is_first:
             self._open.add(step, [*remedies.provided(step.plan, step.place), _ANY])
         return is_first
 
-    def remedy(self, refused: Step) -> Step | None:
+    def remedy(self, refused: DispatchStep) -> DispatchStep | None:
         """Return a related step that succeeded in the block of the refusal or later. Failing that,
         return one that may still succeed, and park ``refused``. None: the refusal is final."""
         has_deferred = self._open.keys or self._succeeded
@@ -97,7 +97,7 @@ class Resending:
                     return step
         return self._park(refused, keys)
 
-    def awaited_before(self, step: Step, *, is_covered: bool) -> Step | None:
+    def awaited_before(self, step: DispatchStep, *, is_covered: bool) -> DispatchStep | None:
         """For a step that gets only one attempt: an earlier deferred step that may bring its funds,
         unless it ``is_covered``, or that may lift a freeze or a pause."""
         keys = remedies.lacked(step.plan, step.place, E_PAUSED if is_covered else E_FUNDS)
@@ -111,7 +111,7 @@ class Resending:
                     return earlier
         return None
 
-    def watch(self, refused: Step, code: str) -> bool:
+    def watch(self, refused: DispatchStep, code: str) -> bool:
         """Look out for credits if a step lacked funds and may be repeated; return whether so."""
         if code not in remedies.UNFUNDED or not remedies.may_be_repeated(refused.plan, code):
             return False
@@ -119,11 +119,11 @@ class Resending:
             self._uncredited.add(refused, _accounts(refused, code))
         return True
 
-    def unwatch(self, step: Step) -> None:
+    def unwatch(self, step: DispatchStep) -> None:
         self._uncredited.remove(step)
         self.credited.discard(step)
 
-    def on_credit(self, account: str, position: int) -> list[Step]:
+    def on_credit(self, account: str, position: int) -> list[DispatchStep]:
         """Note money that belongs at a position of the plan; release the parked steps it is for."""
         steps = self._uncredited.steps.get(("account", account), [])
         later = steps[bisect_right(steps, position, key=_INDEX) :]
@@ -132,19 +132,21 @@ class Resending:
             self._uncredited.remove(step)
         return [step for step in reversed(later) if self._parked.remove(step)][::-1]
 
-    def park_unfunded(self, refused: Step) -> Step | None:
+    def park_unfunded(self, refused: DispatchStep) -> DispatchStep | None:
         """Park a step until it is credited anew, and return an earlier deferred step that may
         bring that about. None: there is no such step, so the refusal is final."""
         self.credited.discard(refused)
         self.watch(refused, refused.code)
         return self._park(refused, [*_accounts(refused, refused.code), _ANY])
 
-    def park_displaced(self, refused: Step) -> None:
+    def park_displaced(self, refused: DispatchStep) -> None:
         """Park a step that has its funds by the plan until any money replaces them."""
         self.unwatch(refused)
         self._displaced.add(refused, _accounts(refused, refused.code))
 
-    def release_displaced(self, account: str, can_pay: Callable[[Step], bool]) -> list[Step]:
+    def release_displaced(
+        self, account: str, can_pay: Callable[[DispatchStep], bool]
+    ) -> list[DispatchStep]:
         """Release the first displaced step of an account, if it can pay now."""
         steps = self._displaced.steps.get(("account", account), [])
         released = [step for step in steps[:1] if can_pay(step)]
@@ -153,17 +155,17 @@ class Resending:
             self.credited.add(step)
         return released
 
-    def _park(self, refused: Step, keys: list[Key]) -> Step | None:
+    def _park(self, refused: DispatchStep, keys: list[Key]) -> DispatchStep | None:
         for steps in map(self._open.steps.get, keys):
             if steps and steps[0].index < refused.index:
                 self._parked.add(refused, keys)
                 return steps[0]
         return None
 
-    def on_done(self, step: Step) -> list[Step]:
+    def on_done(self, step: DispatchStep) -> list[DispatchStep]:
         """Release and return the parked steps whose ``remedy`` must be looked up again."""
         self.unwatch(step)
-        found: set[Step] = set()
+        found: set[DispatchStep] = set()
         for key in self._open.remove(step):
             parked, others = self._parked.steps[key], self._open.steps[key]
             end = len(parked)
@@ -178,7 +180,7 @@ class Resending:
         return released
 
 
-def _accounts(refused: Step, code: str) -> list[Key]:
+def _accounts(refused: DispatchStep, code: str) -> list[Key]:
     """The keys of the accounts in which a step may have lacked funds."""
     keys = remedies.lacked(refused.plan, refused.place, code)
     return [key for key in dict.fromkeys(keys) if key[0] == "account"]

@@ -12,7 +12,7 @@ from typing import Final
 
 from chainsim.simulation.dispatch.interface import Alarm, Effect
 from chainsim.simulation.dispatch.permissions import Permissions
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from consensus.types import NodeId, Sequence, quorum_size
 from nodes.ledger.governance.validators import FEWEST
@@ -36,7 +36,7 @@ class SeatChanges:
         self._on_decided: Final = on_decided
         self.pending: Final[dict[VerbRun, int | None]] = {}
         """The verbs, each with the time since when it waits only for its node to catch up."""
-        self.queued: Final[dict[Step, None]] = {}
+        self.queued: Final[dict[DispatchStep, None]] = {}
         """The held changes of seats, which the next review examines again."""
         self._probes: Final[set[tuple[NodeId, int]]] = set()
         self._entered: Final[dict[NodeId, Sequence]] = {}
@@ -45,7 +45,7 @@ class SeatChanges:
     def begin(self, now_us: int, run: VerbRun) -> None:
         """Follow a verb whose last transaction has succeeded."""
         last = run.steps[-1]
-        run.taking_effect = Step(last.client, last.plan, last.index)
+        run.taking_effect = DispatchStep(last.client, last.plan, last.index)
         self.pending[run] = None
         self.review(now_us)
 
@@ -60,12 +60,12 @@ class SeatChanges:
             if seat:
                 self._decide(now_us, run, seat)
 
-    def queue(self, now_us: int, step: Step) -> None:
+    def queue(self, now_us: int, step: DispatchStep) -> None:
         """Keep a change of seats until the ledger can take another."""
         self.queued[step] = None
         self._ask_for_block(now_us, step)
 
-    def _ask_for_block(self, now_us: int, step: Step) -> None:
+    def _ask_for_block(self, now_us: int, step: DispatchStep) -> None:
         """An idle network makes no block, so a revoked firm would keep its seat indefinitely."""
         probe = step.client, self._permissions.ordered_us
         if self._permissions.awaits_block and probe not in self._probes:

@@ -18,7 +18,7 @@ from scenarios.plan.probe import PROBE
 from scenarios.workload.base import Submission
 
 
-class Step:
+class DispatchStep:
     """One planned submission, and its state on the way from planned to done."""
 
     __slots__ = (
@@ -65,7 +65,7 @@ class Step:
         self.joined: tuple[tuple[Queue, int, int], ...] = ()
         """Likewise, the queues in which others wait for it."""
         self.waits_in: Queue | None = None
-        self.followers: dict[Step, None] | None = None
+        self.followers: dict[DispatchStep, None] | None = None
         """The steps of verbs that wait for this one even while it is deferred."""
         self.sent_us = self.executed_us = self.ended_us = 0
         """When the step was last handed to its client, executed, and done; 0 if it wasn't."""
@@ -92,7 +92,7 @@ class Step:
         is_meant = self.place is not None and self.plan.expect_code in ("", OK)
         return body_of(self.plan) if is_meant else None
 
-    def wait_in_deal(self) -> Step | None:
+    def wait_in_deal(self) -> DispatchStep | None:
         """Wait for an earlier step of the same trade, payment or bid; return that step, if any."""
         return self.deal and self.deal[0].wait(self, self.deal[1])
 
@@ -107,13 +107,13 @@ class Step:
         """Whether a step of an earlier round, or an earlier one on its accounts, is deferred."""
         return any(queue.has_deferred_below(rank) for queue, rank, _ in self.queues)
 
-    def step_aside(self) -> list[Step]:
+    def step_aside(self) -> list[DispatchStep]:
         """Note that this step is now deferred; return the steps that may stop waiting."""
         for queue, rank, _ in self.joined:
             queue.defer(self, rank)
         return self.leave_queues()
 
-    def leave_queues(self) -> list[Step]:
+    def leave_queues(self) -> list[DispatchStep]:
         """Return the steps that may stop waiting, now that this step is done or deferred."""
         found = self.deal[0].released() if self.deal else []
         for queue, _, _ in self.joined:
@@ -124,7 +124,7 @@ class Step:
                 step.waited_for = self.index
         return found
 
-    def rejoin_queues(self) -> list[Step]:
+    def rejoin_queues(self) -> list[DispatchStep]:
         """Make later steps wait for this step again; return the deferred steps of its trade."""
         for queue, rank, _ in self.joined:
             queue.join(self, rank)
@@ -134,17 +134,17 @@ class Step:
         return self.deal[0].released()
 
 
-class Probe(Step):
+class Probe(DispatchStep):
     """A NOOP with which a central bank tests the network before it closes a sale, or with which a
     verb gets the block that a change of seats needs."""
 
     __slots__ = ()
 
-    def __init__(self, now_us: int, close: Step) -> None:
+    def __init__(self, now_us: int, close: DispatchStep) -> None:
         super().__init__(close.client, Submission(now_us, close.plan.party, "NOOP", PROBE))
 
 
-class CleanUp(Step):
+class CleanUp(DispatchStep):
     """A transaction that releases what a failed verb has reserved or opened.
 
     It is outside the plan. It stands in for the step that failed, and has its position, so that the
@@ -153,11 +153,11 @@ class CleanUp(Step):
 
     __slots__ = ()
 
-    def __init__(self, client: NodeId, plan: Submission, failed: Step) -> None:
+    def __init__(self, client: NodeId, plan: Submission, failed: DispatchStep) -> None:
         super().__init__(client, plan, failed.index, failed.place and Place(0, None))
         self.joined = failed.joined
 
-    def __lt__(self, other: Step) -> bool:
+    def __lt__(self, other: DispatchStep) -> bool:
         return False  # In a queue it ties with the failed step, and either may come first.
 
     __gt__ = __lt__
@@ -174,14 +174,14 @@ class Queue:
     def __init__(self, *, is_deal: bool = False) -> None:
         """If ``is_deal``, even a deferred step blocks the next one, until it is refused."""
         self._is_deal: Final = is_deal
-        self._members: Final[list[tuple[int, int, Step]]] = []
-        self._deferred: Final[list[tuple[int, int, Step]]] = []
-        self.waiting: Final[list[tuple[int, int, Step]]] = []
+        self._members: Final[list[tuple[int, int, DispatchStep]]] = []
+        self._deferred: Final[list[tuple[int, int, DispatchStep]]] = []
+        self.waiting: Final[list[tuple[int, int, DispatchStep]]] = []
 
-    def join(self, step: Step, rank: int) -> None:
+    def join(self, step: DispatchStep, rank: int) -> None:
         heappush(self._members, (rank, step.index, step))
 
-    def defer(self, step: Step, rank: int) -> None:
+    def defer(self, step: DispatchStep, rank: int) -> None:
         heappush(self._deferred, (rank, step.index, step))
 
     def has_deferred_below(self, limit: int) -> bool:
@@ -193,7 +193,7 @@ class Queue:
             heappop(deferred)
         return False
 
-    def wait(self, step: Step, limit: int) -> Step | None:
+    def wait(self, step: DispatchStep, limit: int) -> DispatchStep | None:
         """If a step ranks below ``limit``, make ``step`` wait here and return the blocking step."""
         earlier = self._first_below(limit)
         if earlier is not None and step.waits_in is not self:
@@ -201,7 +201,7 @@ class Queue:
             heappush(self.waiting, (limit, step.index, step))
         return earlier
 
-    def released(self) -> list[Step]:
+    def released(self) -> list[DispatchStep]:
         """Remove and return the steps that no longer have to wait in this queue. The queue of a
         trade, payment or bid returns all its waiting steps, so that each is examined again."""
         waiting, found = self.waiting, []
@@ -212,10 +212,10 @@ class Queue:
                 found.append(step)
         return found
 
-    def _first_below(self, limit: int) -> Step | None:
+    def _first_below(self, limit: int) -> DispatchStep | None:
         return self._members[0][2] if self.first() and self._members[0][0] < limit else None
 
-    def first(self) -> Step | None:
+    def first(self) -> DispatchStep | None:
         """The first step that others have to wait for."""
         members = self._members
         while members:
@@ -235,13 +235,13 @@ class Queues:
         self._accounts: Final[dict[str, Queue]] = defaultdict(Queue)
         self._deals: Final[dict[str, Queue]] = defaultdict(lambda: Queue(is_deal=True))
 
-    def first(self) -> Step | None:
+    def first(self) -> DispatchStep | None:
         """The earliest step of the plan that is due, and neither done nor deferred."""
         step = self._rounds.first()
         order = self._orders[ALL_ORDERS].first() if self._orders else None
         return order if order and (step is None or order.index < step.index) else step
 
-    def enter(self, step: Step) -> None:
+    def enter(self, step: DispatchStep) -> None:
         """Add a step that has become due to the queues of its round, accounts and deal."""
         place, at_us = step.place, step.plan.at_us
         assert place is not None
@@ -284,15 +284,15 @@ class Sender:
         self.is_absent = False
         self.served_us = 0
         """When a request of the client was last executed or answered, or it began to wait."""
-        self.steps: Final[dict[Step, None]] = {}
+        self.steps: Final[dict[DispatchStep, None]] = {}
         """The client's steps that are due and unfinished, except those that never wait."""
-        self.backlog: Final[list[tuple[int, Step]]] = []
+        self.backlog: Final[list[tuple[int, DispatchStep]]] = []
         """A heap of the steps that wait for room in the client's queue."""
-        self._unsigned: Final[OrderedDict[int, Step]] = OrderedDict()
+        self._unsigned: Final[OrderedDict[int, DispatchStep]] = OrderedDict()
         """The submissions that the client has not signed yet, by ticket."""
         self._ordered = 0
         """The number of unsigned submissions that take part in the plan's dependency order."""
-        self._signed: Final[dict[int, Step]] = {}
+        self._signed: Final[dict[int, DispatchStep]] = {}
         """The signed submissions without a result, by request number."""
 
     @property
@@ -304,24 +304,24 @@ class Sender:
         """Whether the client's queue has room. Steps with dependencies may fill only half of it."""
         return len(self._unsigned) < self._limit and 2 * self._ordered < self._limit
 
-    def wait_for_room(self, step: Step) -> bool:
+    def wait_for_room(self, step: DispatchStep) -> bool:
         """Keep a step in the backlog if the client's queue has no room for it."""
         if self._has_room():
             return False
         heappush(self.backlog, (step.index, step))
         return True
 
-    def next_of_backlog(self) -> list[Step]:
+    def next_of_backlog(self) -> list[DispatchStep]:
         """Remove and return the first step of the backlog, if there is room for it."""
         return [heappop(self.backlog)[1]] if self._has_room() else []
 
-    def offered(self, ticket: int, step: Step) -> None:
+    def offered(self, ticket: int, step: DispatchStep) -> None:
         if not self.is_waiting:
             self.served_us = step.sent_us
         self._unsigned[ticket] = step
         self._ordered += step.place is not None
 
-    def on_signed(self, number: int) -> Step | None:
+    def on_signed(self, number: int) -> DispatchStep | None:
         """Return the submission that the client has signed under this request number."""
         if not self._unsigned:
             return None
@@ -329,7 +329,7 @@ class Sender:
         self._ordered -= step.place is not None
         return step
 
-    def on_result(self, record: records.Final | records.Refused) -> Step | None:
+    def on_result(self, record: records.Final | records.Refused) -> DispatchStep | None:
         """Remove and return the submission that has a result, or will never get one."""
         self.served_us = record.at_us
         if isinstance(record, records.Refused) and record.ticket in self._unsigned:

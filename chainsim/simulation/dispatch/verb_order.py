@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Final
 
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.dispatch.verb_run import VerbRun
 
 
@@ -16,24 +16,24 @@ class VerbOrder:
     """For each party and commodity, the latest due steps of the verbs that name it."""
 
     def __init__(self) -> None:
-        self._strict: Final[dict[str, dict[VerbRun, Step]]] = defaultdict(dict)
+        self._strict: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
         """By party: the last strict verb."""
-        self._timed: Final[dict[str, dict[VerbRun, Step]]] = defaultdict(dict)
+        self._timed: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
         """By party: the other verbs since then, unless they are over."""
-        self._issues: Final[dict[str, dict[VerbRun, Step]]] = defaultdict(dict)
+        self._issues: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
         """By commodity: its last ordered issue."""
-        self._attestations: Final[dict[str, dict[VerbRun, Step]]] = defaultdict(dict)
+        self._attestations: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
         """By commodity: the last attestation of any verb."""
-        self._payments: Final[dict[tuple[str, str], tuple[VerbRun, Step]]] = {}
+        self._payments: Final[dict[tuple[str, str], tuple[VerbRun, DispatchStep]]] = {}
         """By owner and reference: the first payment, unless it is over."""
 
-    def enter(self, run: VerbRun, step: Step) -> list[tuple[VerbRun, Step]]:
+    def enter(self, run: VerbRun, step: DispatchStep) -> list[tuple[VerbRun, DispatchStep]]:
         """Note that a step is due, and return the steps of other verbs that it follows.
 
         Only steps that are due count. So no verb waits for an offer's settlement on the next day,
         unless it is planned after that.
         """
-        verb, earlier = run.verb, dict[VerbRun, Step]()
+        verb, earlier = run.verb, dict[VerbRun, DispatchStep]()
         if step.plan.type == "VAULT_ATTEST":
             # Each attestation replaces the one before it, so all keep their order, even those of
             # verbs that otherwise wait for none. A client's requests may overtake each other.

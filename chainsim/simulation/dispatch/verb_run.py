@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.trace import records
 from consensus.types import NodeId
 from nodes.ledger.values.codes import E_PAUSED, E_STATE, OK
@@ -27,7 +27,7 @@ class VerbRun:
 
     def __init__(self, verb: PlannedVerb) -> None:
         self.verb: Final = verb
-        self.steps: Final[list[Step]] = []
+        self.steps: Final[list[DispatchStep]] = []
         """The steps that have been due so far."""
         self.succeeded = 0
         """The number of those that have succeeded, which is the index of the current one."""
@@ -39,22 +39,22 @@ class VerbRun:
         """Set if no refusal is the cause of that failure."""
         self.is_overdue = False
         """Whether the deadline has passed."""
-        self.earlier: Final[dict[Step, list[tuple[VerbRun, Step]]]] = {}
+        self.earlier: Final[dict[DispatchStep, list[tuple[VerbRun, DispatchStep]]]] = {}
         """For each step, the steps of other verbs that it follows during an absence."""
         self.prerequisites: list[VerbRun] = []
         """The verbs of governance that must end before it begins."""
-        self.registrations: list[Step] = []
+        self.registrations: list[DispatchStep] = []
         """Likewise, the steps outside verbs that register its parties or open their accounts."""
         self.skipped: Final[list[int]] = []
         """The positions of the steps that were needless. They count as succeeded."""
         self.had_seat = False
         """Whether the subject of a verb of governance was a validator at its last step."""
-        self.taking_effect: Step | None = None
+        self.taking_effect: DispatchStep | None = None
         """Stands for the wait until its change of seats is in force; it is never sent."""
         self.seat: Seat | None = None
-        self.clean_up: Final[list[Step]] = []
+        self.clean_up: Final[list[DispatchStep]] = []
         """The transactions of the clean-up so far."""
-        self.cleaning: Step | None = None
+        self.cleaning: DispatchStep | None = None
         """The one of those that is under way."""
         self.undo: list[Submission] = []
         """The rest of the clean-up, beginning with the transaction that is under way or paused."""
@@ -74,7 +74,7 @@ class VerbRun:
         return self.succeeded == self.verb.length - 1 and self.steps[-1].state == "sent"
 
     @property
-    def current(self) -> Step | None:
+    def current(self) -> DispatchStep | None:
         """The step that is to succeed next, or at which the verb failed; None if it isn't due."""
         return self.steps[self.succeeded] if self.succeeded < len(self.steps) else None
 
@@ -82,7 +82,7 @@ class VerbRun:
         """The client of a party that cleans up. It has one of the steps that were due."""
         return next(step.client for step in self.steps if step.plan.party == party)
 
-    def on_result(self, step: Step) -> None:
+    def on_result(self, step: DispatchStep) -> None:
         """Go on after the last result of a step that was sent, or else decide on the clean-up."""
         code = _code_of(step)
         if self.failure:
@@ -112,7 +112,7 @@ class VerbRun:
         if others := [plan for plan in self.undo if plan.party != absent]:
             self.undo = others
 
-    def on_cleaned(self, step: Step) -> None:
+    def on_cleaned(self, step: DispatchStep) -> None:
         """Take the result of a transaction of the clean-up."""
         self.cleaning = None
         if step.code == E_PAUSED:
@@ -126,7 +126,7 @@ class VerbRun:
             self.undo.clear()  # The rest could deliver what the verb has reported as failed.
 
 
-def _code_of(step: Step) -> str:
+def _code_of(step: DispatchStep) -> str:
     """The code by which a verb goes on after a step, or the reason why its client gave it up."""
     if isinstance(step.answer, records.Refused) and not step.code:
         return step.answer.reason

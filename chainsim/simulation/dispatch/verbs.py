@@ -26,7 +26,7 @@ from chainsim.simulation.dispatch.interface import Alarm, Answer, Effect
 from chainsim.simulation.dispatch.permissions import Permissions, changes_seats
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.seat_changes import SeatChanges
-from chainsim.simulation.dispatch.steps import CleanUp, Sender, Step
+from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Sender
 from chainsim.simulation.dispatch.verb_order import VerbOrder
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.simulation.dispatch.waiting import Waiting
@@ -67,16 +67,16 @@ class Verbs:
         self._resending: Final = resending
         self._funds: Final = funds
         self._effects: Final = effects
-        self.held: Final[set[Step]] = set()
+        self.held: Final[set[DispatchStep]] = set()
         """The due and unsent steps that have no place in the plan's order."""
         self._runs: Final[dict[str, VerbRun]] = {}
         """The verbs that have begun and are not over, by id."""
         self._concluded: Final[set[str]] = set()
         """The ids of the verbs with a reference that have their outcome."""
-        self._repetitions: Final[dict[str, list[Step]]] = defaultdict(list)
+        self._repetitions: Final[dict[str, list[DispatchStep]]] = defaultdict(list)
         """By id of a verb that has no outcome yet, the repetitions that wait for it."""
         self._order: Final = VerbOrder()
-        self._opening: Final[dict[Step, None]] = {}
+        self._opening: Final[dict[DispatchStep, None]] = {}
         """The due and unfinished steps of a day's opening."""
         self._deadlines: Final[deque[tuple[int, str]]] = deque()
         """The deadline and the id of each verb, in order of time. The first has an alarm."""
@@ -85,11 +85,11 @@ class Verbs:
         """When a client last learnt that it has ended a pause."""
         self._clients: Final[dict[NodeId, Sender]] = defaultdict(lambda: Sender(client_queue=0))
 
-    def _run_of(self, step: Step) -> VerbRun:
+    def _run_of(self, step: DispatchStep) -> VerbRun:
         assert step.plan.verb is not None
         return self._runs[step.plan.verb.id]
 
-    def on_due(self, now_us: int, step: Step) -> None:
+    def on_due(self, now_us: int, step: DispatchStep) -> None:
         """Enter a step into its verb, which begins with its first."""
         verb = step.plan.verb
         if verb is None:
@@ -117,7 +117,7 @@ class Verbs:
 
     # Waiting
 
-    def awaited(self, now_us: int, step: Step) -> Step | None:
+    def awaited(self, now_us: int, step: DispatchStep) -> DispatchStep | None:
         """A step for whose end a verb's held step must wait; a deferred one if there is any."""
         run = self._run_of(step)
         if run.is_overdue and self._lacks_absent_party(run):
@@ -145,7 +145,7 @@ class Verbs:
             step.waited_for = earlier.index
         return earlier
 
-    def _unfinished_before(self, run: VerbRun, step: Step) -> Iterable[Step]:
+    def _unfinished_before(self, run: VerbRun, step: DispatchStep) -> Iterable[DispatchStep]:
         if step is not run.current:
             yield run.steps[run.steps.index(step) - 1]
         if step.place is None and run.verb.spec.issue and step.plan.type != "CASH_MINT":
@@ -158,7 +158,7 @@ class Verbs:
                 elif earlier.state != "done" and not other.failure:
                     yield earlier
 
-    def provider(self, step: Step) -> Step | None:
+    def provider(self, step: DispatchStep) -> DispatchStep | None:
         """An earlier deferred step without which a verb's step would be refused for good.
 
         Other steps are simply sent again. But a reference keeps its first result, and an auction's
@@ -176,7 +176,7 @@ class Verbs:
             step.waited_for = provider.index
         return provider
 
-    def drops(self, now_us: int, step: Step) -> bool:
+    def drops(self, now_us: int, step: DispatchStep) -> bool:
         """Whether a step that waits for no other must end unsent. If so, record that."""
         run = self._run_of(step)
         if run.verb.first:
@@ -196,7 +196,7 @@ class Verbs:
         step.state = "done"
         return True
 
-    def _is_needless(self, run: VerbRun, step: Step) -> bool:
+    def _is_needless(self, run: VerbRun, step: DispatchStep) -> bool:
         if step.plan.type not in REGISTERED_TYPES or (body := body_of(step.plan)) is None:
             return False
         if step.place and step.wait_in_queues(may_overlap=False):
@@ -207,11 +207,13 @@ class Verbs:
         is_begun = run.succeeded > len(run.skipped)
         return is_needless(register, body, is_last=is_last, is_begun=is_begun)
 
-    def _note_dropped(self, now_us: int, step: Step, code: str, *, is_cause: bool = False) -> None:
+    def _note_dropped(
+        self, now_us: int, step: DispatchStep, code: str, *, is_cause: bool = False
+    ) -> None:
         index = step.index if step.index >= 0 else UNSET
         self._effects.append(records.Dropped(now_us, step.client, index, code, is_cause))
 
-    def _review(self, now_us: int, steps: Iterable[Step]) -> None:
+    def _review(self, now_us: int, steps: Iterable[DispatchStep]) -> None:
         """Have the dispatcher look at held steps again."""
         for step in steps:
             if step.place:
@@ -221,7 +223,7 @@ class Verbs:
 
     # Results
 
-    def on_offered(self, ticket: int, step: Step) -> None:
+    def on_offered(self, ticket: int, step: DispatchStep) -> None:
         """Follow a submission. Those of no verb count too, as answers are matched by position."""
         self._clients[step.client].offered(ticket, step)
 
@@ -254,18 +256,18 @@ class Verbs:
                 self._clean_up(answer.at_us, run)
             self._paused.clear()
 
-    def _was_overtaken(self, step: Step) -> bool:
+    def _was_overtaken(self, step: DispatchStep) -> bool:
         """Whether a fault or a revocation changed the seats while a verb's change was under way."""
         return changes_seats(step) and self._permissions.ordered_us > step.sent_us
 
-    def _hold(self, now_us: int, step: Step) -> None:
+    def _hold(self, now_us: int, step: DispatchStep) -> None:
         if step.place is None:
             self.held.add(step)
             self._review(now_us, [step])
         else:
             self._waiting.hold(step)
 
-    def on_done(self, now_us: int, step: Step) -> None:
+    def on_done(self, now_us: int, step: DispatchStep) -> None:
         """Go on after a step that has its last result, or was dropped."""
         if step.plan.verb is None:
             self._opening.pop(step, None)
@@ -278,7 +280,7 @@ class Verbs:
             self._review(now_us, step.followers)
             step.followers = None
 
-    def _on_step_done(self, now_us: int, run: VerbRun, step: Step) -> None:
+    def _on_step_done(self, now_us: int, run: VerbRun, step: DispatchStep) -> None:
         run.unfinished -= 1
         if step is run.current and step.operation:  # only a step that was sent has one
             had_failed = bool(run.failure)
@@ -355,7 +357,7 @@ class Verbs:
             self._senders[step.client].steps[step] = None
             step.rejoin_queues()
 
-    def _on_cleaned(self, now_us: int, run: VerbRun, step: Step) -> None:
+    def _on_cleaned(self, now_us: int, run: VerbRun, step: DispatchStep) -> None:
         run.on_cleaned(step)
         # The reply to the end of the pause may have overtaken the reply to this refusal.
         if step.code == E_PAUSED and self._unpaused_us < step.sent_us:
@@ -398,7 +400,7 @@ class Verbs:
         self._on_failed(now_us, run)
 
 
-def _follow(earlier: Step, step: Step) -> None:
+def _follow(earlier: DispatchStep, step: DispatchStep) -> None:
     """Have ``step`` examined again when ``earlier`` ends, is deferred or comes back."""
     if earlier.followers is None:
         earlier.followers = {}

@@ -11,7 +11,7 @@ from chainsim.simulation.dispatch.interface import (
     Effect,
 )
 from chainsim.simulation.dispatch.resending import Resending
-from chainsim.simulation.dispatch.steps import Sender, Step
+from chainsim.simulation.dispatch.steps import DispatchStep, Sender
 from chainsim.trace.records import Awaited, Deferred
 from consensus.types import NodeId
 from scenarios.plan.order import opens_day
@@ -29,14 +29,14 @@ class Waiting:
         self._effects: Final = effects
         self.held = 0
         """The number of steps that are due, and wait to be sent."""
-        self.closings: Final[dict[Step, Closing]] = {}
+        self.closings: Final[dict[DispatchStep, Closing]] = {}
         """The closes of auctions and offers that are held."""
-        self.unexamined: Final[deque[Step]] = deque()
+        self.unexamined: Final[deque[DispatchStep]] = deque()
         """The waiting steps whose prerequisites have changed, and that may now be sendable."""
         self.is_disturbed = False
         """Whether a fault may have delayed a step. Until then, a lack of funds is final."""
 
-    def hold(self, step: Step) -> None:
+    def hold(self, step: DispatchStep) -> None:
         """Hold a step until an examination finds that it may be sent."""
         step.state = "held"
         self.held += 1
@@ -44,7 +44,7 @@ class Waiting:
         if step.plan.type in CLOSES and step.plan.verb is None:  # a verb waits for its one order
             self.closings[step] = Closing(step, self._senders)
 
-    def release(self, step: Step) -> None:
+    def release(self, step: DispatchStep) -> None:
         """Stop holding a step, which the caller sends, parks or finishes."""
         self.held -= 1
         self.closings.pop(step, None)
@@ -53,7 +53,7 @@ class Waiting:
         """Examine the held closes again. They depend on bids and probes, which no queue shows."""
         self.unexamined.extend(self.closings)
 
-    def park(self, now_us: int, step: Step, remedy: Step | None) -> None:
+    def park(self, now_us: int, step: DispatchStep, remedy: DispatchStep | None) -> None:
         """Take a refused step out of the order until ``remedy``, or else any money, helps it."""
         step.state = "parked"
         absent = step.last_absent
@@ -62,7 +62,7 @@ class Waiting:
         self.defer(now_us, step, absent)
         self.unexamined.extend(step.leave_queues())
 
-    def defer(self, now_us: int, step: Step, absent: NodeId) -> None:
+    def defer(self, now_us: int, step: DispatchStep, absent: NodeId) -> None:
         """Let later steps proceed without ``step``, because the client ``absent`` is unresponsive.
         If ``absent`` is empty, make them wait for ``step`` again."""
         if bool(absent) == bool(step.absent):

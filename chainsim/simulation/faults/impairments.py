@@ -14,7 +14,7 @@ from typing import Final
 
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.faults.windows import Window
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.links import CHANCE_BITS, LinkRule
 from chainsim.simulation.mangling import Flapping
 from chainsim.trace.records import FlappingLinks, Hindered
@@ -31,7 +31,7 @@ _CLIENT_MESSAGES: Final[tuple[type[Message], ...]] = (Request, Reply)
 
 
 def hindered(
-    now_us: int, world: Cluster, active: Iterable[Window], occupied: Iterable[Host] = ()
+    now_us: int, world: Cluster, active: Iterable[Window], occupied: Iterable[SimHost] = ()
 ) -> Hindered:
     """The record of nodes and links that the ``active`` faults impair. ``occupied`` hosts still
     count, because they are finishing work that began while they were slow."""

@@ -18,7 +18,7 @@ from chainsim.simulation.devices.clock import Clock
 from chainsim.simulation.devices.clock import Pace as ClockPace
 from chainsim.simulation.faults.impairments import carries_nothing, hindered
 from chainsim.simulation.faults.windows import Window
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.links import LinkRule
 from chainsim.simulation.mangling import Arrival, Holding
 from chainsim.simulation.scheduler import INSTANCE_SHIFT, KERNEL
@@ -86,7 +86,7 @@ class Interpreter:
             self._emit_impairments(now_us)
         self.set_reach()
 
-    def moved(self, now_us: int, host: Host) -> None:
+    def moved(self, now_us: int, host: SimHost) -> None:
         """Give a host the links, speeds, disk faults and clock of the site that it has moved to."""
         self._set_rules(now_us)
         self._set_speeds()
@@ -94,7 +94,7 @@ class Interpreter:
         host.set_clock(now_us, self._clock(host))
         self._emit_impairments(now_us)
 
-    def joined(self, now_us: int, host: Host) -> None:
+    def joined(self, now_us: int, host: SimHost) -> None:
         """Apply the active faults to a new host, before it boots."""
         self.moved(now_us, host)
         for window in self._active:
@@ -109,7 +109,7 @@ class Interpreter:
                 self._world.faults.ahead += 1
                 self._world.scheduler.push_own(until_us, KERNEL, self._on_free, host)
 
-    def _on_free(self, now_us: int, _event_id: int, _host: Host) -> None:
+    def _on_free(self, now_us: int, _event_id: int, _host: SimHost) -> None:
         self._world.faults.ahead -= 1
         self._emit_impairments(now_us)
 
@@ -179,7 +179,7 @@ class Interpreter:
                 self._world.network.transmission.clogs.remove(buffer)
                 self._release(now_us, buffer.held)
 
-    def release_held(self, now_us: int, sender: Host, message: Message) -> None:
+    def release_held(self, now_us: int, sender: SimHost, message: Message) -> None:
         """Deliver the messages that were held until ``sender`` sends this one; it leaves first."""
         for buffer in self._world.network.transmission.clogs:
             if isinstance(buffer, Holding):
@@ -274,7 +274,7 @@ class Interpreter:
             steps = [sign * step.by_us for step in changed.of(Step) if step.with_timers]
             host.set_clock(now_us, self._clock(host), max(0, *steps, 0))
 
-    def _clock(self, host: Host) -> Clock | None:
+    def _clock(self, host: SimHost) -> Clock | None:
         """The clock that the active faults give a host; None if it is exact."""
         ahead_us, paces, because = 0, [], []
         for window in self._active:
@@ -306,7 +306,7 @@ class Interpreter:
                     else:
                         host.disk_watched = True
 
-    def freeze(self, now_us: int, host: Host) -> None:
+    def freeze(self, now_us: int, host: SimHost) -> None:
         """Pause a node if an active fault freezes it, and resume it otherwise."""
         if not host.up:
             return
@@ -324,7 +324,7 @@ class Interpreter:
 
     # Byzantine nodes
 
-    def _update_wrapper(self, now_us: int, window: Window, host: Host) -> None:
+    def _update_wrapper(self, now_us: int, window: Window, host: SimHost) -> None:
         """Install or remove the Byzantine wrapper that ``window`` puts on a validator or client."""
         forget: tuple[TimerKey, ...] = ()
         if window in self._active:
@@ -346,7 +346,7 @@ class Interpreter:
                 for key in window.wrappers[host.instance][1].timers():
                     host.timers.set(now_us, key, 0)
 
-    def _prepare_validator(self, window: Window, hostile: Hostile, host: Host) -> None:
+    def _prepare_validator(self, window: Window, hostile: Hostile, host: SimHost) -> None:
         adversary = self._world.adversary
         if adversary is None:
             raise SimulationError("this world has nobody who could be hostile (World.adversary)")
@@ -369,7 +369,7 @@ class Interpreter:
             host.id, hostile.behaviour, options, window.stream(host)
         )
 
-    def _prepare_client(self, window: Window, attack: HostileClient, host: Host) -> None:
+    def _prepare_client(self, window: Window, attack: HostileClient, host: SimHost) -> None:
         intruder = self._world.intruder
         if intruder is None:
             raise SimulationError("this world has no hostile clients (World.intruder)")
@@ -382,7 +382,7 @@ class Interpreter:
             host.id, attack.attack, tactics, window.stream(host), ("attack", f"{number}.{turn}")
         )
 
-    def handler(self, host: Host) -> Callable[[Event], list[Effect]]:
+    def handler(self, host: SimHost) -> Callable[[Event], list[Effect]]:
         """A running node's event handler, including any Byzantine wrappers. The first wrapper in
         the file is the innermost."""
         assert host.node is not None

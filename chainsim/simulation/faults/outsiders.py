@@ -12,7 +12,7 @@ from typing import Final
 
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.faults.windows import Window
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.scheduler import COUNTER_SHIFT, FAULT, MESSAGE
 from consensus.messages import Batch, Message, signed
 from nodes.touched import ATTACKS
@@ -81,14 +81,14 @@ class Outsiders:
         votes = [vote(*origin, *backed.slot(), backed.digest) for vote in protocol.votes]
         return [signed(message, world.signer_of(NAME)) for message in (proposal, *votes)]
 
-    def _send(self, now_us: int, host: Host, message: Message) -> None:
+    def _send(self, now_us: int, host: SimHost, message: Message) -> None:
         event_id = self._event_id()
         if host.inbox is not None:
             host.inbox.add(now_us, event_id, message)
         else:
             self._world.scheduler.push(now_us, MESSAGE, event_id, self._arrive, (host, message))
 
-    def _arrive(self, now_us: int, event_id: int, delivery: tuple[Host, Message]) -> None:
+    def _arrive(self, now_us: int, event_id: int, delivery: tuple[SimHost, Message]) -> None:
         host, message = delivery
         arrive = host.arrive_recorded if self._world.recorder.arriving else host.arrive
         arrive(now_us, event_id, message)

@@ -9,7 +9,7 @@ from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.devices.disk import Survival
 from chainsim.simulation.faults import idle
 from chainsim.simulation.faults.windows import Window
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.status import is_changing
 from nodes.host import Write
 from nodes.touched import STARTED
@@ -54,11 +54,11 @@ class ProcessFaults:
             for host in window.hit(rot.nodes):
                 host.disk.rot(rot.area, rot.records, window.stream(host), window.touched)
 
-    def holds_down(self, host: Host) -> bool:
+    def holds_down(self, host: SimHost) -> bool:
         """Whether an active fault keeps this node down."""
         return any(window.holds_down(host) for window in self._active)
 
-    def _has_lost_disk(self, host: Host, city: str) -> bool:
+    def _has_lost_disk(self, host: SimHost, city: str) -> bool:
         """Whether an active fault has destroyed the disk of a host's site in ``city``."""
         return any(
             window.hits_site(host, city) and any(it.mode == "amnesia" for it in window.of(Down))
@@ -72,7 +72,7 @@ class ProcessFaults:
             if is_hit and not host.up and self._has_lost_disk(host, host.city):
                 host.disk.crash("nothing")
 
-    def _take_down(self, now_us: int, window: Window, host: Host, mode: str) -> None:
+    def _take_down(self, now_us: int, window: Window, host: SimHost, mode: str) -> None:
         survival = _SURVIVAL[mode]
         if mode == "amnesia" and host.standby and not self._has_lost_disk(host, host.spare_city):
             survival = "synced"  # the other site has a copy of all that was durable
@@ -91,7 +91,7 @@ class ProcessFaults:
         else:
             host.disk.crash(survival)
 
-    def rotate_key(self, now_us: int, host: Host) -> None:
+    def rotate_key(self, now_us: int, host: SimHost) -> None:
         """Rotate the node's key and restart its process, unless a fault keeps it down."""
         assert host.keys is not None, f"{host.id} signs no votes"
         committee = self._world.committee()
@@ -142,19 +142,19 @@ class ProcessFaults:
             else:
                 host.boot(now_us)
 
-    def stays_down(self, host: Host) -> None:
+    def stays_down(self, host: SimHost) -> None:
         """Attribute a prevented boot to the earliest active fault that keeps the node down."""
         holding = [window for window in self._active if window.holds_down(host)]
         min(holding, key=lambda window: (window.began_us, window.order)).stops(host)
 
-    def writes(self, now_us: int, host: Host, write: Write) -> None:
+    def writes(self, now_us: int, host: SimHost, write: Write) -> None:
         """Append to a host's disk, crashing it if a full-disk or power-cut fault applies."""
         self.fills(now_us, host)
         if host.up:
             host.disk.append(write)
             self.reaches(now_us, host, "written")
 
-    def fills(self, now_us: int, host: Host) -> None:
+    def fills(self, now_us: int, host: SimHost) -> None:
         """Stop the host's process if a full-disk fault is active; called at each of its writes."""
         for window in self._active:
             if any(host in window.hit(full.nodes) for full in window.of(FullDisk)):
@@ -164,7 +164,7 @@ class ProcessFaults:
                     host.kill(now_us, "written")
                     self._on_stop(now_us)
 
-    def reaches(self, now_us: int, host: Host, boundary: str) -> None:
+    def reaches(self, now_us: int, host: SimHost, boundary: str) -> None:
         """Trigger any power cut that waits for ``host`` to finish this disk write or fsync."""
         for window in () if self._world.closed else self._active:
             for cut in window.of(PowerCut):

@@ -19,7 +19,7 @@ from chainsim.simulation.faults.selectors import Selection
 from chainsim.simulation.faults.stages import CUES, ActiveStage, Cues
 from chainsim.simulation.faults.standby import Standbys
 from chainsim.simulation.faults.windows import Planned, Window
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.network.gates import Gates
 from chainsim.simulation.scheduler import COUNTER_SHIFT, FAULT
 from chainsim.trace.records import FaultChanged
@@ -45,7 +45,7 @@ DISTANT_INTERVALS: Final = 10_000
 """Faults that end up to this many status intervals later are awaited only if the service needs it.
 Any later end is treated as never."""
 
-Watcher = Callable[[int, str, Host, int | None, Message | None], Iterable[Fault]]
+Watcher = Callable[[int, str, SimHost, int | None, Message | None], Iterable[Fault]]
 """A callback that returns faults to add, given (time, event, host, sequence, message)."""
 
 
@@ -195,7 +195,7 @@ class FaultScheduler:
             for host in self._world.validators:
                 host.promised.may_crash = host in targets or host.standby is not None
 
-    def on_joined(self, now_us: int, host: Host) -> None:
+    def on_joined(self, now_us: int, host: SimHost) -> None:
         """Let a host that has just joined meet the active faults."""
         self._announce(now_us)  # the current period is no sample of idle time
         for window in self.active:
@@ -205,7 +205,7 @@ class FaultScheduler:
         if self.active:
             self.interpreter.joined(now_us, host)
 
-    def is_hostile(self, host: Host) -> bool:
+    def is_hostile(self, host: SimHost) -> bool:
         """Whether an active fault makes the node Byzantine."""
         return any(window.disguises_host(host) for window in self.active)
 
@@ -419,7 +419,7 @@ class FaultScheduler:
             if planned.latest is None:
                 self._world.recorder.detail(planned.not_begun(now_us))
 
-    def sent(self, now_us: int, host: Host, message: Message) -> None:
+    def sent(self, now_us: int, host: SimHost, message: Message) -> None:
         """Start or end the faults that wait for ``host`` to send this message."""
         self.interpreter.release_held(now_us, host, message)
         self.happened(now_us, SENT, host, *message.slot(), message)
@@ -428,7 +428,7 @@ class FaultScheduler:
         self,
         now_us: int,
         event: str,
-        host: Host,
+        host: SimHost,
         view: int | None = None,
         sequence: int | None = None,
         message: Message | None = None,
@@ -464,7 +464,7 @@ class FaultScheduler:
             self._begin(now_us, planned)
 
     def _matches(
-        self, planned: Planned, host: Host, view: int | None, sequence: int | None
+        self, planned: Planned, host: SimHost, view: int | None, sequence: int | None
     ) -> bool:
         when = planned.fault.when
         assert when is not None

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from msgspec.structs import asdict, replace
 
 from chainsim.simulation.cluster import Cluster
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.settings import SimulationError
 from consensus.types import max_faulty
 from scenarios.faults.primitives import EVERYBODY, Primitive
@@ -23,9 +23,9 @@ class Selection:
     def __init__(self, world: Cluster, name: str) -> None:
         self._world = world
         self._name = name
-        self._known: dict[str, tuple[Host, ...]] = {}
+        self._known: dict[str, tuple[SimHost, ...]] = {}
 
-    def hosts(self, selectors: Sequence[str]) -> tuple[Host, ...]:
+    def hosts(self, selectors: Sequence[str]) -> tuple[SimHost, ...]:
         """The hosts that the selectors match, without duplicates, in order of instance.
 
         Raises ``SimulationError`` for an unknown name.
@@ -33,13 +33,13 @@ class Selection:
         found = {host.instance: host for name in selectors for host in self.one(name)}
         return tuple(found[instance] for instance in sorted(found))
 
-    def one(self, selector: str) -> tuple[Host, ...]:
+    def one(self, selector: str) -> tuple[SimHost, ...]:
         """The hosts that one selector matches. Raises like ``hosts``."""
         if selector not in self._known:
             self._known[selector] = self._resolve(selector)
         return self._known[selector]
 
-    def include(self, host: Host, *, by_place: bool) -> list[str]:
+    def include(self, host: SimHost, *, by_place: bool) -> list[str]:
         """Add a host that has just joined to the selectors that awaited it by name, and return the
         changed ones. With ``by_place``, so do the selectors of its city and of all nodes."""
         changed = []
@@ -50,7 +50,7 @@ class Selection:
                 changed.append(selector)
         return changed
 
-    def spare_sites(self, selector: str) -> tuple[Host, ...]:
+    def spare_sites(self, selector: str) -> tuple[SimHost, ...]:
         """The hosts whose unused site is in the city that a selector names, if it names one."""
         kind, _, city = selector.partition(":")
         if kind != "city":
@@ -72,7 +72,7 @@ class Selection:
                 items.append(self.spelled_out(item))
         return tuple(items)
 
-    def _resolve(self, selector: str) -> tuple[Host, ...]:
+    def _resolve(self, selector: str) -> tuple[SimHost, ...]:
         world = self._world
         if selector == EVERYBODY:
             return tuple(world.hosts[1:])

@@ -9,7 +9,7 @@ from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.environment import STEPPED
 from chainsim.simulation.faults.selectors import Selection
 from chainsim.simulation.faults.windows import Window
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from consensus.declaration import LEADER_ELECTED
 from scenarios.faults.primitives import Gate
 
@@ -65,7 +65,7 @@ class ActiveStage:
         if gate.cue is None:
             self._limit_steps()
 
-    def happened(self, now_us: int, event: str, host: Host) -> None:
+    def happened(self, now_us: int, event: str, host: SimHost) -> None:
         """Count a validator's disk write, or an event that the stage waits for."""
         if event == STEPPED and host.instance in self._steps_left:
             self._steps_left[host.instance] -= 1
@@ -90,7 +90,7 @@ class ActiveStage:
         else:
             self._close(world.validators, limited)
 
-    def _close(self, senders: Iterable[Host], receivers: Iterable[Host]) -> None:
+    def _close(self, senders: Iterable[SimHost], receivers: Iterable[SimHost]) -> None:
         [(_, rule)], links = self._window.rules, self._window.links
         assert links is not None
         links += [

@@ -18,7 +18,7 @@ from chainsim.simulation.faults.impairments import carries_nothing
 from chainsim.simulation.faults.interpreter import Interpreter
 from chainsim.simulation.faults.processes import ProcessFaults
 from chainsim.simulation.faults.windows import Window
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.scheduler import FAULT
 from chainsim.trace.availability import Availability
 from chainsim.trace.records import Moved
@@ -43,11 +43,11 @@ class Standbys:
         self._interpreter: Final = interpreter
         self._processes: Final = processes
         self._announce: Final = announce
-        self.hosts: Final[list[Host]] = []
+        self.hosts: Final[list[SimHost]] = []
         """The hosts that have a standby site."""
         self.availability: Availability
         """Follows the run for these hosts alone. It is set before the run if there are any."""
-        self._due_us: Final[dict[Host, int]] = {}
+        self._due_us: Final[dict[SimHost, int]] = {}
         """For each host that is down or cut off, the time from which it may move."""
 
     def is_waiting(self, now_us: int, within_us: int | None = None) -> bool:
@@ -73,7 +73,7 @@ class Standbys:
             # just in time stays where it is.
             host.push(due_us, FAULT, self._on_due, host)
 
-    def _on_due(self, now_us: int, _event_id: int, host: Host) -> None:
+    def _on_due(self, now_us: int, _event_id: int, host: SimHost) -> None:
         if self._due_us.get(host) != now_us:
             return
         self._due_us[host] = now_us - 1  # overdue from now on, so that a repair moves it at once
@@ -84,7 +84,7 @@ class Standbys:
         self._move(now_us, host)
         self.review(now_us)
 
-    def _blame_spare(self, now_us: int, host: Host) -> None:
+    def _blame_spare(self, now_us: int, host: SimHost) -> None:
         """Count a move that is overdue as an effect of the faults of the other site."""
         if self._due_us[host] < now_us:
             for window in self._outages_of_spare(host):
@@ -96,7 +96,7 @@ class Standbys:
                     # A fault's links count as impaired from its first effect on, whatever that is.
                     self._world.network.transmission.struck(now_us)
 
-    def _move(self, now_us: int, host: Host) -> None:
+    def _move(self, now_us: int, host: SimHost) -> None:
         world = self._world
         self._announce(now_us)
         if host.up:
@@ -112,7 +112,7 @@ class Standbys:
         self._interpreter.moved(now_us, host)
         host.boot(now_us)
 
-    def _is_out(self, host: Host) -> bool:
+    def _is_out(self, host: SimHost) -> bool:
         """Whether a fault keeps the host's present site down, paused or cut off."""
         if host.paused or (not host.up and self._processes.holds_down(host)):
             return True
@@ -126,7 +126,7 @@ class Standbys:
                 return False
         return is_hit and not self._reaches_quorum(host)
 
-    def _outages_of_spare(self, host: Host) -> Iterator[Window]:
+    def _outages_of_spare(self, host: SimHost) -> Iterator[Window]:
         """Yield the active faults that keep the host's other site from taking over."""
         city = host.spare_city
         for window in self._active:
@@ -135,7 +135,7 @@ class Standbys:
             if (stops and window.hits_site(host, city)) or self._cuts_off(window, host, city):
                 yield window
 
-    def _cuts_off(self, window: Window, host: Host, city: str) -> bool:
+    def _cuts_off(self, window: Window, host: SimHost, city: str) -> bool:
         """Whether a fault that cuts links is aimed at one of the host's sites."""
         for primitive, rule in window.rules:
             if isinstance(primitive, Partition):
@@ -145,7 +145,7 @@ class Standbys:
                 return True
         return False
 
-    def _reaches_quorum(self, host: Host) -> bool:
+    def _reaches_quorum(self, host: SimHost) -> bool:
         """Whether links join a host to a quorum. Whether that runs is no matter of this site."""
         world = self._world
         committee = world.committee()
@@ -156,6 +156,6 @@ class Standbys:
         return linked >= quorum_size(len(members), world.fault_bound)
 
 
-def _are_linked(one: Host, other: Host) -> bool:
+def _are_linked(one: SimHost, other: SimHost) -> bool:
     rules = (*one.rules.get(other.instance, ()), *other.rules.get(one.instance, ()))
     return not any(map(carries_nothing, rules))

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.faults import idle
 from chainsim.simulation.faults.selectors import Selection
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.links import LinkRule, chance
 from chainsim.simulation.mangling import Clogged, Flapping, Holding, Mangler, Ranks
 from chainsim.trace.records import FaultTouched
@@ -94,7 +94,7 @@ class Window:
         absent = [world.latecomers.get(it) for it in self._selectors if not self.selection.one(it)]
         self.nodes: Final = (*(host.id for host in self.hosts), *filter(None, absent))
         """The selected nodes, with those that the fault names before they have joined."""
-        self._sites: Final[dict[str, frozenset[tuple[Host, str]]]] = {}
+        self._sites: Final[dict[str, frozenset[tuple[SimHost, str]]]] = {}
         for selector in self._selectors:
             self._sites_of(selector)  # resolve it now, before any host moves
         self._first_cities: Final = {host: host.city for host in world.hosts[1:] if host.standby}
@@ -152,11 +152,11 @@ class Window:
                 count += wrapper.behaviour.irregularities
         return count
 
-    def hit(self, selectors: Iterable[str]) -> tuple[Host, ...]:
+    def hit(self, selectors: Iterable[str]) -> tuple[SimHost, ...]:
         """The hosts that are at a site which ``selectors`` matched when the fault began."""
         if not self._has_moves:
             return self.selection.hosts(tuple(selectors))
-        found: dict[int, Host] = {}
+        found: dict[int, SimHost] = {}
         for name in selectors:
             if name == EVERYBODY:  # wherever they are
                 hosts = list(self.selection.one(name))
@@ -166,19 +166,19 @@ class Window:
         return tuple(found[instance] for instance in sorted(found))
 
     @property
-    def present(self) -> tuple[Host, ...]:
+    def present(self) -> tuple[SimHost, ...]:
         """The hosts that are at one of the fault's sites now."""
         return self.hit(self._selectors) if self._has_moves else self.hosts
 
-    def holds_down(self, host: Host) -> bool:
+    def holds_down(self, host: SimHost) -> bool:
         """Whether the fault keeps a host down at its present site."""
         return host.instance in self.held_down and (not self._has_moves or host in self.present)
 
-    def disguises_host(self, host: Host) -> bool:
+    def disguises_host(self, host: SimHost) -> bool:
         """Whether the fault makes a host Byzantine at its present site."""
         return host.instance in self.disguises and (not self._has_moves or host in self.present)
 
-    def hits_site(self, host: Host, city: str) -> bool:
+    def hits_site(self, host: SimHost, city: str) -> bool:
         """Whether the fault selects the site that a host has in ``city``."""
         return any((host, city) in self._sites_of(name) for name in self._selectors)
 
@@ -188,7 +188,7 @@ class Window:
         if not any(self.of(Gate)):  # a stage schedules nodes wherever they are, and owns its links
             self.links = None
 
-    def include(self, host: Host) -> None:
+    def include(self, host: SimHost) -> None:
         """Extend the fault to a host that has just joined, if the fault names it. Like a standby,
         the host also meets the outages and link faults of its city."""
         fault = self.planned.fault
@@ -207,7 +207,7 @@ class Window:
         if not any(self.of(Gate)):
             self.links = None
 
-    def _sites_of(self, selector: str) -> frozenset[tuple[Host, str]]:
+    def _sites_of(self, selector: str) -> frozenset[tuple[SimHost, str]]:
         """The sites that a selector matches, each as its host and city."""
         if selector in self._sites:
             return self._sites[selector]
@@ -220,7 +220,7 @@ class Window:
             sites += [(host, host.spare_city) for host in self.selection.spare_sites(selector)]
         return self._sites.setdefault(selector, frozenset(sites))
 
-    def side(self, partition: Partition, host: Host, city: str) -> int | None:
+    def side(self, partition: Partition, host: SimHost, city: str) -> int | None:
         """The index of the group that a host's site in ``city`` belongs to; None if it reaches all.
         Unlisted validators form one more group."""
         listed = [(None, partition.bridge), *enumerate(partition.groups)]
@@ -245,18 +245,18 @@ class Window:
             return len(groups)
         return max(range(len(groups)), key=lambda number: (len(groups[number]), number))
 
-    def is_apart(self, partition: Partition, host: Host, city: str) -> bool:
+    def is_apart(self, partition: Partition, host: SimHost, city: str) -> bool:
         """Whether a partition separates a host's site in ``city`` from the rest of the world."""
         return self.side(partition, host, city) not in (None, self.main_side(partition))
 
-    def stream(self, host: Host) -> Stream:
+    def stream(self, host: SimHost) -> Stream:
         """A random stream specific to this activation and host."""
         name = f"{self.planned.name}/{self.planned.windows}/{host.id}"
         stream = Stream(self._world.settings.seed, name + self._world.reseeded)
         self._streams.append((name, stream))
         return stream
 
-    def stops(self, host: Host) -> None:
+    def stops(self, host: SimHost) -> None:
         """Add ``host`` to the fault's tally of stopped nodes, at most once."""
         if host.instance not in self._stopped:
             self._stopped.add(host.instance)
@@ -297,7 +297,7 @@ class Window:
         """The state of each selected node's process from the start of the fault until now."""
         return {host.id: self._process(host) for host in self.hosts}
 
-    def _process(self, host: Host) -> idle.Processes:
+    def _process(self, host: SimHost) -> idle.Processes:
         has_booted = host.incarnation != self._incarnations[host]
         if not (host in self._ran or has_booted or host.resumed_us > self.began_us):
             return idle.Processes.PAUSED if host.up else idle.Processes.DOWN
@@ -310,7 +310,7 @@ class Window:
             stream.reseed(self._world.settings.seed, name + self._world.reseeded)
 
 
-def _virtual_us(host: Host, local_us: int) -> int:
+def _virtual_us(host: SimHost, local_us: int) -> int:
     """The virtual time of the event that a host is handling at ``local_us`` of its own clock."""
     return local_us if host.clock is None else host.clock.read_at_us
 

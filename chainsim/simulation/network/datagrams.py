@@ -16,7 +16,7 @@ from typing import ClassVar, Final
 from chainsim.simulation import draws
 from chainsim.simulation.devices.downlink import Downlink
 from chainsim.simulation.draws import EVERYBODY, Draws, Key
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.latency import INDEX_MASK, SCALE_BITS, Table, fixed_latency
 from chainsim.simulation.links import Plan, Target
 from chainsim.simulation.network.gates import Gates
@@ -41,7 +41,7 @@ PLAN_LIMIT: Final = 256
 """The maximum number of cached broadcast plans per sender."""
 
 Words = tuple[int, ...] | dict[int, int]
-"""The random bits for each receiver of a broadcast, indexed by ``Host.word``."""
+"""The random bits for each receiver of a broadcast, indexed by ``SimHost.word``."""
 
 
 class Network:
@@ -59,7 +59,7 @@ class Network:
         self._settings = settings
         self._draws = draws_
         self._recorder = recorder
-        self.hosts: dict[str, Host] = {}
+        self.hosts: dict[str, SimHost] = {}
         """The hosts by every name that a ``Send`` may use: node ids and parties."""
         self.operator_clients: dict[str, NodeId] = {}
         """The clients of parties that also run a validator; REPLYs to that name go to them."""
@@ -91,7 +91,7 @@ class Network:
     # Sending
 
     def broadcast(
-        self, now_us: int, sender: Host, to: tuple[NodeId, ...], message: Message
+        self, now_us: int, sender: SimHost, to: tuple[NodeId, ...], message: Message
     ) -> None:
         plan = sender.last_plan if to is sender.last_to else self._plan(sender, to)
         kind = type(message)
@@ -143,7 +143,7 @@ class Network:
             sender.link_meter.work(now_us, start_ns // 1000, last_us)
             sender.link_meter.work(now_us, last_us, free_ns // 1000)
 
-    def unicast(self, now_us: int, sender: Host, to: NodeId, message: Message) -> None:
+    def unicast(self, now_us: int, sender: SimHost, to: NodeId, message: Message) -> None:
         """Send ``message`` to one receiver; a REPLY to a validator goes to its party's client."""
         kind = type(message)
         if kind is Reply:
@@ -158,7 +158,7 @@ class Network:
         self.sent[kind] += 1
         self._unicast(now_us, sender, to, message, self._key(kind, message))
 
-    def _defer(self, now_us: int, sender: Host, to: NodeId, message: Message) -> None:
+    def _defer(self, now_us: int, sender: SimHost, to: NodeId, message: Message) -> None:
         """Queue a forwarded client request until the sender's network card is idle."""
         if cause := sender.send_queue.defer(now_us, to, message):
             self.sent[Request] += 1
@@ -166,11 +166,11 @@ class Network:
         elif not sender.send_queue.is_scheduled:
             self._await_card(sender)
 
-    def _await_card(self, sender: Host) -> None:
+    def _await_card(self, sender: SimHost) -> None:
         sender.send_queue.is_scheduled = True
         sender.push(-(-sender.card_free_ns // 1000), LINK, self._send_deferred, sender)
 
-    def _send_deferred(self, now_us: int, _event_id: int, sender: Host) -> None:
+    def _send_deferred(self, now_us: int, _event_id: int, sender: SimHost) -> None:
         """Send forwarded requests while the card is idle. They are lost with their process."""
         queue = sender.send_queue
         queue.is_scheduled = False
@@ -185,7 +185,9 @@ class Network:
         if queue.deferred:
             self._await_card(sender)
 
-    def _unicast(self, now_us: int, sender: Host, to: NodeId, message: Message, key: Key) -> None:
+    def _unicast(
+        self, now_us: int, sender: SimHost, to: NodeId, message: Message, key: Key
+    ) -> None:
         target = sender.targets.get(to) or self._target(sender, to)
         if target is None:
             self.drop(now_us, sender.id, to, message, "unknown")
@@ -211,7 +213,7 @@ class Network:
     def _send_each(
         self,
         now_us: int,
-        sender: Host,
+        sender: SimHost,
         targets: tuple[Target, ...],
         message: Message,
         words: Words,
@@ -227,7 +229,7 @@ class Network:
     def _send_one(
         self,
         now_us: int,
-        sender: Host,
+        sender: SimHost,
         target: Target,
         message: Message,
         word: int,
@@ -256,7 +258,7 @@ class Network:
         at_us = (leaves_ns + 999) // 1000 + target.delay_us(word)
         self.transmission.arrives(at_us, event_id | target.packed, target, message)
 
-    def least_us(self, host: Host) -> int:
+    def least_us(self, host: SimHost) -> int:
         """Minimum fault-free latency from any node to ``host``."""
         found = self._least_us.get(host.city)
         if found is None:
@@ -284,7 +286,7 @@ class Network:
         yield from self._gated.values()
         yield from (arrival[3] for clog in self.transmission.clogs for arrival in clog.held)
 
-    def process_changed(self, now_us: int, host: Host) -> None:
+    def process_changed(self, now_us: int, host: SimHost) -> None:
         """Called when a host's process has started or ended. Datagrams have no state to update."""
 
     def rules_changed(self, now_us: int) -> None:
@@ -302,7 +304,7 @@ class Network:
 
     # Links and receivers
 
-    def _is_queued(self, now_us: int, sender: Host, target: Target, message: Message) -> bool:
+    def _is_queued(self, now_us: int, sender: SimHost, target: Target, message: Message) -> bool:
         """Whether an identical message still waits in the sender's queue for this receiver."""
         now_ns, start_ns = now_us * 1000, sender.card_free_ns
         if sender.rules:
@@ -314,7 +316,7 @@ class Network:
             return False
         return not sender.send_queue.admit(now_ns, start_ns, target.instance, message)
 
-    def _leaves_ns(self, now_us: int, sender: Host, size: int) -> int:
+    def _leaves_ns(self, now_us: int, sender: SimHost, size: int) -> int:
         """Queue ``size`` bytes on the sender's network card, and return when the last leaves."""
         start_ns = now_us * 1000
         if start_ns < sender.card_free_ns:
@@ -331,7 +333,7 @@ class Network:
         view, sequence = message.slot()
         return number, peer.instance if peer is not None else 0, message.epoch, view, sequence
 
-    def _plan(self, sender: Host, to: tuple[NodeId, ...]) -> Plan:
+    def _plan(self, sender: SimHost, to: tuple[NodeId, ...]) -> Plan:
         plan = sender.plans.get(to)
         if plan is None:
             found = (sender.targets.get(name) or self._target(sender, name) for name in to)
@@ -355,7 +357,7 @@ class Network:
         sender.last_to, sender.last_plan = to, plan
         return plan
 
-    def _target(self, sender: Host, to: str) -> Target | None:
+    def _target(self, sender: SimHost, to: str) -> Target | None:
         host = self.hosts.get(to)
         if host is None:
             return None
@@ -395,7 +397,13 @@ class Network:
         heappush(self._heap, (at_us, MESSAGE, event_id, arrive, message))
 
     def _pass_gate(
-        self, sender: Host, host: Host, arrive: Action, now_us: int, event_id: int, message: Message
+        self,
+        sender: SimHost,
+        host: SimHost,
+        arrive: Action,
+        now_us: int,
+        event_id: int,
+        message: Message,
     ) -> None:
         """Deliver an arriving message, unless a ``stage`` fault buffers or drops it."""
         assert self.gates is not None

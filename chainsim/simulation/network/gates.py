@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable
 from typing import Final
 
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.links import LinkRule
 from nodes.touched import HELD, LOST
 
@@ -22,7 +22,7 @@ class Gates:
         self.waiting: dict[Hashable, Callable[[int], None]] = {}
         """For each stopped message or stream, the callback to run when the links open again."""
 
-    def stopping(self, now_us: int, sender: Host, receiver: int) -> LinkRule | None:
+    def stopping(self, now_us: int, sender: SimHost, receiver: int) -> LinkRule | None:
         """The fault rule that closes a link, if any; counts the stopped message as its effect."""
         for rule in sender.rules.get(receiver, ()):
             if rule.gate:

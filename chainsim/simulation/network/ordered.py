@@ -14,7 +14,7 @@ from heapq import heappush
 from typing import ClassVar, Final
 
 from chainsim.simulation.draws import Draws, Key
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.links import LinkRule, Target
 from chainsim.simulation.meter import Meter
 from chainsim.simulation.network import timing
@@ -79,7 +79,7 @@ class OrderedNetwork(Network):
 
     # Changes of processes and faults
 
-    def process_changed(self, now_us: int, host: Host) -> None:
+    def process_changed(self, now_us: int, host: SimHost) -> None:
         if not host.up or now_us:  # a late first boot voids connections that were begun at time 0
             for pair, side in self._pairs[host.instance].values():
                 self._connections.crashed(now_us, pair, side)
@@ -105,13 +105,13 @@ class OrderedNetwork(Network):
                 if not side:
                     pair.routes = self._routes(pair.host(0), pair.host(1))
 
-    def _routes(self, one: Host, other: Host) -> tuple[Route, Route]:
+    def _routes(self, one: SimHost, other: SimHost) -> tuple[Route, Route]:
         there, back = self._target(one, other.id), self._target(other, one.id)
         assert there is not None
         assert back is not None
         return Route(one, there), Route(other, back)
 
-    def _pair(self, host: Host, peer: Host) -> tuple[Pair, int]:
+    def _pair(self, host: SimHost, peer: SimHost) -> tuple[Pair, int]:
         found = self._pairs[host.instance].get(peer.instance)
         if found is None:
             one, other = sorted((host, peer), key=lambda it: it.instance)
@@ -125,7 +125,7 @@ class OrderedNetwork(Network):
     # Sending
 
     def broadcast(
-        self, now_us: int, sender: Host, to: tuple[NodeId, ...], message: Message
+        self, now_us: int, sender: SimHost, to: tuple[NodeId, ...], message: Message
     ) -> None:
         kind = type(message)
         self.sent[kind] += len(to)
@@ -133,7 +133,7 @@ class OrderedNetwork(Network):
         for name in to:
             self._unicast(now_us, sender, name, message, key)
 
-    def unicast(self, now_us: int, sender: Host, to: NodeId, message: Message) -> None:
+    def unicast(self, now_us: int, sender: SimHost, to: NodeId, message: Message) -> None:
         if type(message) is Switch:
             connection, side = message.end
             connection.pair.known[side] = connection
@@ -145,7 +145,7 @@ class OrderedNetwork(Network):
     def _send_one(
         self,
         now_us: int,
-        sender: Host,
+        sender: SimHost,
         target: Target,
         message: Message,
         word: int,
@@ -179,7 +179,7 @@ class OrderedNetwork(Network):
     def _loop_back(self, now_us: int, event_id: int, target: Target, message: Message) -> None:
         heappush(self._heap, (now_us, MESSAGE, event_id, target.host.arrive_in_order, message))
 
-    def _first_leaves_ns(self, now_us: int, sender: Host, message: Message) -> int:
+    def _first_leaves_ns(self, now_us: int, sender: SimHost, message: Message) -> int:
         return self._leaves_ns(now_us, sender, message.wire_size)
 
     def _connection(self, now_us: int, pair: Pair, side: int) -> Connection | None:

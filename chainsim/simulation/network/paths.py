@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple
 
 from chainsim.simulation import draws
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.latency import LinkLatency, fixed_latency
 from chainsim.simulation.links import CHANCE_BITS, LinkRule, Target
 from chainsim.simulation.network.flight import (
@@ -31,7 +31,7 @@ CERTAIN: Final = 1 << CHANCE_BITS
 class Route(NamedTuple):
     """One direction between two hosts."""
 
-    sender: Host
+    sender: SimHost
     target: Target
 
     @property

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import deque
 from dataclasses import dataclass, field
 
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.links import LinkRule
 from chainsim.simulation.network.flight import Identity
 from chainsim.simulation.network.paths import Route
@@ -33,7 +33,7 @@ class Pair:
     """Whether an attempt to connect is scheduled."""
     draws: int = 0
 
-    def host(self, side: int) -> Host:
+    def host(self, side: int) -> SimHost:
         return self.routes[side].sender
 
     @property

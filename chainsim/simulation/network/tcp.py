@@ -13,7 +13,7 @@ from heapq import heappush
 from typing import Final
 
 from chainsim.simulation.draws import Draws, Key
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.latency import INDEX_MASK, delay_us
 from chainsim.simulation.links import Target, chance
 from chainsim.simulation.network import timing
@@ -81,19 +81,19 @@ class TcpNetwork(OrderedNetwork):
     # New messages
 
     def broadcast(
-        self, now_us: int, sender: Host, to: tuple[NodeId, ...], message: Message
+        self, now_us: int, sender: SimHost, to: tuple[NodeId, ...], message: Message
     ) -> None:
         send = OrderedNetwork.broadcast if self._reports else Network.broadcast
         send(self, now_us, sender, to, message)
 
-    def unicast(self, now_us: int, sender: Host, to: NodeId, message: Message) -> None:
+    def unicast(self, now_us: int, sender: SimHost, to: NodeId, message: Message) -> None:
         send = OrderedNetwork.unicast if self._reports else Network.unicast
         send(self, now_us, sender, to, message)
 
     def _send_one(
         self,
         now_us: int,
-        sender: Host,
+        sender: SimHost,
         target: Target,
         message: Message,
         word: int,
@@ -108,7 +108,7 @@ class TcpNetwork(OrderedNetwork):
     def _send_each(
         self,
         now_us: int,
-        sender: Host,
+        sender: SimHost,
         targets: tuple[Target, ...],
         message: Message,
         words: Words,
@@ -170,7 +170,7 @@ class TcpNetwork(OrderedNetwork):
         else:
             self._paths.arrives(now_us, event_id, target, message)
 
-    def _is_queued(self, now_us: int, sender: Host, target: Target, message: Message) -> bool:
+    def _is_queued(self, now_us: int, sender: SimHost, target: Target, message: Message) -> bool:
         flow = self._flows.get(sender.id_base | target.packed)
         if flow is None or not flow.queue or flow.connection.is_reset:
             return super()._is_queued(now_us, sender, target, message)
@@ -179,7 +179,7 @@ class TcpNetwork(OrderedNetwork):
         flow.queued.add(encoded)
         return is_queued
 
-    def _first_leaves_ns(self, now_us: int, sender: Host, message: Message) -> int:
+    def _first_leaves_ns(self, now_us: int, sender: SimHost, message: Message) -> int:
         """Return 0: under TCP, a message occupies the network card only once the window allows."""
         return 0
 
@@ -237,7 +237,7 @@ class TcpNetwork(OrderedNetwork):
         if at_us != NEVER_US and not any(blocking(now_us, there, back)):
             self._report_waits(now_us, flow, there.sender)
 
-    def _report_waits(self, now_us: int, flow: Flow, sender: Host) -> None:
+    def _report_waits(self, now_us: int, flow: Flow, sender: SimHost) -> None:
         """Report to the checks how long lost and queued data waits until the sender next acts."""
         failures_us = [hole.piece.failed_us or 0 for hole in flow.holes]
         if failures_us:
@@ -298,7 +298,7 @@ class TcpNetwork(OrderedNetwork):
                 self.count_loss(now_us)
             self._connections.time_out(now_us, flow.connection)
 
-    def _occupy_card(self, now_us: int, sender: Host, flow: Flow, size: int, count: int) -> int:
+    def _occupy_card(self, now_us: int, sender: SimHost, flow: Flow, size: int, count: int) -> int:
         """Queue ``size`` bytes and ``count`` headers on the card; return when the last leaves."""
         now_ns = now_us * 1000
         room = flow.room if now_ns <= flow.room_until_ns else 0

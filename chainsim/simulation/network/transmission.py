@@ -14,7 +14,7 @@ from typing import Final
 
 from chainsim.simulation import draws
 from chainsim.simulation.draws import Draws
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.simulation.latency import LinkLatency, fixed_latency
 from chainsim.simulation.links import Target, chance
 from chainsim.simulation.mangling import Clogged
@@ -70,7 +70,7 @@ class Transmission:
     def carry(
         self,
         now_us: int,
-        sender: Host,
+        sender: SimHost,
         target: Target,
         message: Message,
         word: int,

@@ -16,7 +16,7 @@ import msgspec
 
 from chainsim.studies.planning.bottleneck import Bottleneck
 from chainsim.studies.planning.steady_load import SteadyLoad, as_pure_load, steady_load
-from chainsim.studies.planning.variation import Limit, Point, Row, Search, measure
+from chainsim.studies.planning.variation import Limit, Point, RunRow, Search, measure
 from scenarios.schema import Scenario
 
 LENGTH_SETTINGS: Final = ("duration", "start", "stop")
@@ -26,7 +26,7 @@ MAX_EXCESS: Final = Decimal("0.1")
 series of view changes, whose depth says nothing about lower rates."""
 
 T = TypeVar("T")
-Steps: TypeAlias = Generator[tuple[Scenario, Point, SteadyLoad | None], Row, T]
+Steps: TypeAlias = Generator[tuple[Scenario, Point, SteadyLoad | None], RunRow, T]
 """A search as a generator: it yields the arguments of ``measure`` and receives its result."""
 
 
@@ -36,7 +36,7 @@ class Trial(msgspec.Struct, frozen=True, kw_only=True):
     value: str
     failure: str
     """Why the value failed: ``limit`` or ``backlog``; empty if it passed."""
-    row: Row
+    row: RunRow
     written_us: int | None
     """The scenario's own duration of the steady load; None if the backlog isn't judged."""
     past_faults: bool = True
@@ -57,7 +57,7 @@ class Capacity(msgspec.Struct, frozen=True, kw_only=True):
     overloaded: str | None = None
     """A cautious estimate of the throughput under overload: a failed rate minus the growth of its
     backlog. It is set only if it is below a rate that passed, and then caps the result."""
-    overload: Row | None = None
+    overload: RunRow | None = None
     """The run from which ``overloaded`` is estimated."""
     is_finished: bool = True
     """If False, ``passed`` is only the best value so far, which a longer run may overrule."""
@@ -83,7 +83,7 @@ class CapacitySearch:
         self._limit: Final = limit
         self._burst: Final = burst or path.rpartition(".")[2] in LENGTH_SETTINGS
         self._trials: Final[dict[str, Trial]] = {}
-        self._overload: Row | None = None
+        self._overload: RunRow | None = None
 
     def _load(self, point: Point) -> Scenario:
         scenario = self._load_as_written(point)
@@ -210,7 +210,7 @@ class CapacitySearch:
         )
 
 
-def _is_overloaded(load: SteadyLoad, shorter: Row, longer: Row) -> bool:
+def _is_overloaded(load: SteadyLoad, shorter: RunRow, longer: RunRow) -> bool:
     """Whether the backlog grows in both runs, and about as fast in the longer one, which rules out
     warm-up, transients and noise. Unless the longer run has the full confirmation length, its load
     must also outlast the faults and be much longer than a request's latency."""

@@ -8,19 +8,19 @@ from msgspec.structs import replace
 
 from chainsim.results.measuring.figures import percentile
 from chainsim.results.measuring.measured import Measured
-from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.planning.variation import Point, RunRow
 from scenarios.metrics import METRICS
 
 
-def by_point(rows: Iterable[Row]) -> dict[Point, list[Row]]:
+def by_point(rows: Iterable[RunRow]) -> dict[Point, list[RunRow]]:
     """Groups runs by their settings, in order of first appearance."""
-    groups: dict[Point, list[Row]] = {}
+    groups: dict[Point, list[RunRow]] = {}
     for row in rows:
         groups.setdefault(row.point, []).append(row)
     return groups
 
 
-def in_business_currency(rows: Sequence[Row]) -> Sequence[Row]:
+def in_business_currency(rows: Sequence[RunRow]) -> Sequence[RunRow]:
     """The rows with their figures in the currency of their business, if each has only one."""
     shown = []
     for row in rows:
@@ -44,7 +44,7 @@ def median(values: Iterable[int | None], *, upper: bool = False) -> int | None:
     return percentile(known, 50) if known else None
 
 
-def median_figure(name: str, runs: Iterable[Row], asset: str = "") -> Measured | None:
+def median_figure(name: str, runs: Iterable[RunRow], asset: str = "") -> Measured | None:
     """The median of a figure over the runs that have it. It is marked as a lower bound if it
     depends on a run whose figure is only a lower bound."""
     known = [figure for run in runs if (figure := run.figure(name, asset))]
@@ -57,6 +57,6 @@ def median_figure(name: str, runs: Iterable[Row], asset: str = "") -> Measured |
     return known[0]._replace(value=value, at_least=risen != value, at_most=None)
 
 
-def seeds_down(runs: Iterable[Row]) -> int:
+def seeds_down(runs: Iterable[RunRow]) -> int:
     """The number of runs with an outage. A median hides an outage that few seeds have."""
     return sum(bool(run.metrics.get("time_down")) for run in runs)

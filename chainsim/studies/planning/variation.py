@@ -54,7 +54,7 @@ Verdict = Literal["holds", "not judged", "screened", "unmet", "STALLS", "UNSAFE"
 ``screened``: only the market ran, so nothing was checked."""
 
 
-class Row(msgspec.Struct, frozen=True, kw_only=True):
+class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     """The measurements of one run with one setting and seed. A screened run has only money."""
 
     point: Point
@@ -154,7 +154,7 @@ class Limit(msgspec.Struct, frozen=True):
         is_count = METRICS[self.metric].unit == "count"
         return self.bound > 0 and (is_count or self.metric == "virtual_time")
 
-    def holds(self, row: Row) -> bool:
+    def holds(self, row: RunRow) -> bool:
         """Whether a run has no violation and meets the bound; False if it lacks the metric."""
         figure = row.figure(self.metric)
         return figure is not None and row.works and figure.meets(self.sign, self.bound)
@@ -194,7 +194,7 @@ def measure(
     point: Point,
     steady: SteadyLoad | None = None,
     progress: Callable[[object], None] = checkpoint,
-) -> Row:
+) -> RunRow:
     """Runs and measures a scenario to which the overrides in ``point`` are already applied.
     ``steady`` is the load of a capacity search, whose backlog and rates are measured. Without it,
     the backlog is that of the load that stops last, and rates cover the whole run. Raises
@@ -210,7 +210,7 @@ def measure(
     return row
 
 
-def _row_of_steps(scenario: Scenario, point: Point) -> Row:
+def _row_of_steps(scenario: Scenario, point: Point) -> RunRow:
     """Repeats the steps of a run of the protocol alone, which has no load, bytes or money."""
     run = ScheduledRun(scenario)
     if run.error is not None:
@@ -219,7 +219,7 @@ def _row_of_steps(scenario: Scenario, point: Point) -> Row:
     steps, outcome = result.schedule, outcome_of(result)
     assert steps
     skipped = f"{steps.skipped:,} of {plural(steps.steps, 'step')} (skipped as impossible)"
-    return Row(
+    return RunRow(
         point=point,
         seed=scenario.seed,
         exit_code=int(result.exit_code),
@@ -248,7 +248,7 @@ class MeteredRun:
         period = (0, scenario.duration) if self._steady is None else self._steady.second_half
         self._utilisation: Final = Utilisation(self.simulation, *period)
 
-    def row(self, point: Point, result: RunResult) -> Row:
+    def row(self, point: Point, result: RunResult) -> RunRow:
         """The row of the finished simulation."""
         scenario, meter, steady = self.simulation.scenario, self._meter, self._steady
         figures, outcome = result.measures.figures, outcome_of(result)
@@ -258,7 +258,7 @@ class MeteredRun:
         inner = list(product(meter.work, meter.work))
         halt = result.measures.tables.service.of_network.longest_outage()
         own = [check for check in result.checks if check.name in (scenario.expect.checks or ())]
-        return Row(
+        return RunRow(
             point=point,
             seed=scenario.seed,
             exit_code=int(result.exit_code),
@@ -286,9 +286,9 @@ class MeteredRun:
         )
 
 
-def screened_row(point: Point, seed: int, money: Money, halt_us: int = 0) -> Row:
+def screened_row(point: Point, seed: int, money: Money, halt_us: int = 0) -> RunRow:
     """The row of a run of the market alone."""
-    return Row(
+    return RunRow(
         point=point,
         seed=seed,
         verdict="screened",

@@ -15,7 +15,7 @@ from chainsim.runs.baseline import SHARED, undisturbed
 from chainsim.runs.branching import start_us
 from chainsim.runs.build import run_undisturbed
 from chainsim.runs.forks import Forks, exit_if_orphaned
-from chainsim.studies.planning.variation import Point, Row, measure
+from chainsim.studies.planning.variation import Point, RunRow, measure
 from chainsim.studies.stress.outages.grid import OutageGrid
 from chainsim.studies.stress.outages.variants import Variants
 from chainsim.studies.stress.ranking import Ranking
@@ -31,7 +31,7 @@ from chainsim.studies.stress.shared_run import SharedRun, can_branch
 from chainsim.support import system
 from scenarios.schema import Scenario
 
-Selection = Callable[[Ranking], Iterable[Row]]
+Selection = Callable[[Ranking], Iterable[RunRow]]
 _Stage = Callable[[Sequence[int]], None]
 
 MAX_BATCH: Final = 64
@@ -73,7 +73,7 @@ class ScreenedRuns(Runs):
 
     def _work(self, jobs: int, where: str) -> None:
         if where == LOCAL and system.can_fork():
-            with Forks[Row](jobs, self._report) as forks:
+            with Forks[RunRow](jobs, self._report) as forks:
                 try:
                     self._test(partial(self._screen_here, forks), partial(self._run_here, forks))
                 finally:
@@ -118,7 +118,7 @@ class ScreenedRuns(Runs):
             if (point, scenario.seed) in wanted and self._finished[index].is_screened
         ]
 
-    def _screen_here(self, forks: Forks[Row], indexes: Sequence[int]) -> None:
+    def _screen_here(self, forks: Forks[RunRow], indexes: Sequence[int]) -> None:
         tasks = {index: self._tasks[index] for index in indexes}
         settings, _ = self._market_of(indexes[0])
         screening = self._screenings.of(tasks[indexes[0]][0], settings)
@@ -128,7 +128,7 @@ class ScreenedRuns(Runs):
             self._share(forks, markets)
         screening.screen(tasks, forks, self._save)
 
-    def _run_here(self, forks: Forks[Row], indexes: Sequence[int]) -> None:
+    def _run_here(self, forks: Forks[RunRow], indexes: Sequence[int]) -> None:
         branches = []
         for own in self._by_market(indexes):
             if self._can_share(own):
@@ -156,7 +156,7 @@ class ScreenedRuns(Runs):
         market = self._market_of(index)
         return {n: task for n, task in enumerate(self._tasks) if self._market_of(n) == market}
 
-    def _share(self, forks: Forks[Row], groups: Sequence[Sequence[int]]) -> None:
+    def _share(self, forks: Forks[RunRow], groups: Sequence[Sequence[int]]) -> None:
         """Begin the shared runs for these groups of tasks, in place of others if there is no room.
         Each group is of one market, and has the tasks that are most likely to run."""
         markets = {self._market_of(own[0]): own for own in groups}
@@ -169,7 +169,7 @@ class ScreenedRuns(Runs):
             self._shared[market] = SharedRun(self._tasks_like(own[0]), forks, own)
             forks.wait_for_room()
 
-    def _run_from_start(self, forks: Forks[Row], indexes: Sequence[int]) -> None:
+    def _run_from_start(self, forks: Forks[RunRow], indexes: Sequence[int]) -> None:
         for index in indexes:
             scenario, point = self._tasks[index]
             # The forks inherit the run without faults, instead of each repeating it.
@@ -178,7 +178,7 @@ class ScreenedRuns(Runs):
             forks.start(run, partial(self._save, index))
 
     def _screen_on(self, executor: Executor, count: int, indexes: Sequence[int]) -> None:
-        def save(rows: Mapping[int, Row]) -> None:
+        def save(rows: Mapping[int, RunRow]) -> None:
             for index, row in rows.items():
                 self._save(index, row)
 
@@ -194,5 +194,5 @@ class ScreenedRuns(Runs):
                 future.cancel()
 
 
-def _room_for_shared_runs(forks: Forks[Row]) -> int:
+def _room_for_shared_runs(forks: Forks[RunRow]) -> int:
     return min(forks.jobs, MAX_SHARED_RUNS)

@@ -13,7 +13,7 @@ import msgspec
 from chainsim import __version__
 from chainsim.explore.sweep.journal_file import NAME, JournalFile
 from chainsim.protocols.external.protocol_code import UNKNOWN, running_digest
-from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.outages.planned import Target
 from chainsim.studies.stress.outages.variants import Variants
 from chainsim.support.exit_codes import writing
@@ -62,7 +62,7 @@ class Journal:
         code = {name: running_digest(name) for name in names}
         resume = resume and UNKNOWN not in code.values()
         header = _Header(FORMAT, __version__, _digest(variants, code))
-        self._rows: Final[dict[tuple[Point, int, bool], Row]] = {}
+        self._rows: Final[dict[tuple[Point, int, bool], RunRow]] = {}
         self._searches: Final[list[Searched]] = []
         with writing(folder):
             self.folder: Final = _own_folder(folder, header)
@@ -70,7 +70,7 @@ class Journal:
             self._starts: Final = JournalFile(self.folder, STARTS)
             is_begun = self._file.header(_Header) == header
             if resume and is_begun:
-                for row in self._file.entries(Row):
+                for row in self._file.entries(RunRow):
                     self._rows[row.point, row.seed, row.is_screened] = row
                 self._file.resume()
             else:
@@ -94,11 +94,11 @@ class Journal:
                 "No test with these options was begun here, so it starts from the beginning."
             )
 
-    def row(self, point: Point, seed: int, *, is_screened: bool) -> Row | None:
+    def row(self, point: Point, seed: int, *, is_screened: bool) -> RunRow | None:
         """The row of an earlier attempt, if there is one."""
         return self._rows.get((point, seed, is_screened))
 
-    def add(self, row: Row) -> None:
+    def add(self, row: RunRow) -> None:
         self._file.append(row)
 
     def searched(self, settings: Point, seed: int, targets: tuple[Target, ...]) -> Searched | None:

@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Final, NamedTuple
 
 from chainsim.results.story.settings import Settings
-from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.outages.planned import PlannedOutage, Target, read_outage
 from chainsim.studies.stress.outages.untried import Gap
 from chainsim.support.text.names import shown_node
@@ -32,7 +32,7 @@ class Place(NamedTuple):
 
     rank: int
     asset: str
-    row: Row
+    row: RunRow
 
 
 class Background(NamedTuple):
@@ -61,7 +61,7 @@ class Ranking:
     def __init__(
         self,
         figure: str,
-        rows: Sequence[Row],
+        rows: Sequence[RunRow],
         fixed_faults: int = 0,
         *,
         is_complete: bool = True,
@@ -108,29 +108,29 @@ class Ranking:
         named.node_label = label
         return named
 
-    def outage(self, row: Row) -> PlannedOutage:
+    def outage(self, row: RunRow) -> PlannedOutage:
         """The target, the start and the settings of a run."""
         return self.outages.get(row.point) or read_outage(row.point)
 
-    def value(self, row: Row, asset: str) -> int | None:
+    def value(self, row: RunRow, asset: str) -> int | None:
         """A run's figure; None if it is unknown."""
         figure = row.figure(self.figure, asset)
         return None if figure is None else figure.value
 
-    def is_lower_bound(self, row: Row, asset: str) -> bool:
+    def is_lower_bound(self, row: RunRow, asset: str) -> bool:
         """Whether a run's cost may be higher than its ``value``."""
         figure = row.figure(self.figure, asset)
         return figure is not None and figure.at_least
 
-    def is_beyond_budget(self, row: Row) -> bool:
+    def is_beyond_budget(self, row: RunRow) -> bool:
         """Whether a run's target may do more harm from a start that the search left out."""
         outage = self.outage(row)
         return (outage.remedy, outage.target) in self.background.beyond_budget
 
-    def _order(self, rows: Sequence[Row], asset: str) -> list[Row]:
+    def _order(self, rows: Sequence[RunRow], asset: str) -> list[RunRow]:
         return sorted(rows, key=lambda row: list(self.badness(row, asset)), reverse=True)
 
-    def badness(self, row: Row, asset: str) -> Iterator[int]:
+    def badness(self, row: RunRow, asset: str) -> Iterator[int]:
         """Yield the ranking's figure and then the tie-breakers, so that higher is worse."""
         value = self.value(row, asset)
         yield value is not None
@@ -153,9 +153,9 @@ class Ranking:
         yield self.outages[row.point].is_added if row.point in self.outages else False
         yield from (row.metrics.get(name, 0) for name in TIE_BREAKERS)
 
-    def worst_seeds(self, asset: str) -> list[Row]:
+    def worst_seeds(self, asset: str) -> list[RunRow]:
         """The worst run of each combination of settings, in the order of one asset."""
-        found: dict[Point, Row] = {}
+        found: dict[Point, RunRow] = {}
         for row in self.orders[asset]:
             found.setdefault(row.point, row)
         return list(found.values())

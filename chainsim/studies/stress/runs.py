@@ -15,7 +15,7 @@ from chainsim.explore.sweep.executors import LOCAL
 from chainsim.explore.sweep.workers import workers
 from chainsim.results.story.settings import Settings
 from chainsim.runs.baseline import SHARED
-from chainsim.studies.planning.variation import Point, Row, measure, require_small_grid
+from chainsim.studies.planning.variation import Point, RunRow, measure, require_small_grid
 from chainsim.studies.stress.journal import Journal
 from chainsim.studies.stress.outages.grid import OutageGrid
 from chainsim.studies.stress.outages.planned import PlannedOutage, read_outage
@@ -65,7 +65,7 @@ class Runs:
         self._grid: Final = grid
         self._journal: Journal | None = None
         self._tasks: Final[list[tuple[Scenario, Point]]] = []
-        self._finished: Final[dict[int, Row]] = {}
+        self._finished: Final[dict[int, RunRow]] = {}
         self._progress: Progress = lambda _done, _total: None
         self._screenings: Final = Screenings()
         self._search: OutageSearch | None = None
@@ -83,7 +83,7 @@ class Runs:
         return len(self._tasks)
 
     @property
-    def rows(self) -> list[Row]:
+    def rows(self) -> list[RunRow]:
         """The finished runs, in the order of their settings and seeds."""
         return [self._finished[index] for index in sorted(self._finished)]
 
@@ -245,12 +245,12 @@ class Runs:
                 missing.append(index)
         return missing
 
-    def _save(self, index: int, row: Row) -> None:
+    def _save(self, index: int, row: RunRow) -> None:
         if self._journal:
             self._journal.add(row)
         self._keep(index, row)
 
-    def _keep(self, index: int, row: Row) -> None:
+    def _keep(self, index: int, row: RunRow) -> None:
         if screened := self._finished.get(index):
             row = replace(row, estimate=screened.money)
         self._finished[index] = row

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from chainsim.results.money.summary.obligations import business_minutes
 from chainsim.results.money.summary.row_wording import FULL_DAY_US
-from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.outages.planned import Target
 from chainsim.studies.stress.outages.variants import MINUTE_US, market_settings
 from chainsim.studies.stress.ranking import HELD_UP, MAX_ASSETS, Ranking
@@ -22,46 +22,46 @@ LEADING: Final = 3
 class Quoted(NamedTuple):
     """The runs behind the findings on one asset; None where no outage does that harm."""
 
-    worst: Row | None
+    worst: RunRow | None
     """The worst run by the figure that ranks the test."""
-    hold_up: Row | None
+    hold_up: RunRow | None
     """The largest hold-up in which anything waits for a minute or more."""
-    failure: Row | None
-    finish: Row | None
-    overrun: Row | None
+    failure: RunRow | None
+    finish: RunRow | None
+    overrun: RunRow | None
     """The run in which most value settles after the close."""
-    institution: Row | None
+    institution: RunRow | None
     """The largest hold-up of a single institution, unlike a city or a pair."""
 
 
-def by_setting(ranking: Ranking) -> list[list[Row]]:
+def by_setting(ranking: Ranking) -> list[list[RunRow]]:
     """The runs of each remedy, in the user's order. The findings describe the first. Settings are
     compared by their money, so a test without money has one group."""
     has_money = any(row.money.totals for row in ranking.rows)
-    groups: dict[Point, list[Row]] = {}
+    groups: dict[Point, list[RunRow]] = {}
     for row in ranking.rows:
         groups.setdefault(ranking.outage(row).remedy if has_money else (), []).append(row)
     return list(groups.values())
 
 
-def by_target(ranking: Ranking, rows: Sequence[Row]) -> list[list[Row]]:
+def by_target(ranking: Ranking, rows: Sequence[RunRow]) -> list[list[RunRow]]:
     """The runs of each target."""
-    groups: dict[Target, list[Row]] = {}
+    groups: dict[Target, list[RunRow]] = {}
     for row in rows:
         groups.setdefault(ranking.outage(row).target, []).append(row)
     return list(groups.values())
 
 
-def by_sample(ranking: Ranking, rows: Sequence[Row]) -> list[list[Row]]:
+def by_sample(ranking: Ranking, rows: Sequence[RunRow]) -> list[list[RunRow]]:
     """The runs of each day and seed. Seeds that replay the same business are one sample."""
-    groups: dict[tuple[Point, int], list[Row]] = {}
+    groups: dict[tuple[Point, int], list[RunRow]] = {}
     for row in rows:
         seed = 0 if ranking.background.has_equal_seeds else row.seed
         groups.setdefault((ranking.outage(row).day, seed), []).append(row)
     return list(groups.values())
 
 
-def quoted(ranking: Ranking, rows: Sequence[Row], asset: str) -> Quoted:
+def quoted(ranking: Ranking, rows: Sequence[RunRow], asset: str) -> Quoted:
     """The runs among ``rows`` that the findings quote."""
     # The first of equal runs is chosen. If a city or a pair costs no more than one bank in it,
     # that bank is the better explanation.
@@ -69,14 +69,14 @@ def quoted(ranking: Ranking, rows: Sequence[Row], asset: str) -> Quoted:
     institutions = [row for row in rows if ranking.outage(row).is_institution]
     by_hold_up = Ranking(HELD_UP, (), outages=ranking.outages)
 
-    def hold_up(row: Row) -> tuple[int, ...]:
+    def hold_up(row: RunRow) -> tuple[int, ...]:
         return row.money.lasting_hold_up(asset), *by_hold_up.badness(row, asset)
 
-    def failure(row: Row) -> tuple[int, ...]:
+    def failure(row: RunRow) -> tuple[int, ...]:
         # If the largest hold-up fails as much as any outage, both findings quote that one.
         return row.money.amount(asset, "value_failed") or 0, *hold_up(row)
 
-    def overrun(row: Row) -> tuple[int, ...]:
+    def overrun(row: RunRow) -> tuple[int, ...]:
         late = row.money.overrun(asset)
         return (late.value, whole_minutes(late.late_us)) if late else (0,)
 
@@ -91,8 +91,8 @@ def quoted(ranking: Ranking, rows: Sequence[Row], asset: str) -> Quoted:
     )
 
 
-def _latest_finish(rows: Sequence[Row], asset: str) -> Row | None:
-    def finish(row: Row) -> tuple[int, ...]:
+def _latest_finish(rows: Sequence[RunRow], asset: str) -> RunRow | None:
+    def finish(row: RunRow) -> tuple[int, ...]:
         # Outages that end together differ by milliseconds, so the value decides within a minute.
         overrun = row.money.overrun(asset)
         return (whole_minutes(overrun.late_us), overrun.value) if overrun else (0,)
@@ -112,12 +112,12 @@ def whole_minutes(us: int) -> int:
     return business_minutes(us, FULL_DAY_US)
 
 
-def _largest(rows: Sequence[Row], harm: Callable[[Row], tuple[int, ...]]) -> Row | None:
+def _largest(rows: Sequence[RunRow], harm: Callable[[RunRow], tuple[int, ...]]) -> RunRow | None:
     """The first run with the most harm; None if the harm's first part is zero in all of them."""
     return max((row for row in rows if harm(row)[0]), key=harm, default=None)
 
 
-def quoted_rows(ranking: Ranking) -> Iterator[Row]:
+def quoted_rows(ranking: Ranking) -> Iterator[RunRow]:
     """Yield the runs that the findings quote."""
     first, *others = by_setting(ranking)
     for asset in ranking.assets[:MAX_ASSETS]:
@@ -129,7 +129,7 @@ def quoted_rows(ranking: Ranking) -> Iterator[Row]:
             yield from filter(None, (other.hold_up, other.failure))
 
 
-def leading_rows(ranking: Ranking) -> Iterator[Row]:
+def leading_rows(ranking: Ranking) -> Iterator[RunRow]:
     """Yield the runs that the tables of ``run --vary`` lead with: in each asset, the worst ones,
     the one in which most fails, and the worst under each setting of the market."""
     for asset in ranking.assets:
@@ -140,11 +140,11 @@ def leading_rows(ranking: Ranking) -> Iterator[Row]:
         yield from {market_settings(row.point): row for row in reversed(order)}.values()
 
 
-def longest_halts(ranking: Ranking) -> Iterator[Row]:
+def longest_halts(ranking: Ranking) -> Iterator[RunRow]:
     """Yield two runs of each setting: the longest halt of the network, and the halt that delays
     the day's end most. They decide the recovery objectives, however little money they cost."""
 
-    def length(row: Row) -> tuple[int, ...]:
+    def length(row: RunRow) -> tuple[int, ...]:
         # A full run's halt differs a little from its estimate. If a confirmed halt did not win
         # within a margin, the same halt would be confirmed again at each of its starts.
         margin_us = 0 if row.is_screened else MINUTE_US

@@ -34,7 +34,7 @@ from chainsim.runs.branching import (
 from chainsim.runs.forks import Children, Forks, await_readable, exit_if_orphaned, send_result
 from chainsim.runs.users_errors import keeping_origin
 from chainsim.simulation.scheduler import gc_disabled
-from chainsim.studies.planning.variation import MeteredRun, Point, Row, measure
+from chainsim.studies.planning.variation import MeteredRun, Point, RunRow, measure
 from chainsim.studies.stress.screening.refusals import obstacle_in
 from scenarios.schema import Scenario
 
@@ -56,7 +56,7 @@ class SharedRun:
     def __init__(
         self,
         tasks: Mapping[int, tuple[Scenario, Point]],
-        forks: Forks[Row],
+        forks: Forks[RunRow],
         likely: Iterable[int] = (),
     ) -> None:
         """Begin the run as one of the jobs of ``forks``. All ``tasks`` must be able to branch.
@@ -81,7 +81,10 @@ class SharedRun:
         forks.expect(self._outcome, None)
 
     def start(
-        self, index: int, on_row: Callable[[Row], None], task: tuple[Scenario, Point] | None = None
+        self,
+        index: int,
+        on_row: Callable[[RunRow], None],
+        task: tuple[Scenario, Point] | None = None,
     ) -> None:
         """Run one of the tasks, as ``Forks.start`` would. A ``task`` that has been added since may
         differ from the first only in its faults, which must not begin sooner."""
@@ -157,7 +160,7 @@ class SharedRun:
                 branch = partial(self._branch, run, replace(like, faults=faults), point)
                 self._children.fork(partial(send_result, branch, writer))
 
-    def _branch(self, run: MeteredRun, scenario: Scenario, point: Point) -> Row:
+    def _branch(self, run: MeteredRun, scenario: Scenario, point: Point) -> RunRow:
         simulation = run.simulation
         has_same_nodes = has_usual_clients(scenario, simulation.plan)
         if not has_same_nodes or _without_faults(scenario) != self._market:

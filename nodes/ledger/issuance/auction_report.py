@@ -40,7 +40,7 @@ AMOUNT_STEP: Final = Decimal("0.001")
 RATE_STEP: Final = Decimal("0.0001")
 
 
-class Row(msgspec.Struct, frozen=True, kw_only=True):
+class BidRow(msgspec.Struct, frozen=True, kw_only=True):
     """One competitive bid in an auction report, with cumulative totals up to that bid."""
 
     bid_no: int
@@ -98,7 +98,7 @@ class AuctionReport(msgspec.Struct, frozen=True, kw_only=True):
     paid: int
     non_competitive: int
     """The number of non-competitive bids."""
-    rows: tuple[Row, ...]
+    rows: tuple[BidRow, ...]
     without_price: tuple[NonCompetitive, ...] = ()
     """The non-competitive bids, in arrival order."""
     currency: str = PKR
@@ -271,7 +271,7 @@ def _series_of(facts: dict[str, str]) -> Series:
 
 def _rows(
     bids: Iterable[_Bid], series: Series, settlement: date, facts: dict[str, str], places: int
-) -> Iterable[Row]:
+) -> Iterable[BidRow]:
     rules, ex_coupons = auction_rules(series), int(facts.get("ex_coupons", 0))
     version = RULES_V3 if "first_coupon" in facts else RULES_V2
     if RuleSet(version).coupons_fixed_at_deal:
@@ -307,7 +307,7 @@ def _rows(
         cum_realised += realised
         cum_accrued += accrued
         weighted = CONTEXT.add(weighted, CONTEXT.multiply(yield_pct, Decimal(bid.amount)))
-        yield Row(
+        yield BidRow(
             bid_no=bid.reference,
             bid_amount_pkr_m=millions(Fraction(bid.amount)),
             bid_price_per_100=price,

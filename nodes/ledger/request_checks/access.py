@@ -29,7 +29,7 @@ from nodes.ledger.versions import RULES_V1
 ANY: Final = "any"
 
 
-class Row(msgspec.Struct, frozen=True):
+class AccessRow(msgspec.Struct, frozen=True):
     """One permission rule of roles.csv: the conditions for a role to send a transaction type."""
 
     transaction: str
@@ -46,11 +46,11 @@ def _alternatives(cell: str) -> tuple[str, ...]:
     return tuple(cell.split("|")) if cell else ()
 
 
-def read_rows() -> tuple[Row, ...]:
+def read_rows() -> tuple[AccessRow, ...]:
     """The permission rules of the bundled roles.csv, in file order."""
     text = resources.files("nodes.ledger").joinpath("roles.csv").read_text(encoding="utf-8")
     return tuple(
-        Row(
+        AccessRow(
             transaction=row["transaction"],
             initiators=_alternatives(row["initiator"]),
             co_signers=row["co_signers"],
@@ -64,12 +64,12 @@ def read_rows() -> tuple[Row, ...]:
 
 ROWS: Final = read_rows()
 
-_BY_INITIATOR: Final[dict[tuple[str, str], Row]] = {
+_BY_INITIATOR: Final[dict[tuple[str, str], AccessRow]] = {
     (row.transaction, initiator): row for row in ROWS for initiator in row.initiators
 }
 
 
-def row_for(type_name: str, role: str) -> Row | None:
+def row_for(type_name: str, role: str) -> AccessRow | None:
     """The permission rule for ``role`` sending transaction type ``type_name``; None if absent."""
     return _BY_INITIATOR.get((type_name, role)) or _BY_INITIATOR.get((type_name, ANY))
 

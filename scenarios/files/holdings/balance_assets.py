@@ -8,7 +8,7 @@ from typing import Final
 from scenarios.files import names
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.amounts import in_notation
-from scenarios.files.records import SECTION, Entry, Record, Table
+from scenarios.files.records import SECTION, CellEntry, Record, Table
 from scenarios.files.sheets import FileError, words
 from scenarios.units import CURRENCIES
 
@@ -64,7 +64,7 @@ class Assets:
         if not series or self._has_column or ("asset" in self._options.defaults and not is_grouped):
             return ""
         if series[0] not in self._directory.series:
-            raise names.unknown_security(series[0], Entry("", record.line, 0), self._directory)
+            raise names.unknown_security(series[0], CellEntry("", record.line, 0), self._directory)
         if len(series) > 1 or not (self._is_face_value or is_grouped):
             text = f"the title names {' and '.join(series)}; if the amounts are {series[0]}"
             raise OptionNeeded(text, record.line, defaults={"asset": series[0]})

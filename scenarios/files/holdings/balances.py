@@ -19,7 +19,7 @@ from scenarios.files.holdings.holder_cities import city_column, place_holders
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.amounts import FACE_VALUE, UNIT_COLUMN, money
 from scenarios.files.quantities.money_words import MONEY
-from scenarios.files.records import Entry, Record, Table
+from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.unused import account_for, refuse_contradictions
@@ -154,7 +154,7 @@ class _Holders:
             elif owner is None:
                 is_address = re.fullmatch(r"[A-Za-z0-9+/=]{40,}", name)  # Base64 has slashes
                 holder = name if is_address else name.partition("/")[0]
-                owner = Entry(holder, record.line, cells["account"].column)
+                owner = CellEntry(holder, record.line, cells["account"].column)
         if owner is not None:
             row["owner"] = self._owner(owner, record)
             if (role := cells.get("role")) and role.line:
@@ -197,7 +197,7 @@ class _Holders:
             question += "of its custodians; or, to leave those rows out"
             self._options.doubt(cause, question, lines[0], skip=lines)
 
-    def _owner(self, cell: Entry, record: Record) -> str:
+    def _owner(self, cell: CellEntry, record: Record) -> str:
         directory, options = self._directory, self._options
         name, custodian = names.renamed(cell, options), record.cells.get("custodian")
         bic, name = self._bics_and_names.get(name, ("", name))
@@ -224,7 +224,7 @@ class _Holders:
         self.owners.append(directory.add_party(name, role, bic, **fields))
         return self.owners[-1]
 
-    def _give_role(self, node: str, cell: Entry) -> None:
+    def _give_role(self, node: str, cell: CellEntry) -> None:
         """Declare a holder that is so far only a validator, and so could make no payment."""
         role = names.renamed(cell, self._options)
         if not cell.line:  # a default for all rows says less than the node's own role

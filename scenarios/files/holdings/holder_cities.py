@@ -8,7 +8,7 @@ from typing import Final
 from scenarios.errors import quoted
 from scenarios.files import names
 from scenarios.files.options import Reading
-from scenarios.files.records import Column, Entry, Record, Table, is_placeholder
+from scenarios.files.records import CellEntry, Column, Record, Table, is_placeholder
 from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.market.raw_genesis import Raw
 from scenarios.short_lists import listed
@@ -61,13 +61,13 @@ def place_holders(rows: list[Raw], table: Table, options: Reading) -> None:
         _note_cities(first_lines, options)
 
 
-def _city_cell(record: Record, options: Reading) -> Entry | None:
+def _city_cell(record: Record, options: Reading) -> CellEntry | None:
     """A row's city. A placeholder counts as an empty cell, and so takes the default, if any."""
     cell = record.cells.get("city")
     if cell is None or cell.text in options.names or not is_placeholder(cell.text):
         return cell
     default = options.defaults.get("city")
-    return None if default is None else Entry(default, 0, 0)
+    return None if default is None else CellEntry(default, 0, 0)
 
 
 def _note_cities(first_lines: dict[str, int], options: Reading) -> None:
@@ -87,7 +87,7 @@ def _note_cities(first_lines: dict[str, int], options: Reading) -> None:
         options.summary.note(f"holders without a city: {listed(unplaced)}")
 
 
-def _refusal(text: str, cell: Entry, table: Table) -> FileError:
+def _refusal(text: str, cell: CellEntry, table: Table) -> FileError:
     if header := table.headers.get("city"):
         text += f', or leave the column out with meanings = {{ {quoted(header)} = "ignore" }}'
     return FileError(text, cell.line, cell.column, Remedy.STATED)

@@ -33,7 +33,7 @@ from scenarios.files.logs.zones import (
     zone_of,
 )
 from scenarios.files.options import OptionNeeded, Reading
-from scenarios.files.records import Entry, Table
+from scenarios.files.records import CellEntry, Table
 from scenarios.files.sheets import MAX_TEXT, FileError, Remedy
 from scenarios.files.summary import FileSummary
 from scenarios.market.genesis import USUAL_START
@@ -149,7 +149,7 @@ class ClockTimes:
             text = f"deadlines without a zone are read in {zone} (line {listed(lines)}); "
             self._options.summary.note(f'{text}"(local)" or "(UTC)" in their header sets the zone')
 
-    def day(self, cell: Entry) -> date:
+    def day(self, cell: CellEntry) -> date:
         """A cell's date. Raises ``FileError``."""
         key = cell.value, cell.column
         if key not in self._dates:
@@ -182,7 +182,7 @@ class ClockTimes:
             options.summary.warn(f"{text}; if {header} has days of the month, write whole dates")
         return days
 
-    def moment(self, cell: Entry, day: date | None, zone_cell: Entry | None) -> Moment:
+    def moment(self, cell: CellEntry, day: date | None, zone_cell: CellEntry | None) -> Moment:
         """A cell's local date and time; ``day`` applies if it has none. Raises ``FileError``."""
         try:
             own_day, clock, zone = self._as_written(cell, day, zone_cell)
@@ -198,7 +198,7 @@ class ClockTimes:
             self._has_bare_times = True
         return self._local(cell, own_day or day, clock, zone)
 
-    def deadline(self, cell: Entry, day: date | None, zone_cell: Entry | None) -> Moment:
+    def deadline(self, cell: CellEntry, day: date | None, zone_cell: CellEntry | None) -> Moment:
         """The local date and time of a deadline for a payment that is sent on ``day``. The date is
         None if the cell has none. Raises ``FileError``."""
         if isinstance(cell.value, date):
@@ -231,7 +231,9 @@ class ClockTimes:
         """The error for a single cell. With a remedy of its own, it could not be skipped."""
         return error if self._options.unreadable else with_colon(error)
 
-    def _as_written(self, cell: Entry, day: date | None, zone_cell: Entry | None) -> _Written:
+    def _as_written(
+        self, cell: CellEntry, day: date | None, zone_cell: CellEntry | None
+    ) -> _Written:
         """The date, time and zone of a row's time, before any conversion."""
         if self._format:
             own_day, clock, zone = self._formatted(cell)
@@ -243,7 +245,7 @@ class ClockTimes:
             zone = self._zone(str(zone_cell.value), zone_cell, own_day or day)
         return own_day, clock, zone
 
-    def _local(self, cell: Entry, day: date | None, clock: time, zone: tzinfo | None) -> Moment:
+    def _local(self, cell: CellEntry, day: date | None, clock: time, zone: tzinfo | None) -> Moment:
         """Convert a time in ``zone`` to the market's."""
         if self._market is None:
             self._first = self._first or (zone, cell.line)
@@ -263,7 +265,7 @@ class ClockTimes:
             self._converted[str(zone)] = None
         return local.date(), local.time()
 
-    def _parsed(self, cell: Entry, day: date | None) -> _Written:
+    def _parsed(self, cell: CellEntry, day: date | None) -> _Written:
         text = cell.value if isinstance(cell.value, str) else f"{cell.value:f}"
         if len(text) > MAX_TEXT:
             raise NotATime(text, cell)
@@ -287,7 +289,7 @@ class ClockTimes:
                 raise
         return self._clock(plain, cell, day)
 
-    def _clock(self, text: str, cell: Entry, day: date | None) -> _Written:
+    def _clock(self, text: str, cell: CellEntry, day: date | None) -> _Written:
         """Parse a time with colons, which may have a date, "am" or "pm", and a zone."""
         found = _CLOCK.fullmatch(text) or _CLOCK.fullmatch(_COMPACT.sub(r"\1T\2:\3:\4\5", text))
         if found is None:
@@ -303,12 +305,12 @@ class ClockTimes:
             raise FileError(f"{quoted(text)} is not a valid time", cell.line, cell.column) from None
         own_day = zone = None
         if found["date"]:
-            own_day = self.day(Entry(found["date"].strip(" ,\u060c"), cell.line, cell.column))
+            own_day = self.day(CellEntry(found["date"].strip(" ,\u060c"), cell.line, cell.column))
         if found["zone"]:
             zone = self._zone(found["zone"], cell, own_day or day)
         return own_day, clock, zone
 
-    def _formatted(self, cell: Entry) -> _Written:
+    def _formatted(self, cell: CellEntry) -> _Written:
         assert self._format
         text = str(cell.value)
         try:
@@ -325,7 +327,7 @@ class ClockTimes:
         has_date = re.search("%[Yy]", self._format)
         return moment.date() if has_date else None, moment.time(), moment.tzinfo
 
-    def _zone(self, name: str, cell: Entry, day: date | None) -> tzinfo:
+    def _zone(self, name: str, cell: CellEntry, day: date | None) -> tzinfo:
         """The zone that a cell names for a time on ``day``."""
         market, zone = self._market, zone_of(name)
         day = day or self._options.first_day or USUAL_START

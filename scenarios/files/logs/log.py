@@ -25,7 +25,7 @@ from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.amounts import money
 from scenarios.files.quantities.quotes import PERCENT, factor_of, unknown_word
 from scenarios.files.quantities.weights import Weights, for_cash, for_securities, without_weights
-from scenarios.files.records import Entry, Record, Table
+from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.totals import question_timeless
@@ -130,7 +130,7 @@ class _Reader:
                 self._options.summary.warn("the deadline of trades and deliveries has no effect")
         return row
 
-    def _deadline(self, cell: Entry, record: Record, row: dict[str, Any]) -> dict[str, Any]:
+    def _deadline(self, cell: CellEntry, record: Record, row: dict[str, Any]) -> dict[str, Any]:
         """The fields for the deadline of a payment, whose other fields are in ``row``."""
         sent = row.get("settlement_date") or row.get("date") or self._options.first_day
         try:
@@ -254,7 +254,7 @@ class _Reader:
             text += f"if it counts bonds of {scale:,}"
             raise OptionNeeded(text, record.line, units={"quantity": str(scale)})
 
-    def _price(self, cell: Entry, series: str) -> dict[str, Decimal]:
+    def _price(self, cell: CellEntry, series: str) -> dict[str, Decimal]:
         """A row's clean or dirty price, converted to a price per 100 of face value."""
         found, options = self._found, self._options
         unit, header = found.units.get("price", ""), words(found.headers.get("price", ""))
@@ -325,7 +325,7 @@ def _kind(row: dict[str, Any]) -> str:
     return "trades" if is_paid else "deliveries free of payment"
 
 
-def _check_positive(amount: str, cell: Entry, options: Reading) -> None:
+def _check_positive(amount: str, cell: CellEntry, options: Reading) -> None:
     if not 0 < parse_amount(amount, options.decimals).minor <= MAX_AMOUNT:
         text = "expected an amount above zero, of at most 10^17 minor units"
         raise FileError(text, cell.line, cell.column)

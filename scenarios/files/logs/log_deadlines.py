@@ -10,7 +10,7 @@ from typing import Final
 
 from scenarios.errors import quoted
 from scenarios.files.options import IGNORE, OptionNeeded, Reading
-from scenarios.files.records import Entry, Record, Table, is_placeholder
+from scenarios.files.records import CellEntry, Record, Table, is_placeholder
 from scenarios.files.sheets import FileError, words
 from scenarios.files.summary import Proposal
 
@@ -19,11 +19,11 @@ _MAX_TRANSLATED: Final = 20
 """The maximum number of unreadable deadlines for which the option ``names`` is suggested."""
 
 
-def deadline_of(record: Record, options: Reading) -> Entry | None:
+def deadline_of(record: Record, options: Reading) -> CellEntry | None:
     """The cell with a row's deadline; None if it is blank or a placeholder such as "-"."""
     cell = record.cells.get("deadline")
     if cell is not None and cell.text in options.names:
-        cell = Entry(options.names[cell.text], cell.line, cell.column)
+        cell = CellEntry(options.names[cell.text], cell.line, cell.column)
     if cell is None or ("0" not in cell.text and is_placeholder(cell.text)):
         return None
     return cell

@@ -11,7 +11,7 @@ from scenarios.files.logs.log_columns import DELIVERS, OWN, SIDES
 from scenarios.files.logs.statements import WAYS, is_debit, signs_needed
 from scenarios.files.meanings import commonest
 from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading
-from scenarios.files.records import Entry, Record, Table
+from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.short_lists import MAX_LISTED
 
@@ -159,13 +159,13 @@ class Sides:
             raise FileError(text, cell.line, cell.column, Remedy.STATED)
         return gives
 
-    def _side(self, cell: Entry, known: dict[str, bool]) -> str:
+    def _side(self, cell: CellEntry, known: dict[str, bool]) -> str:
         """A cell's side. An entry in ``names`` for trades leaves payments alone, and vice versa."""
         side = words(names.renamed(cell, self._options))
         return words(cell.value) if side in _GIVES and side not in known else side
 
     def _sides_needed(
-        self, cell: Entry, known: dict[str, bool], *, has_securities: bool
+        self, cell: CellEntry, known: dict[str, bool], *, has_securities: bool
     ) -> OptionNeeded:
         """The question about the unknown sides of all rows with securities, or of all others."""
         rows = (it.cells for it in self._found.records if "side" in it.cells)

@@ -10,7 +10,7 @@ from scenarios.files.follow_ups import SIGNS
 from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading
 from scenarios.files.quantities.amounts import readable_numbers
 from scenarios.files.quantities.money_words import is_unit, unit_of
-from scenarios.files.records import NIL, Entry, Record, Table
+from scenarios.files.records import NIL, CellEntry, Record, Table
 from scenarios.files.sheets import FileError, Remedy
 
 WAYS: Final = {"paid": ("debit", "buy"), "received": ("credit", "sell")}
@@ -35,7 +35,7 @@ def by_way(found: Table, options: Reading) -> Table:
             raise FileError("the trade has both an amount paid and one received", record.line)
         for key in ways:
             cell = record.cells[key]
-            own = {"amount": cell, "side": Entry(WAYS[key][is_trade], cell.line, cell.column)}
+            own = {"amount": cell, "side": CellEntry(WAYS[key][is_trade], cell.line, cell.column)}
             records.append(replace(record, cells=record.cells | own))
         records += [] if ways else [record]
     unit = options.units.get("amount") or found.units.get(keys[0])
@@ -56,7 +56,7 @@ def _refuse_reversal(found: Table, key: str) -> None:
         raise FileError(text, cell.line, cell.column, Remedy.STATED)
 
 
-def _sign(found: Table, cell: Entry) -> int | None:
+def _sign(found: Table, cell: CellEntry) -> int | None:
     """The sign of a cell's number as -1, 0 or 1; None if it has no number."""
     number = 0 if cell.value in NIL else next(readable_numbers(found, [cell]), None)
     return None if number is None else (number > 0) - (number < 0)
@@ -98,7 +98,7 @@ def check_signs(found: Table, options: Reading) -> None:
             raise signs_needed(f"{text}columns may give the direction", rows[0].cells["amount"])
 
 
-def signs_needed(text: str, cell: Entry) -> OptionNeeded:
+def signs_needed(text: str, cell: CellEntry) -> OptionNeeded:
     """The question what the sign of an amount means."""
     question = OptionNeeded(text, cell.line, cell.column, negative=OPEN)
     question.details, question.examples = [SIGNS], [{"negative": "debit"}, {"negative": IGNORE}]

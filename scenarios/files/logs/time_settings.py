@@ -13,7 +13,7 @@ from msgspec import Struct
 from scenarios.errors import quoted
 from scenarios.files.logs.zones import is_home_zone, zones_called
 from scenarios.files.options import IGNORE, OptionNeeded
-from scenarios.files.records import Entry, Table
+from scenarios.files.records import CellEntry, Table
 from scenarios.files.sheets import MAX_TEXT, FileError, Remedy
 from scenarios.files.summary import Shift
 
@@ -31,7 +31,7 @@ _DOTTED_CLOCK: Final = re.compile(r"(?<![\d.])([01]?\d|2[0-3])(\.[0-5]\d){1,2}$"
 class UnknownZone(FileError):
     """A cell names a zone that is neither unique in the world nor the market's own."""
 
-    def __init__(self, name: str, cell: Entry, year: int) -> None:
+    def __init__(self, name: str, cell: CellEntry, year: int) -> None:
         text = f"the time zone {quoted(name)} is unknown or ambiguous"
         super().__init__(text, cell.line, cell.column, Remedy.STATED)
         self.name: Final = name
@@ -41,7 +41,7 @@ class UnknownZone(FileError):
 class NotATime(FileError):
     """A cell has no known layout of a time."""
 
-    def __init__(self, text: str, cell: Entry) -> None:
+    def __init__(self, text: str, cell: CellEntry) -> None:
         wanted = f"expected a time like 09:30:00 or 2026-01-05T09:30:00Z, got {quoted(text)}"
         super().__init__(wanted, cell.line, cell.column)
         self.text: Final = text[:MAX_TEXT]
@@ -80,7 +80,7 @@ def advised(
 class OutOfSeason(Struct, frozen=True):
     """The first use of an abbreviation that is not in force, and the lines of all such uses."""
 
-    cell: Entry
+    cell: CellEntry
     day: date
     zone: tzinfo
     lines: set[int]

@@ -41,7 +41,7 @@ from scenarios.files.quantities.shared_signs import (
     header_currency,
 )
 from scenarios.files.quantities.title_units import title_currency, title_scale
-from scenarios.files.records import Entry, Record, Table
+from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.sheets import MAX_TEXT, FileError, Remedy, words
 from scenarios.units import (
     CURRENCIES,
@@ -105,7 +105,7 @@ def asset_and_scale(
     return meant, scale
 
 
-def _cell_unit(found: Table, cell: Entry, key: str, beside: str, options: Reading) -> MoneyUnit:
+def _cell_unit(found: Table, cell: CellEntry, key: str, beside: str, options: Reading) -> MoneyUnit:
     """The unit written ``beside`` a number. An unknown word, such as "Tk.", may be a sign unless
     every cell has it; only then can ``units`` say what it means."""
     is_stated = bool(beside) and _is_fully_stated(key, options) and len(found.marks(key)) == 1
@@ -131,7 +131,7 @@ def _is_fully_stated(key: str, options: Reading) -> bool:
 
 
 def _stored_scale(
-    cell: Entry, key: str, stated: int | None, suffix: int | None, options: Reading
+    cell: CellEntry, key: str, stated: int | None, suffix: int | None, options: Reading
 ) -> int | None:
     """The scale of a workbook's stored number. The scales that the file has ``stated``, and that
     the number format shows as a ``suffix``, may describe a number that the format has divided."""
@@ -150,7 +150,9 @@ def _stored_scale(
     return stated
 
 
-def _credit_or_crore(cell: Entry, key: str, places: list[MoneyUnit], options: Reading) -> MoneyUnit:
+def _credit_or_crore(
+    cell: CellEntry, key: str, places: list[MoneyUnit], options: Reading
+) -> MoneyUnit:
     """The unit of a cell marked "CR", which may mean crores or, on a bank statement, a credit."""
     if any(it.scale is not None for it in places[1:]):
         return MoneyUnit(None, places[0].currency)
@@ -188,7 +190,7 @@ def _overruled_scale(
 
 
 def _format_unit(
-    found: Table, cell: Entry, key: str, stated: tuple[str, ...], options: Reading
+    found: Table, cell: CellEntry, key: str, stated: tuple[str, ...], options: Reading
 ) -> MoneyUnit:
     """The unit in a cell's number format, unless it contradicts the ``stated`` currencies."""
     if not isinstance(cell.value, Decimal):

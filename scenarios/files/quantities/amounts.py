@@ -24,7 +24,7 @@ from scenarios.files.quantities.money_words import (
     titles,
 )
 from scenarios.files.quantities.typed import TypedAmounts
-from scenarios.files.records import NIL, Column, Entry, Record, Table
+from scenarios.files.records import NIL, CellEntry, Column, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.market.raw_genesis import raw_commodity_unit
 from scenarios.syntax.minor_units import from_minor
@@ -75,7 +75,7 @@ def money(
     return text
 
 
-def _keeps_notation(found: Table, cell: Entry, options: Reading) -> bool:
+def _keeps_notation(found: Table, cell: CellEntry, options: Reading) -> bool:
     """Whether a cell that looks like scenario notation is read so; notes if that may mislead."""
     number, *_, asset = cell.text.split()
     is_series = asset in options.series_places
@@ -93,7 +93,7 @@ def _keeps_notation(found: Table, cell: Entry, options: Reading) -> bool:
     return True
 
 
-def in_notation(cell: Entry, options: Reading) -> str | None:
+def in_notation(cell: CellEntry, options: Reading) -> str | None:
     """Parse a cell in scenario notation, like "50000000000 PIB-3Y-20AUG2023"; else None."""
     if (
         not isinstance(cell.value, str)
@@ -198,7 +198,7 @@ def _converted(
         raise FileError(message, cell.line, cell.column) from None
 
 
-def _doubt_point(found: Table, cell: Entry, options: Reading) -> None:
+def _doubt_point(found: Table, cell: CellEntry, options: Reading) -> None:
     """Question the point of "500.000" in a currency that doesn't have three decimals."""
     if isinstance(cell.value, str) and cell.column and not options.implied_decimals:
         numbers = found.numbers(cell.column)
@@ -207,14 +207,14 @@ def _doubt_point(found: Table, cell: Entry, options: Reading) -> None:
             options.doubt_unit(cause, 'for decimals write "."; if so', cell.line, decimal=",")
 
 
-def readable_numbers(found: Table, cells: Iterable[Entry]) -> Iterator[Decimal]:
+def readable_numbers(found: Table, cells: Iterable[CellEntry]) -> Iterator[Decimal]:
     """The numbers in ``cells``. Other cells are reported when their rows are converted."""
     for cell in cells:
         with suppress(FileError):
             yield found.figure(cell)[0]
 
 
-def _refuse_undivided(cell: Entry) -> None:
+def _refuse_undivided(cell: CellEntry) -> None:
     """Raises ``OptionNeeded`` to suggest ``implied_decimals`` for an oversized whole number."""
     if str(cell.value).isdigit() and len(str(cell.value)) <= 45:
         text = f"the value is too large, got {quoted(str(cell.value))}; the limit is 10^17 minor "

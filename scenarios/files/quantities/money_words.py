@@ -22,7 +22,7 @@ from scenarios.files.locales.cldr import (
     currencies_with_sign,
     signs_of,
 )
-from scenarios.files.sheets import Row, words
+from scenarios.files.sheets import SheetRow, words
 from scenarios.units import CURRENCIES
 
 MINOR: Final = 0
@@ -247,17 +247,17 @@ def local_sign(header: str, codes: Codes) -> tuple[str, tuple[str, ...]]:
 class Titles(msgspec.Struct):
     """The units in a table's titles and notes, each with the row that names it."""
 
-    scales: dict[int, Row] = {}
-    currencies: dict[tuple[str, ...], Row] = {}
-    unclear: Row | None = None
+    scales: dict[int, SheetRow] = {}
+    currencies: dict[tuple[str, ...], SheetRow] = {}
+    unclear: SheetRow | None = None
     """A title row that names a scale, such as millions, which may not apply to the table."""
-    multiple: Row | None = None
+    multiple: SheetRow | None = None
     """A row whose scale follows a possible factor, as in "tens of millions"."""
-    unknown: Row | None = None
+    unknown: SheetRow | None = None
     """A row that gives the amounts an unknown unit, such as "in millions of pesos"."""
-    unreadable: Row | None = None
+    unreadable: SheetRow | None = None
     """A row in another alphabet, or with unknown words where a unit usually stands."""
-    mentioned: dict[tuple[str, ...], Row] = {}
+    mentioned: dict[tuple[str, ...], SheetRow] = {}
     """Currencies that a title mentions without saying that the table's amounts are in them."""
 
 
@@ -282,7 +282,7 @@ _LEADS: Final = ("in", "en", "x", "currency", "ccy", "unit", "units", "währung"
 
 
 @lru_cache(maxsize=8)
-def titles(rows: tuple[Row, ...], codes: Codes = frozenset()) -> Titles:
+def titles(rows: tuple[SheetRow, ...], codes: Codes = frozenset()) -> Titles:
     """Find the units that titles and notes give for a whole table.
 
     Each word becomes a letter (see ``_letter``), so that phrases are patterns of letters. A unit

@@ -20,7 +20,7 @@ from scenarios.files.quantities.money_words import (
 )
 from scenarios.files.quantities.shared_signs import doubt_scale_or_sign
 from scenarios.files.records import Table
-from scenarios.files.sheets import FileError, Remedy, Row, words
+from scenarios.files.sheets import FileError, Remedy, SheetRow, words
 from scenarios.short_lists import listed
 
 _OTHER_COLUMN: Final = {"amount": "quantity", "quantity": "amount"}
@@ -68,7 +68,7 @@ def _local_scale(title: str, codes: Codes) -> str:
     return scale_word(scales.pop()) if len(scales) == 1 else "million"
 
 
-def doubt_titles(rows: Sequence[Row], key: str, report: Callable[..., None]) -> None:
+def doubt_titles(rows: Sequence[SheetRow], key: str, report: Callable[..., None]) -> None:
     """Report the titles and notes, if any, of a table whose column ``key`` has no stated scale."""
     if rows:
         texts, verb = listed((f'"{it.text[:80]}"' for it in rows), 4), "are" if rows[1:] else "is"

@@ -36,7 +36,7 @@ from scenarios.files.quantities.weight_units import (
     split_option,
     weight_unit,
 )
-from scenarios.files.records import Entry, Record, Table
+from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.market.raw_genesis import raw_commodity_unit
 from scenarios.units import Amount, parse_amount, places_of, show_amount
@@ -212,7 +212,9 @@ class Weights:
             return self._own.removesuffix("s")
         return f"{Decimal(size.numerator) / size.denominator:,.6g} {self._own}"
 
-    def _currency(self, places: tuple[WeightUnit, ...], cell: Entry, code: str, usual: str) -> str:
+    def _currency(
+        self, places: tuple[WeightUnit, ...], cell: CellEntry, code: str, usual: str
+    ) -> str:
         """The currency of a price: the row's ``code``, or the first that is stated elsewhere."""
         named = next((place.currency for place in places if place.currency), ())
         if code and named and code not in named:
@@ -243,7 +245,7 @@ class Weights:
             self._options.summary.warn("weights with their own unit don't take the column's scale")
         return unit
 
-    def _column_units(self, key: str, cell: Entry) -> tuple[WeightUnit, WeightUnit]:
+    def _column_units(self, key: str, cell: CellEntry) -> tuple[WeightUnit, WeightUnit]:
         """The units that the option and the header give the metal in a column."""
         name = self._found.headers.get(key, "")
         header = self._parsed(name, header_unit)
@@ -289,7 +291,7 @@ class Weights:
                 scale = 1  # the scale describes the number as the workbook shows it
         return replace(given, ounces=given.ounces or header.ounces, scale=scale)
 
-    def _title_scale(self, cell: Entry) -> int | None:
+    def _title_scale(self, cell: CellEntry) -> int | None:
         """The scale that titles give to weights. One with a currency is that of the cash."""
         told = titles(self._found.remarks)
         if told.scales and told.currencies:
@@ -298,7 +300,7 @@ class Weights:
             self._doubt("the scale in the title is also applied to the weights", cell)
         return title_scale(self._found, self._key, self._options)
 
-    def _doubt_ounces(self, cell: Entry) -> None:
+    def _doubt_ounces(self, cell: CellEntry) -> None:
         """Question the default unit, under every schema if a title mentions another."""
         for row in self._found.remarks:
             if self._parsed(row.text).ounces not in (None, 1):
@@ -308,12 +310,12 @@ class Weights:
         elif not self._column_units(self._key, cell)[1].is_clear:
             raise self._question(self._key, "the unit in the header is unclear", cell)
 
-    def _doubt(self, cause: str, cell: Entry) -> None:
+    def _doubt(self, cause: str, cell: CellEntry) -> None:
         if self._options.has_strict_weights:
             raise self._question(self._key, cause, cell)
         self._options.summary.warn(f"{cause}; set units.{self._key} to {CHOICES}")
 
-    def _question(self, key: str, cause: str, cell: Entry) -> OptionNeeded:
+    def _question(self, key: str, cause: str, cell: CellEntry) -> OptionNeeded:
         if self._own:
             example = _EXAMPLES[key].replace("oz", self._own.removesuffix("s"))
             text = f"{cause}; for {self._own}"
@@ -324,7 +326,9 @@ class Weights:
             question.details.append(f'for both securities and metal, write like "{_MIXED[key]}"')
         return question
 
-    def _rounded(self, ounces: Fraction, cell: Entry, series: str, *, is_converted: bool) -> int:
+    def _rounded(
+        self, ounces: Fraction, cell: CellEntry, series: str, *, is_converted: bool
+    ) -> int:
         """A weight in minor units. Grams are never whole, so converted weights need no option."""
         options = self._options
         exact = Decimal(ounces.numerator * UNITS_PER_OUNCE) / ounces.denominator
@@ -350,14 +354,14 @@ class Weights:
         return show_amount(amount, self._options.decimals)
 
 
-def _with_per(cell: Entry) -> Entry:
+def _with_per(cell: CellEntry) -> CellEntry:
     """Spell out the slash of "82.00 EUR/g", which is no valid symbol beside other numbers."""
     if not isinstance(cell.value, str):
         return cell
     return replace(cell, value=re.sub(r"/(?= ?[A-Za-z])", " per ", cell.value))
 
 
-def _format_text(cell: Entry) -> str:
+def _format_text(cell: CellEntry) -> str:
     """The text that a workbook shows beside a stored number."""
     return format_text(cell.format, cell.value) if isinstance(cell.value, Decimal) else ""
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from chainsim.chain.entries import Entry, read_chain
+from chainsim.chain.entries import ChainEntry, read_chain
 from chainsim.results.misbehaviour.evidence import evidence_file, judge
 from chainsim.results.run_result import RunResult
 from chainsim.results.storage import run_folder
@@ -92,7 +92,7 @@ def test_bids_can_be_censored_if_the_auction_closes_before_the_time_outs() -> No
     assert "E_LATE" in codes(result, "BID")
 
 
-def stored_entries(summary: RunSummary, type_name: str) -> list[Entry]:
+def stored_entries(summary: RunSummary, type_name: str) -> list[ChainEntry]:
     """The entries of one transaction type in a run's folder, in chain order."""
     chain = read_chain(Path(summary.run_dir) / run_folder.CHAIN)
     return [entry for entry in chain.entries if entry.type == type_name]

@@ -10,7 +10,7 @@ from chainsim.explore.generate.budget import Usage
 from chainsim.results.judging.verdict import concerns
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
-from consensus.qbft.schedule import Schedule
+from consensus.qbft.schedule import BlockSchedule
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
 from tests.cases import sized
 
@@ -209,8 +209,8 @@ def test_restarts_count_against_the_fault_budget_only_if_validators_forget_their
 
 
 def test_round_change_before_an_empty_block_is_due_fails_the_view_change_check(monkeypatch):
-    monkeypatch.setattr(Schedule, "wants_block", True)
-    monkeypatch.setattr(Schedule, "wait_us", lambda _self: 0)
+    monkeypatch.setattr(BlockSchedule, "wants_block", True)
+    monkeypatch.setattr(BlockSchedule, "wait_us", lambda _self: 0)
     settings = ("consensus.besu.emptyblockperiodseconds=60", "workload[0].start=6s")
     faults = 'faults=[{kind="crash", node="v0", at="0s"}]'
     simulation = build(scenario(*settings, faults))

@@ -6,7 +6,7 @@ from functools import cache
 
 import pytest
 
-from chainsim.simulation.host import Host
+from chainsim.simulation.host import SimHost
 from chainsim.support.exit_codes import ExitCode
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import LASTING
@@ -42,7 +42,7 @@ def residue(run: Run) -> list[str]:
     world = run.simulation.world
     found = ["clogs"] if world.network.transmission.clogs else []
 
-    def look(host: Host) -> list[str]:
+    def look(host: SimHost) -> list[str]:
         usual = {
             "rules": host.rules == {},
             "CPU": host.factor_ppm == PPM,

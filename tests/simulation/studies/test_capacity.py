@@ -13,7 +13,7 @@ from chainsim.api import capacity as api
 from chainsim.studies.planning import capacity
 from chainsim.studies.planning.capacity import Capacity, CapacitySearch
 from chainsim.studies.planning.steady_load import Backlog, SteadyLoad, steady_load
-from chainsim.studies.planning.variation import Point, Row, Search, measure, parse_limit
+from chainsim.studies.planning.variation import Point, RunRow, Search, measure, parse_limit
 from scenarios.schema import Scenario
 from tests.simulation.studies.capacity_cases import CASES, LIMIT_US, RATE, network, p99_us, search
 
@@ -153,16 +153,16 @@ Model = Callable[[float, float], float]
 
 
 @pytest.fixture(scope="module")
-def template() -> Row:
+def template() -> RunRow:
     """The row of a real run, whose figures the model replaces."""
     return measure(network(()), ())
 
 
 @pytest.fixture
-def model(monkeypatch: pytest.MonkeyPatch, template: Row) -> Callable[[Model], None]:
+def model(monkeypatch: pytest.MonkeyPatch, template: RunRow) -> Callable[[Model], None]:
     """Replaces runs with a model of a queue, whose growth shows from 20 requests on."""
 
-    def modelled(growth: Model, scenario: Scenario, point: Point, load: SteadyLoad) -> Row:
+    def modelled(growth: Model, scenario: Scenario, point: Point, load: SteadyLoad) -> RunRow:
         excess = round(3600 * growth(load.requests_per_hour / 3600, load.length_us / SECOND_US))
         wait_us = max(0, excess) * load.length_us // 360_000
         return replace(

@@ -15,7 +15,7 @@ import pytest
 from chainsim.api.loading import load
 from chainsim.protocols.external import commands
 from chainsim.runs.forks import Children, Forks
-from chainsim.studies.planning.variation import Row
+from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.shared_run import SharedRun
 from tests.simulation.studies.screened_day import DAY
 from tests.unit.cli.conftest import Chainsim, chainsim
@@ -85,7 +85,7 @@ def test_a_sent_descriptor_stays_open_until_the_snapshot_has_received_it(
     monkeypatch.setattr(socket, "send_fds", send)
     monkeypatch.setattr(socket, "recv_fds", receive)
     monkeypatch.setattr(SharedRun, "_branch", lambda *_arguments: "row")
-    rows: list[Row] = []
+    rows: list[RunRow] = []
     tasks = {0: (load(DAY, ("faults[0].at=2027-03-01T00:00:00",)), ())}
     with gate, opener, Forks(2, on_wait) as forks, closing(SharedRun(tasks, forks)) as run:
         run.start(0, rows.append)

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from chainsim.checks import CheckSuite, base
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.eligibility import may_spend
-from chainsim.checks.money.step import Step
+from chainsim.checks.money.step import AuditStep
 from chainsim.simulation.swaps import swapped
 from nodes.ledger.compliance import conditions as compliance
 from nodes.ledger.genesis import Genesis
@@ -290,7 +290,7 @@ class TestRestraints:
     def test_a_zero_payment_from_a_frozen_account_is_reported_as_a_missing_refusal(self) -> None:
         books = Books(GENESIS, {})
         books.full_freezes["ali/main", ""] = {("sbp", "court 7")}
-        step = Step(books, Receipt(1, 0, "sbp", 1, "COUPON_PAY", "OK"), None)
+        step = AuditStep(books, Receipt(1, 0, "sbp", 1, "COUPON_PAY", "OK"), None)
         (objection,) = may_spend(step, "entitlements", "ali/main", "PKR", 0)
         assert objection.arguments == ("ali/main", 'frozen by order "court 7" of sbp', "PKR")
         assert objection.check == "restraints"

@@ -12,7 +12,7 @@ from chainsim.cli.bench import command
 from chainsim.cli.selftest.bench import ledger, network, others, replicas, runner, table
 from chainsim.cli.selftest.bench.catalogue import ENTRIES, default_rows
 from chainsim.cli.selftest.bench.ledger import Alone
-from chainsim.cli.selftest.bench.measure import BenchmarkFailed, Row, empty_heap_loop, row
+from chainsim.cli.selftest.bench.measure import BenchmarkFailed, BenchRow, empty_heap_loop, row
 from chainsim.explore.sweep import outcome
 from nodes.ledger.store.state import State
 from tools.acceptance.speed import TARGETS
@@ -91,8 +91,8 @@ def test_reference_loop_reports_a_plausible_event_rate() -> None:
     assert empty_heap_loop(10_000) > 10_000
 
 
-def _saved(**changes: object) -> Row:
-    plain = Row(
+def _saved(**changes: object) -> BenchRow:
+    plain = BenchRow(
         name="decide-4", unit="decisions", count=1, cpu_s=1.0, wall_s=1.0, per_s=1.0,
         ms_each=1000.0, sent_per_s=1, delivered_per_s=1, peak_mb=1, heap_events_per_s=10**6,
         heap_events_each=1000.0, detail={"digest": "a"},

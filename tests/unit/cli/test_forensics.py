@@ -59,7 +59,7 @@ def test_forensics_names_the_culprits_even_if_a_code_change_breaks_the_replay(
     scenario = load("besu-restart-forks", [f"consensus.signatures={signatures}"])
     summary = run_recorded(scenario, tmp_path, level)
     assert not summary.misbehaviour
-    monkeypatch.setattr("consensus.qbft.schedule.Schedule.wait_us", lambda _self: 0)
+    monkeypatch.setattr("consensus.qbft.schedule.BlockSchedule.wait_us", lambda _self: 0)
     assert chainsim("replay", summary.run_dir, "--verify").returncode == 5
     done = chainsim("forensics", summary.run_dir, "--json")
     found = json.loads(done.stdout)

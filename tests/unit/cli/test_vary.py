@@ -20,7 +20,7 @@ from chainsim.runs.build import build
 from chainsim.studies.planning.charts import variation_chart
 from chainsim.studies.planning.charts.variation_chart import draw
 from chainsim.studies.planning.setting_labels import headings, labels
-from chainsim.studies.planning.variation import MAX_RUNS, Row, Search, grid, measure, parse_limit
+from chainsim.studies.planning.variation import MAX_RUNS, RunRow, Search, grid, measure, parse_limit
 from chainsim.trace.recorder import Recorder
 from scenarios import loader
 from scenarios.metrics import METRICS
@@ -312,7 +312,7 @@ def test_interrupted_search_prints_its_bounds_and_exits_with_130(
 
 
 @pytest.fixture(scope="module")
-def one_run() -> Row:
+def one_run() -> RunRow:
     return measure(loader.load_text(SMALL), ("network.loss=0",))
 
 
@@ -327,7 +327,7 @@ def one_run() -> Row:
     ],
 )
 def test_table_chart_and_api_give_the_same_median(
-    one_run: Row,
+    one_run: RunRow,
     values_ms: tuple[int, ...],
     open_ms: tuple[int, ...],
     median_ms: int,
@@ -354,7 +354,7 @@ def test_table_chart_and_api_give_the_same_median(
     assert medians["rising"] == name * is_bound
 
 
-def test_up_and_down_agree_and_the_seeds_with_an_outage_are_counted(one_run: Row) -> None:
+def test_up_and_down_agree_and_the_seeds_with_an_outage_are_counted(one_run: RunRow) -> None:
     outage = {"uptime_ppm": 600_000, "time_down": 4_000_000}
     rows = [one_run, replace(one_run, metrics=one_run.metrics | outage)]
     (table,) = tables(rows, 400)

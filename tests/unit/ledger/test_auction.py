@@ -13,7 +13,7 @@ from nodes.ledger.genesis import Genesis, OpeningBalance
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.pricing import CONTEXT, round_half_up, share_of_face
 from nodes.ledger.issuance.allotment import Offer, allot
-from nodes.ledger.issuance.auction_report import AuctionReport, Row, auction_reports
+from nodes.ledger.issuance.auction_report import AuctionReport, BidRow, auction_reports
 from nodes.ledger.values.records import Account
 from tests.unit.ledger.samples import allot_auction, bid_body, close_auction, open_auction
 from tests.unit.ledger.support import (
@@ -59,7 +59,7 @@ def real_auction(target: int, accepted: int) -> tuple[Desk, AuctionReport]:
 def test_auction_report_matches_every_column_of_the_published_log() -> None:
     desk, report = real_auction(40_000, 11_601)
     rows = csv_rows()
-    assert Row.__struct_fields__[:12] == tuple(rows[0])
+    assert BidRow.__struct_fields__[:12] == tuple(rows[0])
     for row, published in zip(report.rows, rows, strict=True):
         for column, value in published.items():
             assert str(getattr(row, column)) == value, (row.bid_no, column)

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.money import coupon_books, queues, wakeups
 from chainsim.checks.money.books import Books, Unknown
-from chainsim.checks.money.step import Step
+from chainsim.checks.money.step import AuditStep
 from consensus.messages import Request
 from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.conventions.calendar import next_business_day
@@ -168,7 +168,7 @@ def could_settle(books: Books) -> list[str]:
     ready = [] if books.paused_since_us else queues._largest_set(books, in_turn)
     for id_ in books.matched:
         with suppress(Unknown):
-            trial = Step(books, queues._TRIAL, None)
+            trial = AuditStep(books, queues._TRIAL, None)
             ready += [] if any(queues._settle_trade(trial, books.trades[id_])) else [id_]
     return ready
 

@@ -20,7 +20,7 @@ from consensus.effects import (
     Send,
     SetTimer,
 )
-from nodes.host import Disk, Host, Timers, Write
+from nodes.host import Disk, EffectHost, Timers, Write
 from tests.unit.simulation.dummies import ping
 
 
@@ -29,7 +29,7 @@ class Driver:
 
     def __init__(self) -> None:
         self.disk = Disk()
-        self.host = Host(self.disk)
+        self.host = EffectHost(self.disk)
         self.written: list[Write] = []
         self.left: list[tuple[Effect, int]] = []
         """(message, how many writes were durable when it left)"""
@@ -142,7 +142,7 @@ def test_crash_drops_queued_messages_and_timers() -> None:
 
 
 def test_host_applies_effects_one_at_a_time_so_a_crash_can_separate_them() -> None:
-    host = Host(Disk())
+    host = EffectHost(Disk())
     rest = host.apply(0, [Milestone("prepared", 0), SetTimer(("t",), 5), send(1)])
     assert next(rest) == Milestone("prepared", 0)
     assert host.timers.next_us is None, "later effects haven't acted"

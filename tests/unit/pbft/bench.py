@@ -57,7 +57,7 @@ class Host:
         self.up = False
         self.milestones: list[Milestone] = []
         self.reports: list[Misbehaviour] = []
-        self.order = nodes.host.Host(nodes.host.Disk())
+        self.order = nodes.host.EffectHost(nodes.host.Disk())
         """The effect scheduler. Writes are durable at once here, so no message waits."""
         self.timers = self.order.timers.due_us
         self.signer = bench.signers[id_]

@@ -9,7 +9,7 @@ from consensus.common.ballot import Ballot
 from consensus.common.invariants import invalid
 from consensus.messages import Batch, Checkpoint, Commit, Message, Prepare, PrePrepare
 from consensus.pbft.invariants import violations
-from consensus.pbft.view_entrance import Entry
+from consensus.pbft.view_entrance import PendingNewView
 from tests.unit.pbft.bench import CHAIN, Bench, Host
 from tests.unit.pbft.view_messages import new_view, view_change
 
@@ -102,7 +102,7 @@ def test_pending_new_view_of_a_view_that_was_entered_is_reported() -> None:
     for message in (*voters, started):
         host.receive(message)
     assert broken(host) == []
-    host.replica.core.entrance.entries["r1"] = Entry(started)
+    host.replica.core.entrance.entries["r1"] = PendingNewView(started)
     assert broken(host) == ["still examines the NEW-VIEW of the past view 1 (rule 12)"]
 
 

@@ -32,7 +32,7 @@ from chainsim.results.money.summary import row_wording as wording
 from chainsim.runs.recorded import run_recorded
 from chainsim.trace.recorder import Recorder
 from nodes.ledger.conventions.terms import Terms
-from nodes.ledger.due import Step, steps_due
+from nodes.ledger.due import DueStep, steps_due
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import OpeningBalance
 from nodes.ledger.instruments.schedule import payment_day
@@ -312,7 +312,7 @@ KINDS = {
 }
 
 
-def _subject(step: Step) -> tuple[str, ...]:
+def _subject(step: DueStep) -> tuple[str, ...]:
     return KINDS[step.type], *(str(value) for _, value in step.fields)
 
 

@@ -22,7 +22,7 @@ from chainsim.cli.selftest.bench.measure import Work
 from chainsim.trace.recorder import Level
 
 
-class Entry(msgspec.Struct, frozen=True):
+class BenchEntry(msgspec.Struct, frozen=True):
     """A benchmark row: its description and the function that measures it."""
 
     about: str
@@ -36,42 +36,45 @@ class Entry(msgspec.Struct, frozen=True):
 
 
 MILLION: Final = 1_000_000
-Entries = Iterator[tuple[str, Entry]]
+Entries = Iterator[tuple[str, BenchEntry]]
 
 
 def _decisions() -> Entries:
     blocks = {4: 200, 16: 50, 32: 20, 64: 8, 128: 2, 256: 2, 512: 1}
     for n, count in blocks.items():
         about = f"one decision, {n} validators, full nodes, fast signatures"
-        yield f"decide-{n}", Entry(about, partial(network.decisions, n, count), long=n > 128)
+        yield f"decide-{n}", BenchEntry(about, partial(network.decisions, n, count), long=n > 128)
     for n in (4, 16, 64):
         about = f"one decision, {n} validators, each block executed once"
         work = partial(network.decisions, n, blocks[n], memoise=True)
-        yield f"decide-{n}-once", Entry(about, work)
+        yield f"decide-{n}-once", BenchEntry(about, work)
     for n in (4, 16):
         about = f"one decision, {n} validators, full nodes, fast signatures, over TCP"
-        yield f"decide-{n}-tcp", Entry(about, partial(network.decisions_over_tcp, n, blocks[n]))
+        yield (
+            f"decide-{n}-tcp",
+            BenchEntry(about, partial(network.decisions_over_tcp, n, blocks[n])),
+        )
     for n, count in {4: 1_000, 16: 200, 64: 20}.items():
         about = (
             f"one decision, {n} validators, their replicas alone: no ledger, disk, network, record"
         )
-        yield f"replicas-{n}", Entry(about, partial(replicas.alone, n, count))
+        yield f"replicas-{n}", BenchEntry(about, partial(replicas.alone, n, count))
     for n in (4, 16, 32, 64, 128):
         about = f"one decision, {n} validators, full nodes, ed25519 signatures"
         work = partial(network.decisions, n, blocks[n], "ed25519")
-        yield f"decide-{n}-ed25519", Entry(about, work, long=n > 16)
+        yield f"decide-{n}-ed25519", BenchEntry(about, work, long=n > 16)
 
 
 def _seeds() -> Entries:
-    yield "explore", Entry("exploring, 4 validators, one seed", partial(others.exploring, 64))
+    yield "explore", BenchEntry("exploring, 4 validators, one seed", partial(others.exploring, 64))
     about = "the same as a whole command"
-    yield "explore-command", Entry(about, partial(others.exploring_command, 64))
+    yield "explore-command", BenchEntry(about, partial(others.exploring_command, 64))
     about = "the same seeds with etcd's raft, both processes counted; needs make build/etcd-raft"
-    yield "explore-etcd", Entry(about, partial(others.exploring_etcd, 64), True, external=True)
+    yield "explore-etcd", BenchEntry(about, partial(others.exploring_etcd, 64), True, external=True)
     about = "a transaction of explore-money on a ledger alone, with all money checks"
-    yield "explore-ledger", Entry(about, partial(others.exploring_ledger, 64))
+    yield "explore-ledger", BenchEntry(about, partial(others.exploring_ledger, 64))
     about = "a Twins schedule: 4 validators, 1 twin, 4 rounds of 2 partitions"
-    yield "twins", Entry(about, partial(others.twins, 192))
+    yield "twins", BenchEntry(about, partial(others.twins, 192))
 
 
 def _transactions() -> Entries:
@@ -79,40 +82,43 @@ def _transactions() -> Entries:
         for suffix, hashing in (("", "on"), ("-unhashed", "off")):
             about = f"one ledger alone, {accounts:,} accounts, state hashing {hashing}"
             work = partial(others.ledger_alone, accounts, hashing=hashing == "on")
-            yield f"ledger-{accounts}{suffix}", Entry(about, work, long=accounts == MILLION)
+            yield f"ledger-{accounts}{suffix}", BenchEntry(about, work, long=accounts == MILLION)
     work = partial(network.shipped, "sovereign-day")
-    yield "sovereign-day", Entry("the flagship scenario", work, long=True)
+    yield "sovereign-day", BenchEntry("the flagship scenario", work, long=True)
     about = "a ten-year bond with 1,000 holders and a two-day outage, 7 validators, real days"
-    yield "ten-year-bond", Entry(about, partial(network.written, ten_years.SCENARIO), long=True)
+    yield (
+        "ten-year-bond",
+        BenchEntry(about, partial(network.written, ten_years.SCENARIO), long=True),
+    )
     for name, protocol in (("quiet-day", "pbft"), ("quiet-day-qbft", "qbft")):
         about = f"one of 3 hours with 12 payments each, 7 validators, defaults, {protocol}"
-        yield name, Entry(about, partial(network.quiet, 3, protocol))
+        yield name, BenchEntry(about, partial(network.quiet, 3, protocol))
     for name, count in (("transactions", 10_000), ("million", MILLION)):
         work, long = partial(network.transactions, count), count == MILLION
         about = f"one of {count:,} transactions, 4 validators, each executes"
-        yield name, Entry(about, partial(work, memoise=False), long)
+        yield name, BenchEntry(about, partial(work, memoise=False), long)
         about = "the same, each block executed once"
-        yield f"{name}-once", Entry(about, partial(work, memoise=True), long)
+        yield f"{name}-once", BenchEntry(about, partial(work, memoise=True), long)
 
 
 def _holders() -> Entries:
     for count in (10_000, 100_000, MILLION):
         about = f"one of {count:,} holders: subscription, coupon, redemption; each executes"
         work, huge = partial(retail.life_cycle, count), count == MILLION
-        yield f"retail-{count}", Entry(about, partial(work, memoise=False), True, huge)
+        yield f"retail-{count}", BenchEntry(about, partial(work, memoise=False), True, huge)
         about = "the same, each block executed once"
-        yield f"retail-{count}-once", Entry(about, partial(work, memoise=True), True, huge)
+        yield f"retail-{count}-once", BenchEntry(about, partial(work, memoise=True), True, huge)
     about = "one of 4,000 holders that sign from clients of their own, each block executed once"
     work = partial(retail.life_cycle, 4_000, "owner", memoise=True)
-    yield "retail-clients-once", Entry(about, work, long=True)
+    yield "retail-clients-once", BenchEntry(about, work, long=True)
 
 
 def _logs() -> Entries:
     for count in (7_000, 70_000, 210_000, 700_000):
         about = f"one of {count:,} payments of a log, 200 a virtual second, files included"
-        yield f"log-{count}", Entry(about, partial(day_log.replay, count, 200), long=True)
+        yield f"log-{count}", BenchEntry(about, partial(day_log.replay, count, 200), long=True)
     about = "one of 2,000 payments of a log, 2 a virtual second, as in a real-time day of 70,000"
-    yield "log-sparse", Entry(about, partial(day_log.replay, 2_000, 2), long=True)
+    yield "log-sparse", BenchEntry(about, partial(day_log.replay, 2_000, 2), long=True)
 
 
 def _overheads() -> Entries:
@@ -120,30 +126,33 @@ def _overheads() -> Entries:
     for times in (1, 10, 100):
         about = f"one decision, 4 validators, in a run {times} times as long"
         work = partial(network.decisions, 4, 100 * times)
-        yield f"growth-{times}", Entry(about, work, long=times > 10)
+        yield f"growth-{times}", BenchEntry(about, work, long=times > 10)
     levels: dict[Level, str] = {
         "off": "one decision, 7 validators, no trace file",
         "milestones": "the same, milestones in the trace",
         "messages": "the same, each message in the trace",
     }
     for level, about in levels.items():
-        yield f"trace-{level}", Entry(about, partial(network.decisions, 7, 100, level=level))
+        yield f"trace-{level}", BenchEntry(about, partial(network.decisions, 7, 100, level=level))
     about = "the same, milestones and the dashboard's frames"
-    yield "dashboard", Entry(about, partial(network.watched, 100))
+    yield "dashboard", BenchEntry(about, partial(network.watched, 100))
     for name, hour in (("morning", 10), ("close", 16)):
         about = f"a frame of the market view of national-day, from {hour}:00"
-        yield f"frame-{name}", Entry(about, partial(market_view.frames, hour), long=True)
+        yield f"frame-{name}", BenchEntry(about, partial(market_view.frames, hour), long=True)
     for name, command in (("help", "--help"), ("quick", "run quick")):
         work = partial(others.start_up, *command.split())
-        yield f"start-{name}", Entry(f"chainsim {command}, all included", work)
+        yield f"start-{name}", BenchEntry(f"chainsim {command}, all included", work)
     work = partial(others.start_up, "run", "sovereign-day")
-    yield "start-sovereign-day", Entry("chainsim run sovereign-day, all included", work, long=True)
+    yield (
+        "start-sovereign-day",
+        BenchEntry("chainsim run sovereign-day, all included", work, long=True),
+    )
     about = "chainsim show on a run of national-day, all included"
-    yield "show", Entry(about, others.browsing, long=True)
+    yield "show", BenchEntry(about, others.browsing, long=True)
     about = "one of 1,000 payments that an async test awaits, beside its script and an idle hour"
-    yield "awaited", Entry(about, partial(awaited.payments, 1_000), long=True)
+    yield "awaited", BenchEntry(about, partial(awaited.payments, 1_000), long=True)
     about = "the stress test of sovereign-week: 180 runs in one process, all included"
-    yield "stress-test", Entry(about, others.stress_test, long=True)
+    yield "stress-test", BenchEntry(about, others.stress_test, long=True)
 
 
 ENTRIES: Final = dict(

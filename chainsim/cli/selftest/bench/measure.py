@@ -34,7 +34,7 @@ class Work(msgspec.Struct, frozen=True, kw_only=True):
     detail: dict[str, int | str] = {}
 
 
-class Row(msgspec.Struct, frozen=True, kw_only=True):
+class BenchRow(msgspec.Struct, frozen=True, kw_only=True):
     """One measurement, as it is printed and saved. Rates are per second of CPU time."""
 
     name: str
@@ -55,10 +55,10 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     detail: dict[str, int | str] = {}
 
 
-def row(name: str, work: Work, heap_events_per_s: int) -> Row:
+def row(name: str, work: Work, heap_events_per_s: int) -> BenchRow:
     """Derives the rates and per-unit costs of a benchmark row from its raw result."""
     cpu_ns = max(1, work.cpu_ns)
-    return Row(
+    return BenchRow(
         name=name,
         unit=work.unit,
         count=work.count,

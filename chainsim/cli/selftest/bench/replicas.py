@@ -17,7 +17,7 @@ from consensus.events import Boot, Executed, Receive
 from consensus.messages import Message, Request, signed
 from consensus.protocol import Environment, find_protocol
 from consensus.types import ZERO_DIGEST, NodeId
-from nodes.host import Disk, Host
+from nodes.host import Disk, EffectHost
 from nodes.mempool import Mempool
 from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
@@ -53,7 +53,7 @@ class Replicas:
             )
             for member in self._members
         }
-        self._hosts: Final = {id_: Host(Disk()) for id_ in self._replicas}
+        self._hosts: Final = {id_: EffectHost(Disk()) for id_ in self._replicas}
         """Hosts whose disks ignore writes, so that no message waits for an fsync."""
         self._in_flight: Final[deque[tuple[NodeId, Message]]] = deque()
         self.delivered = 0

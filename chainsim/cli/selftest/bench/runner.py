@@ -13,7 +13,7 @@ import msgspec
 
 from chainsim import __version__
 from chainsim.cli.selftest import ROOT
-from chainsim.cli.selftest.bench.measure import BenchmarkFailed, Row
+from chainsim.cli.selftest.bench.measure import BenchmarkFailed, BenchRow
 from chainsim.support.text.json_input import decode_json
 
 FORMAT: Final = 2
@@ -26,14 +26,14 @@ class Saved(msgspec.Struct, frozen=True, kw_only=True):
     """Version of this format."""
     chainsim: str
     python: str
-    rows: tuple[Row, ...]
+    rows: tuple[BenchRow, ...]
 
 
 class NotSaved(Exception):
     """A file is not a readable result of ``bench --save``."""
 
 
-def measured(name: str) -> Row:
+def measured(name: str) -> BenchRow:
     """Measures the row ``name`` in a subprocess. Raises ``BenchmarkFailed``."""
     done = subprocess.run(
         [sys.executable, "-m", "chainsim.cli.selftest.bench", name],
@@ -45,10 +45,10 @@ def measured(name: str) -> Row:
     )
     if done.returncode:
         raise BenchmarkFailed(f"row {name}: {done.stderr.strip()[-500:]}")
-    return decode_json(done.stdout, Row)
+    return decode_json(done.stdout, BenchRow)
 
 
-def encoded(rows: tuple[Row, ...]) -> bytes:
+def encoded(rows: tuple[BenchRow, ...]) -> bytes:
     """Encodes benchmark rows as the JSON of ``bench --save``."""
     saved = Saved(chainsim=__version__, python=platform.python_version(), rows=rows)
     return msgspec.json.format(msgspec.json.encode(saved), indent=1) + b"\n"

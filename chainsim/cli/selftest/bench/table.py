@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from chainsim.cli.selftest.bench.measure import Row
+from chainsim.cli.selftest.bench.measure import BenchRow
 
 HEADER: Final = (
     f"{'row':<24}{'ms each':>10}{'per second':>14}"
@@ -16,7 +16,7 @@ NOISE: Final = (
 )
 
 
-def line(row: Row, before: Row | None = None) -> str:
+def line(row: BenchRow, before: BenchRow | None = None) -> str:
     """Formats one benchmark row, with its change in cost if a saved row ``before`` is given."""
     per_s = f"{row.per_s:,.0f}" if row.per_s >= 100 else f"{row.per_s:.3g}"
     ms_each = f"{row.ms_each:,.0f}" if row.ms_each >= 100 else f"{row.ms_each:.3g}"
@@ -27,12 +27,12 @@ def line(row: Row, before: Row | None = None) -> str:
     return text if before is None else f"{text}  {change(row, before):+.0%}"
 
 
-def change(row: Row, before: Row) -> float:
+def change(row: BenchRow, before: BenchRow) -> float:
     """Returns the relative change in CPU time per unit."""
     return row.ms_each / max(before.ms_each, 1e-9) - 1
 
 
-def differences(rows: tuple[Row, ...], before: Mapping[str, Row]) -> Iterator[str]:
+def differences(rows: tuple[BenchRow, ...], before: Mapping[str, BenchRow]) -> Iterator[str]:
     """Yields a warning for each row that ``before`` lacks, or whose run had another digest."""
     for row in rows:
         old = before.get(row.name)

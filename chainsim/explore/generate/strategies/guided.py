@@ -30,7 +30,7 @@ RESEEDED: Final = 250_000
 """The chance (ppm) that a varied scenario also gets a new seed, and with it other network draws."""
 
 
-class Entry(msgspec.Struct, frozen=True):
+class CorpusEntry(msgspec.Struct, frozen=True):
     """A scenario kept for further mutation, because it was first to reach some protocol states."""
 
     seed: int
@@ -51,8 +51,8 @@ class Corpus:
         self._next = first
         """The first seed that isn't merged."""
         self._known: set[int] = set()
-        self._entries: list[Entry] = []
-        self._ready: tuple[Entry, ...] = ()
+        self._entries: list[CorpusEntry] = []
+        self._ready: tuple[CorpusEntry, ...] = ()
         """The entries of completed generations."""
         self._generation = first // GENERATION
 
@@ -88,7 +88,7 @@ class Corpus:
         scenario, self._next = self._proposed.pop(seed), seed + 1
         if fresh := [state for state in states if state not in self._known]:
             self._known.update(fresh)
-            self._entries.append(Entry(seed, len(fresh), scenario))
+            self._entries.append(CorpusEntry(seed, len(fresh), scenario))
 
     def _advance(self, first: int) -> None:
         """When a new generation of seeds begins, keep only the scenarios that found most states."""

@@ -22,8 +22,8 @@ from nodes.block import Block
 from nodes.ledger.issuance.auction_report import (
     AUCTION_RECEIPT_TYPES,
     AuctionReport,
+    BidRow,
     NonCompetitive,
-    Row,
     auction_reports,
 )
 from nodes.ledger.transactions import types_with
@@ -146,7 +146,7 @@ def _published(log: str, report: AuctionReport) -> dict[int, dict[str, str]]:
     return published
 
 
-def _row(row: Row, published: dict[str, str], places: int) -> AuctionRow:
+def _row(row: BidRow, published: dict[str, str], places: int) -> AuctionRow:
     # Another bid may reuse the number; only the logged bid has published figures.
     same = published.get("bid_amount_pkr_m") == str(row.bid_amount_pkr_m) and published.get(
         "bid_price_per_100"
@@ -194,7 +194,7 @@ def _totals(report: AuctionReport) -> dict[str, str]:
         totals["non-competitive"] = millions(unpriced, places)
     if report.unsold:
         totals["unsold"] = millions(report.unsold, places)
-    bids: list[Row | NonCompetitive] = [*report.rows, *report.without_price]
+    bids: list[BidRow | NonCompetitive] = [*report.rows, *report.without_price]
     lapsed = sum(bid.allotted for bid in bids if bid.outcome == "LAPSED")
     if lapsed:
         totals["lapsed"] = millions(lapsed, places)

@@ -12,7 +12,7 @@ from chainsim.report.figure_files import literal
 from chainsim.results.measuring.measured import Measured
 from chainsim.studies.planning.medians import by_point, median_figure
 from chainsim.studies.planning.setting_labels import headings, labels
-from chainsim.studies.planning.variation import Row
+from chainsim.studies.planning.variation import RunRow
 from scenarios.metrics import METRICS, OVERNIGHT
 from scenarios.syntax.overrides import parse_value
 
@@ -26,11 +26,11 @@ AXES: Final = {
 """For each setting of liquidity: the label of its axis, and the percent that 1 stands for."""
 MINUTE_US: Final = 60_000_000
 
-Curves = dict[str, dict[float, list[Row]]]
+Curves = dict[str, dict[float, list[RunRow]]]
 """The runs by the label of the other settings, and by their place on the axis."""
 
 
-def plot_liquidity(figure: Figure, rows: Sequence[Row]) -> None:
+def plot_liquidity(figure: Figure, rows: Sequence[RunRow]) -> None:
     """Draws a panel for each figure, and a curve for each combination of the other settings."""
     label, curves = _curves(rows)
     home = rows[0].money.assets[0]
@@ -50,7 +50,7 @@ def plot_liquidity(figure: Figure, rows: Sequence[Row]) -> None:
     panels[-1].set_xlabel(label)
 
 
-def _curves(rows: Sequence[Row]) -> tuple[str, Curves]:
+def _curves(rows: Sequence[RunRow]) -> tuple[str, Curves]:
     """The label of the horizontal axis, and the curves along it."""
     paths = [setting.partition("=")[0] for setting in rows[0].point]
     index, (label, percent) = next(
@@ -70,7 +70,7 @@ def _curves(rows: Sequence[Row]) -> tuple[str, Curves]:
     return label, curves
 
 
-def _unit(rows: Sequence[Row], name: str, asset: str) -> tuple[str, int]:
+def _unit(rows: Sequence[RunRow], name: str, asset: str) -> tuple[str, int]:
     """The name and the size of the unit that suits a figure's largest value."""
     worst = max(rows, key=lambda row: _amount(row, name, asset))
     largest = _amount(worst, name, asset)
@@ -100,14 +100,14 @@ def _panel(axes: Any, curves: Curves, name: str, asset: str, size: int) -> None:
         axes.legend()
 
 
-def _over_seeds(name: str, runs: Sequence[Row], asset: str) -> Measured | None:
+def _over_seeds(name: str, runs: Sequence[RunRow], asset: str) -> Measured | None:
     """As in the table: the median of a delay, but the worst amount, lest a rare loss be hidden."""
     if name == "mean_delay":
         return median_figure(name, runs, asset)
     return _figure(max(runs, key=lambda row: _amount(row, name, asset)), name, asset)
 
 
-def _figure(row: Row, name: str, asset: str) -> Measured | None:
+def _figure(row: RunRow, name: str, asset: str) -> Measured | None:
     if name != LATE:
         return row.figure(name, asset)
     harm = row.money.settlements.harm(asset)
@@ -116,6 +116,6 @@ def _figure(row: Row, name: str, asset: str) -> Measured | None:
     return Measured("value_late", harm.value_settled_late, harm.at_least, asset=asset)
 
 
-def _amount(row: Row, name: str, asset: str) -> int:
+def _amount(row: RunRow, name: str, asset: str) -> int:
     measured = _figure(row, name, asset)
     return measured.value if measured else 0

@@ -12,7 +12,7 @@ from chainsim.report.figure_files import literal, own_settings, write
 from chainsim.studies.planning.charts.liquidity_chart import plot_liquidity
 from chainsim.studies.planning.medians import by_point, in_business_currency, median_figure
 from chainsim.studies.planning.setting_labels import labels
-from chainsim.studies.planning.variation import Row
+from chainsim.studies.planning.variation import RunRow
 from scenarios.metrics import METRICS
 
 SIZE: Final = (8, 6)
@@ -25,7 +25,7 @@ PANELS: Final = {
 
 
 @own_settings()
-def draw(rows: Sequence[Row], target: Path) -> None:
+def draw(rows: Sequence[RunRow], target: Path) -> None:
     """Saves the chart in the format of the file's extension, with medians over seeds."""
     figure = Figure(figsize=SIZE, layout="constrained")
     if rows[0].varies_liquidity and rows[0].money.assets:
@@ -35,7 +35,7 @@ def draw(rows: Sequence[Row], target: Path) -> None:
     write(figure, target)
 
 
-def _plot_load(figure: Figure, rows: Sequence[Row]) -> None:
+def _plot_load(figure: Figure, rows: Sequence[RunRow]) -> None:
     points = by_point(rows)
     tick_labels = [literal(", ".join(values)) for values in labels(list(points))]
     groups = list(points.values())
@@ -51,7 +51,7 @@ def _plot_load(figure: Figure, rows: Sequence[Row]) -> None:
     panels[-1].set_xlabel(literal(", ".join(it.partition("=")[0] for it in rows[0].point)))
 
 
-def _line(axes: Any, ticks: list[str], groups: list[list[Row]], name: str, unit: int) -> None:
+def _line(axes: Any, ticks: list[str], groups: list[list[RunRow]], name: str, unit: int) -> None:
     """Plots a figure's median over the runs of each setting, with a gap where no run has it, and an
     upward arrow where it is a lower bound."""
     medians = [median_figure(name, runs) for runs in groups]

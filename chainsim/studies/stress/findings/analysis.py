@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from chainsim.results.money.queued import mean_queued
 from chainsim.results.money.summary.obligations import FAILURES
 from chainsim.results.money.summary.setback_values import Setback
-from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.findings.labels import cases
 from chainsim.studies.stress.findings.remedies import (
     HALT_US,
@@ -87,7 +87,7 @@ class Analysis:
             ),
         )
 
-    def row(self, outage: Outage) -> Row:
+    def row(self, outage: Outage) -> RunRow:
         """The run of an outage."""
         key = outage.point, outage.seed
         return next(row for row in self.ranking.rows if (row.point, row.seed) == key)
@@ -98,11 +98,11 @@ class Analysis:
             self._clocks[market] = clock_of(self.scenarios[point])
         return self._clocks[market]
 
-    def start_us(self, row: Row) -> int:
+    def start_us(self, row: RunRow) -> int:
         fault = self._fault(row)
         return (fault.at or 0) if fault else 0
 
-    def outage(self, row: Row, asset: str) -> Outage:
+    def outage(self, row: RunRow, asset: str) -> Outage:
         """Describe a run by its target, its start and its harm in one asset."""
         start = self._start(row)
         when = self._cases[row.point].start
@@ -139,20 +139,20 @@ class Analysis:
             doubled_us=doubled.length_us if doubled else 0,
         )
 
-    def _fault(self, row: Row) -> Fault | None:
+    def _fault(self, row: RunRow) -> Fault | None:
         """The first fault that the test varies, or else the scenario's first."""
         faults = self.scenarios[row.point].faults
         tables = {setting.partition(".")[0] for setting in row.point}
         varied = [fault for index, fault in enumerate(faults) if f"faults[{index}]" in tables]
         return next(iter(varied or faults), None)
 
-    def _start(self, row: Row) -> datetime | None:
+    def _start(self, row: RunRow) -> datetime | None:
         fault = self._fault(row)
         if fault is None or fault.when is not None:
             return None
         return self.clock(row.point).moment(fault.at or 0)
 
-    def _target(self, row: Row) -> str:
+    def _target(self, row: RunRow) -> str:
         case = self._cases[row.point]
         if name := case.name if self._names_remedy else case.target:
             return name
@@ -161,11 +161,11 @@ class Analysis:
         names = (self.ranking.settings.value("node", selector) for selector in selectors)
         return listed(first_few(names)) or "the network"
 
-    def _sample(self, row: Row) -> str:
+    def _sample(self, row: RunRow) -> str:
         seed = f"seed {row.seed}" if self._has_seeds else ""
         return ", ".join(filter(None, (self._cases[row.point].day, seed)))
 
-    def _scope_of(self, rows: Sequence[Row]) -> Scope:
+    def _scope_of(self, rows: Sequence[RunRow]) -> Scope:
         ranking = self.ranking
         grid = [row for row in rows if not ranking.outage(row).is_added]
         # An interruption may have left nothing but added outages.
@@ -207,7 +207,7 @@ class Analysis:
         order = sorted(
             self.rows, key=lambda row: list(self.ranking.badness(row, asset)), reverse=True
         )
-        worst_runs: dict[str, Row] = {}
+        worst_runs: dict[str, RunRow] = {}
         for row in filter(None, (own.worst, *order)):
             worst_runs.setdefault(self._target(row), row)
         critical: dict[str, str | None] = {}
@@ -229,21 +229,21 @@ class Analysis:
             failures=self._failures(list(filter(None, (own.failure, *order))), asset),
         )
 
-    def _failures(self, rows: Sequence[Row], asset: str) -> tuple[Outage, ...]:
+    def _failures(self, rows: Sequence[RunRow], asset: str) -> tuple[Outage, ...]:
         """The largest failure of each target. Of equal ones, the first in ``rows`` is taken."""
 
-        def failed(row: Row) -> int:
+        def failed(row: RunRow) -> int:
             return row.money.amount(asset, "value_failed") or 0
 
-        largest: dict[str, Row] = {}
+        largest: dict[str, RunRow] = {}
         for row in sorted(filter(failed, rows), key=failed, reverse=True):
             largest.setdefault(self._target(row), row)
         return tuple(self.outage(row, asset) for row in largest.values())
 
-    def _optional(self, row: Row | None, asset: str) -> Outage | None:
+    def _optional(self, row: RunRow | None, asset: str) -> Outage | None:
         return self.outage(row, asset) if row else None
 
-    def _hold_up(self, row: Row, institution: Row | None, asset: str) -> LargestHoldUp:
+    def _hold_up(self, row: RunRow, institution: RunRow | None, asset: str) -> LargestHoldUp:
         scenario = self.scenarios[row.point]
         fault = self._fault(row)
         hit = set(fault.selectors()) if fault and fault.OUTAGE else set()
@@ -260,7 +260,7 @@ class Analysis:
             institution=self._optional(institution, asset),
         )
 
-    def _failure(self, row: Row, asset: str) -> LargestFailure:
+    def _failure(self, row: RunRow, asset: str) -> LargestFailure:
         failing = [other for other in self.rows if other.money.amount(asset, "value_failed")]
         return LargestFailure(
             outage=self.outage(row, asset),
@@ -270,23 +270,23 @@ class Analysis:
             equals=self._equals(row, lambda other: other.money.amount(asset, "value_failed") or 0),
         )
 
-    def _equals(self, row: Row, harm: Callable[[Row], int]) -> tuple[str, ...]:
+    def _equals(self, row: RunRow, harm: Callable[[RunRow], int]) -> tuple[str, ...]:
         """The other targets with an outage that does the ``harm`` of ``row``, to within 1 %."""
         largest = harm(row)
         targets = [self._target(other) for other in self.rows if 100 * harm(other) >= 99 * largest]
         return tuple(target for target in dict.fromkeys(targets) if target != self._target(row))
 
-    def _is_at_auction(self, row: Row) -> bool:
+    def _is_at_auction(self, row: RunRow) -> bool:
         times = auction_times(self.scenarios[row.point])
         return any(self._overlaps(row, *time) for time in times)
 
-    def _overlaps(self, row: Row, from_us: int, until_us: int) -> bool:
+    def _overlaps(self, row: RunRow, from_us: int, until_us: int) -> bool:
         fault = self._fault(row)
         if fault is None or not fault.for_:
             return False
         return from_us - fault.for_ <= self.start_us(row) <= until_us
 
-    def _finish(self, row: Row, asset: str) -> LateFinish | None:
+    def _finish(self, row: RunRow, asset: str) -> LateFinish | None:
         overrun = row.money.overrun(asset)
         assert overrun is not None
         late_us = whole_minutes(overrun.late_us) * MINUTE_US
@@ -315,7 +315,7 @@ class Analysis:
             )
 
 
-def _setbacks(row: Row, asset: str) -> tuple[Setback, ...]:
+def _setbacks(row: RunRow, asset: str) -> tuple[Setback, ...]:
     """The setbacks of a confirmed outage in the assets that count towards ``asset``."""
     story = row.money.story
     if not story:

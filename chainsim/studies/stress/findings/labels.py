@@ -10,7 +10,7 @@ from chainsim.results.story.names import city_name
 from chainsim.results.story.setting_values import distinct_words
 from chainsim.results.story.settings import Settings, noun
 from chainsim.studies.planning import setting_labels
-from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.outages.planned import DAY_PATH, path_of
 from chainsim.studies.stress.outages.ranges import START_PATH, TARGET_PATH
 from chainsim.studies.stress.ranking import Ranking
@@ -138,7 +138,7 @@ class Axes:
     """Runs by target and start. All varied settings other than the start count as the target."""
 
     def __init__(self, ranking: Ranking, asset: str) -> None:
-        self.targets: Final[dict[str, dict[str, Row]]] = {}
+        self.targets: Final[dict[str, dict[str, RunRow]]] = {}
         """The worst seed of each target by start; both are in the order of the ranking."""
         index, times = start_index(ranking.rows[0].point), dict[str, tuple[str, int]]()
         labelled = cases(ranking)

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from chainsim.results.judging.outcome import Tone
 from chainsim.results.money.summary import wording
 from chainsim.studies.planning.money import Money
-from chainsim.studies.planning.variation import Row
+from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.labels import cases
 from chainsim.studies.stress.findings.tables import MORE, NAMES_WIDTH
 from chainsim.studies.stress.outages.untried import Gap
@@ -32,7 +32,7 @@ class Note(NamedTuple):
 
     tone: Tone
     text: str
-    example: Row | None = None
+    example: RunRow | None = None
     """A run whose command follows the text."""
     is_unusual: bool = False
     """Whether even a brief output shows this note on the method."""
@@ -97,7 +97,7 @@ def _overnight(ranking: Ranking) -> Iterator[Note]:
             yield Note("warning", text, worst)
 
 
-def _usual_debt(row: Row, asset: str) -> int:
+def _usual_debt(row: RunRow, asset: str) -> int:
     return sum(harm.overnight_credit for harm in row.money.baseline_harm if harm.asset == asset)
 
 
@@ -186,7 +186,7 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
         yield Note("good", f"{runs} confirmed the screened amounts exactly.")
 
 
-def _is_misranked(ranking: Ranking, row: Row) -> bool:
+def _is_misranked(ranking: Ranking, row: RunRow) -> bool:
     """Whether a full run corrected the figure by which the rows are ranked."""
     estimate = row.estimate or row.money
     for asset in ranking.assets:

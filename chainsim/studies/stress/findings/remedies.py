@@ -18,7 +18,7 @@ from chainsim.results.money import remedy
 from chainsim.results.money.remedy import Harm, Judgement
 from chainsim.results.money.summary.values import TotalHarm
 from chainsim.results.story.settings import Value
-from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.findings.labels import Case, cases
 from chainsim.studies.stress.findings.labels import labels as value_labels
 from chainsim.studies.stress.outages.planned import PlannedOutage, path_of
@@ -83,7 +83,7 @@ class _Harms(NamedTuple):
     baseline: Harm
 
 
-_Runs = dict[tuple[PlannedOutage, int], Row]
+_Runs = dict[tuple[PlannedOutage, int], RunRow]
 """The runs of one setting, by the outage without its remedy, and the seed."""
 _Compared = tuple[Point, list[_Harms]]
 """An outage, and its harm under each setting."""
@@ -150,7 +150,7 @@ def favours_redundancy(judgement: Judgement | None, first: Scenario, other: Scen
     return len(seats(better)) > len(seats(worse)) or bool(standbys(better) - standbys(worse))
 
 
-def _change(ranking: Ranking, first: Row, other: Row, remark: str = "") -> str:
+def _change(ranking: Ranking, first: RunRow, other: RunRow, remark: str = "") -> str:
     """Describe the change from one run's setting to another's. The ``remark`` explains the old
     value, if only one setting differs."""
     changed = set(ranking.outage(other).remedy) - set(first.point)
@@ -184,12 +184,12 @@ def _largest_rise(
     return max(rises, key=lambda rise: rise.value, default=None)
 
 
-def baselines(ranking: Ranking, rows: Sequence[Row]) -> list[Row]:
+def baselines(ranking: Ranking, rows: Sequence[RunRow]) -> list[RunRow]:
     """For each day and seed, the run that knows the day without an outage best."""
     return [min(sample, key=lambda row: row.is_screened) for sample in by_sample(ranking, rows)]
 
 
-def without_outage(ranking: Ranking, rows: Sequence[Row]) -> Harm:
+def without_outage(ranking: Ranking, rows: Sequence[RunRow]) -> Harm:
     """The harm of one setting without any outage, as the mean over its days and seeds."""
     return remedy.average([row.money.baseline_harm for row in baselines(ranking, rows)])
 
@@ -218,7 +218,7 @@ def _same_outages(settings: Sequence[_Runs]) -> Iterator[_Compared]:
             yield rows[0].point, harms
 
 
-def _harms(row: Row, *, is_estimate: bool) -> _Harms:
+def _harms(row: RunRow, *, is_estimate: bool) -> _Harms:
     money = row.estimate if is_estimate and row.estimate else row.money
     # The amounts of a ledger that has forked can't be trusted.
     return _Harms(() if row.verdict == "UNSAFE" else money.total_harm, money.baseline_harm)

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from chainsim.results.story.settings import noun
 from chainsim.studies.planning.money import HARM
-from chainsim.studies.planning.variation import Row
+from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.labels import Axes, cases, labels, other_settings
 from chainsim.studies.stress.findings.opening import losses_anyway
 from chainsim.studies.stress.findings.remedies import compare_settings, without_outage
@@ -35,7 +35,7 @@ class Grid(NamedTuple):
     """A table whose columns of ``labels`` stand before those of its ``figures``."""
 
     title: str
-    rows: Sequence[Row]
+    rows: Sequence[RunRow]
     """The run that each line shows."""
     labels: list[Column]
     figures: list[Column]
@@ -114,7 +114,7 @@ class StressTables:
     def alternatives(self) -> Grid | None:
         """The worst outage for each value of the settings that vary besides target and start."""
         labelled = cases(self._ranking)
-        groups: dict[str, list[Row]] = {case.alternative: [] for case in labelled.values()}
+        groups: dict[str, list[RunRow]] = {case.alternative: [] for case in labelled.values()}
         for row in self._rows:
             groups[labelled[row.point].alternative].append(row)
         rows = [runs[0] for runs in groups.values()]
@@ -153,7 +153,7 @@ class StressTables:
         losses = losses_anyway(without_outage(ranking, ranking.rows), money, is_mean=is_mean)
         return [losses] if losses else []
 
-    def _mildest(self, groups: dict[str, list[Row]]) -> Iterator[str]:
+    def _mildest(self, groups: dict[str, list[RunRow]]) -> Iterator[str]:
         """Without money, yield a sentence on the settings whose worst case is certainly mildest."""
         ranking = self._ranking
         if ranking.is_money or ranking.outage(ranking.rows[0]).day:
@@ -169,7 +169,7 @@ class StressTables:
             yield f"By {ranking.figure}, the worst case is mildest with {' or '.join(best)}."
 
     def _worst_of_each(
-        self, title: str, groups: Sequence[list[Row]], names: list[Column], notes: list[str]
+        self, title: str, groups: Sequence[list[RunRow]], names: list[Column], notes: list[str]
     ) -> Grid:
         ranking, rows = self._ranking, [runs[0] for runs in groups]
         shown = [*HARM] if ranking.figure == BY_MONEY else [ranking.figure]
@@ -179,7 +179,7 @@ class StressTables:
             figures.append(("harmful runs", *map(self._harmful, groups)))
         return Grid(title + self._unit, rows, names, [*figures, *self._methods(rows)], notes)
 
-    def _harmful(self, runs: Sequence[Row]) -> str:
+    def _harmful(self, runs: Sequence[RunRow]) -> str:
         count = sum(bool(self._value(it)) for it in runs)
         return f"{'>=' * (count < sum(map(self._may_harm, runs)))}{count} of {len(runs)}"
 
@@ -196,14 +196,14 @@ class StressTables:
         zero = f"{ranking.metric.label.capitalize()} is zero in {where}"
         return f"{zero}; the worst by the other figures{self._unit}"
 
-    def _settings(self, rows: Sequence[Row]) -> list[Column]:
+    def _settings(self, rows: Sequence[RunRow]) -> list[Column]:
         paths = [setting.partition("=")[0] for setting in rows[0].point]
         heads = list(map(noun, paths))
         if len(set(heads)) < len(heads):
             heads = list(map(self._ranking.settings.name, paths))
         return list(zip(heads, *(self._labels[it.point] for it in rows), strict=True))
 
-    def _figures(self, rows: Sequence[Row], names: Sequence[str]) -> list[Column]:
+    def _figures(self, rows: Sequence[RunRow], names: Sequence[str]) -> list[Column]:
         columns: list[Column] = []
         for name in dict.fromkeys(names):
             if name == STILL_OPEN:
@@ -220,7 +220,7 @@ class StressTables:
                 columns.append(("settled within", *lengths))
         return columns
 
-    def _cell(self, row: Row, name: str) -> str:
+    def _cell(self, row: RunRow, name: str) -> str:
         figure = row.figure(name, self._asset)
         if figure is None:
             return "-"
@@ -234,15 +234,15 @@ class StressTables:
     def _number(self, minor: int) -> str:
         return self._scale.number(minor) if minor else "0"
 
-    def _methods(self, rows: Sequence[Row]) -> Iterator[Column]:
+    def _methods(self, rows: Sequence[RunRow]) -> Iterator[Column]:
         if self._ranking.is_screened:
             yield ("run", *("screened" if it.is_screened else "full" for it in rows))
 
-    def _value(self, row: Row) -> int | None:
+    def _value(self, row: RunRow) -> int | None:
         return self._ranking.value(row, self._asset)
 
-    def _is_exact(self, row: Row) -> bool:
+    def _is_exact(self, row: RunRow) -> bool:
         return self._value(row) is not None and not self._ranking.is_lower_bound(row, self._asset)
 
-    def _may_harm(self, row: Row) -> bool:
+    def _may_harm(self, row: RunRow) -> bool:
         return not self._ranking.is_money or bool(self._value(row)) or not self._is_exact(row)

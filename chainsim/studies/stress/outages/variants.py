@@ -11,7 +11,7 @@ from typing import Final
 
 from chainsim.protocols.external.commands import flag
 from chainsim.runs.baseline import BESIDE, is_comparison
-from chainsim.studies.planning.variation import Point, Row, grid, require_small_grid
+from chainsim.studies.planning.variation import Point, RunRow, grid, require_small_grid
 from chainsim.studies.stress.outages.planned import PlannedOutage
 from chainsim.studies.stress.outages.ranges import expanded, is_range
 from chainsim.studies.stress.outages.untried import Gap, untried_starts
@@ -165,7 +165,7 @@ class Variants:
         self,
         start: str,
         fixed: Sequence[str],
-        row: Row,
+        row: RunRow,
         *,
         seeded: bool,
         complete: Callable[[Point], Point] = tuple,

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from math import ceil
 from typing import Final, NamedTuple
 
-from chainsim.studies.planning.variation import Row
+from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.values import Outage
 from chainsim.studies.stress.findings.wording import ESTIMATE, Wording, marked, mean_wait
@@ -182,6 +182,6 @@ class Grid:
         return f"{words}." if worst.value_failed is None else f"{words}, with no failure."
 
 
-def _day(analysis: Analysis, row: Row, outage: Outage) -> object:
+def _day(analysis: Analysis, row: RunRow, outage: Outage) -> object:
     """Equal for the outages that start on one date of one sample."""
     return analysis.ranking.outage(row).day, outage.seed, outage.start and outage.start.date()

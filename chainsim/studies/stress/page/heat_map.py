@@ -19,7 +19,7 @@ from matplotlib.ticker import FuncFormatter, NullFormatter
 from chainsim.report.figure_files import literal, own_settings, write
 from chainsim.results.measuring.measured import FORMATS
 from chainsim.studies.planning.money import HARM
-from chainsim.studies.planning.variation import Row
+from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.labels import DATED, Axes
 from chainsim.studies.stress.ranking import BY_MONEY, MAX_ASSETS, Ranking
 from chainsim.support.text.quantities import plural
@@ -99,14 +99,14 @@ class HeatMap:
         panel.tick_params(length=0)
         panel.spines[:].set_visible(False)
 
-    def _value(self, row: Row) -> int | None:
+    def _value(self, row: RunRow) -> int | None:
         figure = row.figure(self._name, self._asset)
         return None if figure is None else figure.value
 
-    def _is_zero(self, row: Row) -> bool:
+    def _is_zero(self, row: RunRow) -> bool:
         return self._value(row) == 0 and not self._ranking.is_lower_bound(row, self._asset)
 
-    def _colour(self, panel: Any, cells: list[list[Row | None]]) -> list[str]:
+    def _colour(self, panel: Any, cells: list[list[RunRow | None]]) -> list[str]:
         """Fill the cells and draw the colour bar; return the phrases of the legend."""
         is_inverse = self._is_inverse
         values = [[self._value(row) if row else None for row in line] for line in cells]
@@ -142,7 +142,7 @@ class HeatMap:
         money = self._ranking.orders[self._asset][0].money
         return money.spoken(value, self._asset) if value else "0"
 
-    def _mark(self, panel: Any, cells: list[list[Row | None]]) -> list[str]:
+    def _mark(self, panel: Any, cells: list[list[RunRow | None]]) -> list[str]:
         """Mark lower bounds and confirmed runs; return the phrases of the legend."""
         ranking = self._ranking
         runs = [(x, y, row) for y, line in enumerate(cells) for x, row in enumerate(line) if row]

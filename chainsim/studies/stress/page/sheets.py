@@ -16,7 +16,7 @@ from chainsim.results.story.facts import Story
 from chainsim.results.story.recovery import Recovery
 from chainsim.results.story.wording import sentences_of
 from chainsim.studies.planning.money import Money
-from chainsim.studies.planning.variation import Row
+from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings import opening
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.notes import notes
@@ -48,12 +48,12 @@ class Case(NamedTuple):
     """A full run that a later sheet describes."""
 
     outage: Outage
-    row: Row
+    row: RunRow
     story: Story
 
 
 def stress_page(
-    analysis: Analysis, command: Callable[[Row], str | None], gaps: Sequence[str] = ()
+    analysis: Analysis, command: Callable[[RunRow], str | None], gaps: Sequence[str] = ()
 ) -> str:
     """Render the page. ``command`` gives the command line that repeats a run, and ``gaps`` are
     sentences on outages that were left out."""
@@ -129,7 +129,7 @@ def _cases(analysis: Analysis) -> Iterator[Case]:
             yield Case(analysis.outage(row, ""), row, story)
 
 
-def _recoveries(rows: Sequence[Row]) -> list[Recovery]:
+def _recoveries(rows: Sequence[RunRow]) -> list[Recovery]:
     """The recovery of each full run in which the ledger stopped."""
     stories = [row.money.story for row in rows]
     return [story.recovery for story in stories if story and story.recovery.objectives]

@@ -33,7 +33,7 @@ from chainsim.runs.build import Simulation
 from chainsim.studies.planning.money import Harm, Money, has_queue
 from chainsim.studies.stress.screening.market import Market
 from chainsim.studies.stress.screening.punctual import Punctual
-from chainsim.studies.stress.screening.schedule import Pace, Schedule
+from chainsim.studies.stress.screening.schedule import OutageSchedule, Pace
 from chainsim.support.stopping import checkpoint
 from chainsim.support.text.moments import clock_of
 from chainsim.trace.records import Executed
@@ -121,7 +121,7 @@ class Undisturbed:
         if receipt.postings and receipt.type != NETTING:
             self.other_receipts.append((record.at_us, receipt))
 
-    def estimate(self, market: Market, schedule: Schedule) -> Money:
+    def estimate(self, market: Market, schedule: OutageSchedule) -> Money:
         """The cost of ``schedule`` to a market that has run without faults until its start."""
         window = self.run_outage(market, schedule)
         requests, own = market.tables(window.may_change)
@@ -130,7 +130,7 @@ class Undisturbed:
         table = self.joined(own, twins, unchanged, window)
         return self.money(table, schedule.away, market.turns(), Punctual(), requests)
 
-    def run_outage(self, market: Market, schedule: Schedule) -> Window:
+    def run_outage(self, market: Market, schedule: OutageSchedule) -> Window:
         """Let a market follow ``schedule`` until it has recovered, or else to its end."""
         start_us = market.now_us
         market.disturb(schedule)

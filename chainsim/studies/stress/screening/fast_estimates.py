@@ -22,7 +22,7 @@ from chainsim.studies.stress.screening.estimates import Undisturbed, Window, hig
 from chainsim.studies.stress.screening.fast_market import EXPIRED, QUEUED, FastMarket, Fate
 from chainsim.studies.stress.screening.plain_plan import PlannedPayment
 from chainsim.studies.stress.screening.punctual import Punctual
-from chainsim.studies.stress.screening.schedule import Schedule
+from chainsim.studies.stress.screening.schedule import OutageSchedule
 from chainsim.support.stopping import checkpoint
 from nodes.ledger.transactions import PaymentQueue
 from nodes.ledger.values.codes import OK
@@ -85,7 +85,7 @@ class FastEstimates:
         expected = baseline.money(table, {}, Turns(), Punctual())
         return self._money(market, Window(0, NEVER_US)) == expected
 
-    def estimate(self, market: FastMarket, schedule: Schedule) -> Money:
+    def estimate(self, market: FastMarket, schedule: OutageSchedule) -> Money:
         """The cost of ``schedule`` to a market that has run without faults until its start."""
         return self._money(market, self._baseline.run_outage(market, schedule))
 

@@ -18,11 +18,11 @@ from chainsim.results.measuring.spans import NEVER_US
 from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.driver import drive
 from chainsim.simulation.dispatch.interface import Netted, Note, Submit
-from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.studies.stress.screening.market import Market, Waiting
 from chainsim.studies.stress.screening.net_debits import NetDebits
 from chainsim.studies.stress.screening.plain_plan import PlannedPayment
-from chainsim.studies.stress.screening.schedule import Pace, Schedule
+from chainsim.studies.stress.screening.schedule import OutageSchedule, Pace
 from chainsim.support.text.moments import clock_of
 from chainsim.trace import records
 from consensus.messages import Request
@@ -66,7 +66,7 @@ class FastMarket(Market):
         """The due payments by position, except those that ended during ``advance``."""
         self._offered: PlannedPayment | None = None
         """The payment that the dispatcher is about to submit."""
-        self._open_steps: Final[list[Step]] = []
+        self._open_steps: Final[list[DispatchStep]] = []
         """The steps other than payments that may be unfinished."""
         self._starts_us = [NEVER_US]
         self._midnight_us = 0
@@ -76,7 +76,7 @@ class FastMarket(Market):
     def is_quiet(self) -> bool:
         return super().is_quiet and not (self._waiting or self._pool)
 
-    def disturb(self, schedule: Schedule) -> None:
+    def disturb(self, schedule: OutageSchedule) -> None:
         super().disturb(schedule)
         self._starts_us = [*schedule.starts_us, NEVER_US]
 
@@ -135,7 +135,7 @@ class FastMarket(Market):
             self._execute_payments((payment,), (), ())
         return self._due > first
 
-    def _send_directly(self, step: Step) -> bool:
+    def _send_directly(self, step: DispatchStep) -> bool:
         """Send a payment without the dispatcher, if that makes no difference; return whether so."""
         payment = self._unawaited[step.index]
         ahead = len(self._waiting) + len(self._pool)
@@ -286,7 +286,7 @@ class FastMarket(Market):
 
 
 def _unawaited(
-    steps: Sequence[Step], payments: Mapping[int, PlannedPayment], answer_us: int
+    steps: Sequence[DispatchStep], payments: Mapping[int, PlannedPayment], answer_us: int
 ) -> list[PlannedPayment | None]:
     """By position, and one beyond the last: the payment if all steps that are due within
     ``answer_us`` of it are payments that may overlap it, or else None."""

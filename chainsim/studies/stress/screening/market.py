@@ -28,7 +28,7 @@ from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.driver import drive
 from chainsim.simulation.dispatch.interface import Alarm, Appended, Due, Event, Note, Submit
 from chainsim.simulation.dispatch.verb_run import VerbRun
-from chainsim.studies.stress.screening.schedule import Pace, Schedule
+from chainsim.studies.stress.screening.schedule import OutageSchedule, Pace
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from consensus.messages import Batch, Request
@@ -47,14 +47,14 @@ class Waiting(NamedTuple):
 
 
 class Market:
-    """A market whose network is a ``Schedule``. It starts undisturbed, at time 0.
+    """A market whose network is a ``OutageSchedule``. It starts undisturbed, at time 0.
     It is the ``Outlet`` of its dispatcher."""
 
     def __init__(self, setup: Simulation, pace: Pace) -> None:
         """``setup`` is the scenario's simulation without faults, which is never run."""
         context, scenario = setup.context, setup.scenario
         self._setup: Final = setup
-        self._pace, self._schedule = pace, Schedule()
+        self._pace, self._schedule = pace, OutageSchedule()
         self.ledger: Final = Ledger(
             setup.genesis, None, setup.verifier, context.protocol, has_roots=False
         )
@@ -93,7 +93,7 @@ class Market:
         """Whether every step that is due has its result."""
         return not (self._unanswered or self._dispatcher.held)
 
-    def disturb(self, schedule: Schedule) -> None:
+    def disturb(self, schedule: OutageSchedule) -> None:
         """Follow ``schedule`` from now on; none of its changes may lie in the past."""
         self._schedule = schedule
         self._holds.clear()

@@ -1,4 +1,4 @@
-"""Measures a ``Schedule`` in a short full run, whose clients send only a few NOOPs.
+"""Measures a ``OutageSchedule`` in a short full run, whose clients send only a few NOOPs.
 
 The starts and ends of the faults cut time into *phases*. When a fault starts, each client sends one
 request, and is unserved until that is executed. In the middle of each phase, a stream of requests
@@ -30,7 +30,7 @@ from chainsim.simulation.dispatch.driver import conditions_of
 from chainsim.simulation.dispatch.interface import Conditions
 from chainsim.simulation.faults.selectors import Selection
 from chainsim.simulation.world import World
-from chainsim.studies.stress.screening.schedule import DeadLeader, Doubled, Pace, Schedule
+from chainsim.studies.stress.screening.schedule import DeadLeader, Doubled, OutageSchedule, Pace
 from chainsim.support.stopping import checkpoint
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Record
@@ -78,7 +78,7 @@ class Probe:
         self._senders: Final = [id_ for id_ in market.clients.values() if id_ in registered][
             :STREAM
         ]
-        self._measured: Final[dict[tuple[tuple[Fault, ...], int], Schedule]] = {}
+        self._measured: Final[dict[tuple[tuple[Fault, ...], int], OutageSchedule]] = {}
         self._first_waits_us: Final[dict[Fault, int]] = {}
 
     def health(self) -> Health | None:
@@ -90,7 +90,7 @@ class Probe:
         ends_us = [row.final_us for row in requests.rows[STREAM:] if row.final_us]
         return Health(pace, (max(ends_us) - burst_us) // len(ends_us)) if pace and ends_us else None
 
-    def schedule(self, faults: Sequence[Fault]) -> Schedule:
+    def schedule(self, faults: Sequence[Fault]) -> OutageSchedule:
         """The schedule of a run with these faults, which must all be timed outages."""
         single = [
             replace(fault, at=window.from_us, until=window.until_us, for_=None, every=None)
@@ -98,7 +98,7 @@ class Probe:
             for window in windows(fault, self._market.scenario.duration)
         ]
         if not single:
-            return Schedule()
+            return OutageSchedule()
         longest_us = NEVER_US if self._moves_us(single) else self._phase_us
         edges_us, brief = _edges_us(single), self._schedule(single, longest_us)
         is_stopped = any(
@@ -120,7 +120,7 @@ class Probe:
             return replace(brief, dead_leader=self._dead_leader(single[0]))
         return brief
 
-    def steps_us(self, schedule: Schedule) -> list[int]:
+    def steps_us(self, schedule: OutageSchedule) -> list[int]:
         """The sorted times of the plan's steps that would start the timers of a schedule's halt."""
         assert schedule.doubled is not None
         market, at_us = self._market, schedule.doubled.from_us - 1
@@ -128,8 +128,8 @@ class Probe:
         return sorted(step.at_us for step in market.plan if step.party not in absent)
 
     def _timed_from_first_step(
-        self, schedule: Schedule, doubled: Doubled, edges_us: Sequence[int]
-    ) -> Schedule:
+        self, schedule: OutageSchedule, doubled: Doubled, edges_us: Sequence[int]
+    ) -> OutageSchedule:
         """Timers start only when a request waits. The probe's do at once, unlike the market's."""
         halted_us = max(from_us for from_us, _ in schedule.halts if from_us <= doubled.from_us)
         first_us = next((us for us in self.steps_us(schedule) if us >= halted_us), halted_us)
@@ -185,7 +185,7 @@ class Probe:
         until_us = min((fault.until or NEVER_US, *self._moves_us([fault])))
         return DeadLeader(fault.at or 0, until_us, wait_us)
 
-    def _schedule(self, faults: Sequence[Fault], longest_us: int, turn: int = 0) -> Schedule:
+    def _schedule(self, faults: Sequence[Fault], longest_us: int, turn: int = 0) -> OutageSchedule:
         """The schedule from a run in which no phase lasts longer than ``longest_us``, and ``turn``
         more blocks precede the faults."""
         market = self._market
@@ -214,7 +214,7 @@ class Probe:
 
     def _measure(
         self, faults: tuple[Fault, ...], duration_us: int, before_us: list[int]
-    ) -> Schedule:
+    ) -> OutageSchedule:
         edges_us = sorted({*_edges_us(faults), *self._moves_us(faults)})
         starts_us = {(fault.at or 0) + 1 for fault in faults}
         phases = pairwise((*edges_us, NEVER_US))
@@ -228,7 +228,7 @@ class Probe:
             (outage.from_us, outage.until_us if outage.is_over else NEVER_US)
             for outage in requests.service.of_network.outages()
         )
-        return Schedule(
+        return OutageSchedule(
             halts=halts.between(edges_us[0], NEVER_US),
             doubled=self._doubled(requests.service.of_network.longest_outage()),
             changes=[*conditions, *paces],

@@ -15,7 +15,7 @@ from chainsim.runs.build import Simulation
 from chainsim.runs.forks import Forks
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.studies.planning.money import Money, ScreeningPath
-from chainsim.studies.planning.variation import Point, Row, screened_row
+from chainsim.studies.planning.variation import Point, RunRow, screened_row
 from chainsim.studies.stress.screening.estimates import Undisturbed
 from chainsim.studies.stress.screening.fast_estimates import FastEstimates
 from chainsim.studies.stress.screening.fast_market import FastMarket
@@ -28,7 +28,7 @@ from chainsim.studies.stress.screening.refusals import (
     light_pace,
     obstacle_in,
 )
-from chainsim.studies.stress.screening.schedule import Pace, Schedule
+from chainsim.studies.stress.screening.schedule import OutageSchedule, Pace
 from chainsim.support import system
 from chainsim.support.stopping import checkpoint
 from chainsim.trace.recorder import Recorder
@@ -36,7 +36,7 @@ from scenarios.schema import Scenario
 
 Tasks = Mapping[int, tuple[Scenario, Point]]
 """The scenario and the settings of each run, by its number."""
-Keep = Callable[[int, Row], None]
+Keep = Callable[[int, RunRow], None]
 
 MAX_KEPT: Final = 3
 """The number of markets that stay in memory between their search and their rows."""
@@ -47,7 +47,7 @@ class Route(NamedTuple):
 
     name: ScreeningPath
     advance: Callable[[int], None]
-    estimate: Callable[[Schedule], Money]
+    estimate: Callable[[OutageSchedule], Money]
 
 
 class Screening:
@@ -88,7 +88,7 @@ class Screening:
     def _routes(self) -> Iterator[Route]:
         return routes(self.setup, self._pace, self.baseline)
 
-    def screen(self, tasks: Tasks, forks: Forks[Row], keep: Keep) -> None:
+    def screen(self, tasks: Tasks, forks: Forks[RunRow], keep: Keep) -> None:
         """Screen these runs. Raises ``NotScreenable`` before the first."""
         if obstacle := self.obstacle:
             raise obstacle
@@ -96,7 +96,7 @@ class Screening:
         def start_us(index: int) -> int:
             return min((fault.at or 0 for fault in tasks[index][0].faults), default=0)
 
-        def estimate(index: int, schedule: Schedule) -> Row:
+        def estimate(index: int, schedule: OutageSchedule) -> RunRow:
             scenario, point = tasks[index]
             halt_us = schedule.longest_halt_us(scenario.duration)
             money = replace(path.estimate(schedule), screening_path=path.name)
@@ -138,11 +138,11 @@ class Screenings:
             self._kept.popitem()[1].close()
 
 
-def screened(tasks: Tasks) -> dict[int, Row]:
+def screened(tasks: Tasks) -> dict[int, RunRow]:
     """The rows of these runs, for a worker of a cluster."""
-    rows: dict[int, Row] = {}
+    rows: dict[int, RunRow] = {}
     first, _ = next(iter(tasks.values()))
-    with closing(Screening(first)) as screening, Forks[Row](1, checkpoint) as forks:
+    with closing(Screening(first)) as screening, Forks[RunRow](1, checkpoint) as forks:
         screening.screen(tasks, forks, rows.__setitem__)
     return rows
 

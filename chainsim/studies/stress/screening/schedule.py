@@ -41,7 +41,7 @@ class Doubled(msgspec.Struct, frozen=True):
     """The timers could have started later by this, and the quorum would meet in the same round."""
 
 
-class Schedule(msgspec.Struct, frozen=True, kw_only=True):
+class OutageSchedule(msgspec.Struct, frozen=True, kw_only=True):
     """The effect of a scenario's faults on the service."""
 
     changes: Sequence[Conditions | Pace] = ()
@@ -81,7 +81,7 @@ class Schedule(msgspec.Struct, frozen=True, kw_only=True):
                 return until_us
         return at_us
 
-    def moved(self, move: Callable[[int], int]) -> Schedule:
+    def moved(self, move: Callable[[int], int]) -> OutageSchedule:
         """The schedule with ``move``, an increasing function, applied to all its times."""
 
         def moved(spans: Spans) -> Spans:
@@ -89,7 +89,7 @@ class Schedule(msgspec.Struct, frozen=True, kw_only=True):
 
         if doubled := self.doubled:
             doubled = Doubled(move(doubled.from_us), move(doubled.until_us), doubled.slack_us)
-        return Schedule(
+        return OutageSchedule(
             doubled=doubled,
             changes=[replace(change, at_us=move(change.at_us)) for change in self.changes],
             unserved={client: moved(spans) for client, spans in self.unserved.items()},

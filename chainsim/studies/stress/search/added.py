@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.runs.forks import Forks
 from chainsim.simulation.scheduler import gc_disabled
-from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.journal import Journal, Searched
 from chainsim.studies.stress.outages.grid import OutageGrid, latest_start_us
 from chainsim.studies.stress.outages.planned import PlannedOutage, Target
@@ -109,23 +109,23 @@ class OutageSearch:
             point: Point = (str(number),)  # these rows are never shown, so they need no overrides
             tasks[number] = replace(market, faults=(replace(faults[target], at=start_us),)), point
             outages[point] = PlannedOutage(target=target)
-        rows: dict[int, Row] = {}
+        rows: dict[int, RunRow] = {}
 
         def searched() -> int:
             # The targets are screened together, so their progress is that of the rows.
             return found.unsketched * len(rows) // len(tasks)
 
-        def keep(number: int, row: Row) -> None:
+        def keep(number: int, row: RunRow) -> None:
             before = searched()
             rows[number] = row
             self._report(searched() - before)
 
-        with Forks[Row](self._jobs, lambda: self._report(0)) as forks:
+        with Forks[RunRow](self._jobs, lambda: self._report(0)) as forks:
             screening.screen(tasks, forks, keep)
         ranking = Ranking(self._figure or HELD_UP, [rows[n] for n in tasks], outages=outages)
         pick_of = {point: picks[number] for number, (_, point) in tasks.items()}
         for asset in ranking.assets[:MAX_ASSETS]:
-            winners: list[Row | None] = []
+            winners: list[RunRow | None] = []
             for own in by_target(ranking, ranking.orders[asset]):
                 count = found.rivals.get(ranking.outage(own[0]).target, 1)
                 winners += (row for row in own[:count] if ranking.value(row, asset))

@@ -10,11 +10,11 @@ import pytest
 
 import consensus.types
 from chainsim.explore.exhaust.bound import Bound, NotExplorable, bound_of, setting_of
-from chainsim.explore.exhaust.host import Host
+from chainsim.explore.exhaust.host import ReplicaHost
 from chainsim.explore.exhaust.schedule import (
     BadSchedule,
     Move,
-    Schedule,
+    SavedSchedule,
     play,
     read,
     schedule_of,
@@ -238,7 +238,7 @@ def bound(made: Scenario, requests: int = 1) -> Bound:
 
 def test_invalid_schedule_raises_bad_schedule_with_the_reason(tmp_path: Path) -> None:
     done, made = search("r0")
-    empty = Schedule(
+    empty = SavedSchedule(
         check="agreement", kind="safety", detail="", steps=(), bound=done.bound, scenario=""
     )
     with pytest.raises(BadSchedule, match="scenario is invalid"):
@@ -249,7 +249,7 @@ def test_invalid_schedule_raises_bad_schedule_with_the_reason(tmp_path: Path) ->
         ("r1", "timer request", 'the timer "request" is not running'),
     ):
         wrong = schedule_of(done, made, found_nothing())
-        wrong = Schedule(
+        wrong = SavedSchedule(
             check="", kind="safety", detail="", steps=(Move(to, (event,)),),
             bound=done.bound, scenario=wrong.scenario,
         )  # fmt: skip
@@ -274,7 +274,7 @@ def test_accusing_an_honest_replica_is_a_violation_only_if_its_votes_do_not_conf
     small = scenario("r0")
     bound = bound_of(small, views=1, timeouts=0, requests=1, plain=True, symmetry=True)
     setting = setting_of(small, bound)
-    host = Host(bound, setting, "r2")
+    host = ReplicaHost(bound, setting, "r2")
 
     def accuse(view: int) -> str:
         first = Prepare(setting.chain, 0, "r1", 0, 1, b"A" * 32)

@@ -14,7 +14,7 @@ from chainsim.examples.paxos import Ask
 from chainsim.protocols.external import commands, setting
 from chainsim.protocols.external.values import Codec, source_of
 from chainsim.protocols.timeline import causes, stored, view
-from chainsim.protocols.timeline.steps import Item, Step
+from chainsim.protocols.timeline.steps import Item, TimelineStep
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load_text
 from tests.stored.releases import STORED
@@ -53,8 +53,10 @@ def shown(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -
     commands.revoke()
 
 
-def receipt(number: int, peer: str, index: int, *effects: Item) -> Step:
-    return Step(number, number, "a", Item("receive", "", "ack", peer, index, term=1), [*effects])
+def receipt(number: int, peer: str, index: int, *effects: Item) -> TimelineStep:
+    return TimelineStep(
+        number, number, "a", Item("receive", "", "ack", peer, index, term=1), [*effects]
+    )
 
 
 def test_timeline_of_a_paxos_fork_shows_both_quorums_and_the_ignored_promises(
@@ -164,9 +166,9 @@ def test_only_timers_that_still_run_are_listed() -> None:
         return Item("timer", name=name, after_us=5_000)
 
     steps = [
-        Step(1, 0, "a", Item("boot"), [timer("lost")]),
-        Step(2, 1, "a", Item("boot"), [timer("fired"), timer("cancelled"), timer("kept")]),
-        Step(3, 2, "a", timer("fired"), [Item("cancel", name="cancelled")]),
+        TimelineStep(1, 0, "a", Item("boot"), [timer("lost")]),
+        TimelineStep(2, 1, "a", Item("boot"), [timer("fired"), timer("cancelled"), timer("kept")]),
+        TimelineStep(3, 2, "a", timer("fired"), [Item("cancel", name="cancelled")]),
     ]
     _, line = view.waiting(steps, 200)
     assert line == "a is up, reached index 0, waits for kept (5 ms from 0.000001)"
@@ -179,7 +181,7 @@ def test_votes_shown_for_a_decision_include_duplicates_but_not_votes_for_another
 
 
 def test_decision_without_a_majority_of_equal_votes_shows_each_peers_last_reply() -> None:
-    others = [Step(0, 0, lane, Item("boot")) for lane in "bcde"]
+    others = [TimelineStep(0, 0, lane, Item("boot")) for lane in "bcde"]
     end = receipt(3, "b", 2, Item("decide", index=2))
     steps = [*others, receipt(1, "c", 1), receipt(2, "c", 3), end]
     assert [step.number for step in next(causes.behind(steps, [end], 2))] == [2, 3]

@@ -126,9 +126,9 @@ def test_failure_is_saved_in_the_grace_after_the_time_limit(
 
 
 def test_first_shrinking_step_removes_ineffective_faults_and_steps_after_the_violation() -> None:
-    steps: list[shrinker.Step] = []
+    steps: list[shrinker.ShrinkStep] = []
 
-    def stop_after_one(step: shrinker.Step) -> None:
+    def stop_after_one(step: shrinker.ShrinkStep) -> None:
         steps.append(step)
         if len(steps) > 1:
             raise shrinker._OutOfTime

@@ -18,7 +18,7 @@ from chainsim.protocols.external import commands, setting
 from chainsim.protocols.external.replica import ExternalReplica
 from chainsim.protocols.timeline import collector
 from chainsim.protocols.timeline.selection import Filter, select
-from chainsim.protocols.timeline.steps import Item, Step
+from chainsim.protocols.timeline.steps import Item, TimelineStep
 from chainsim.report.backdrop import lanes_of
 from chainsim.report.observed import observe
 from chainsim.runs.build import build
@@ -41,7 +41,7 @@ def record(loaded: Scenario) -> str:
     return run_recorded(loaded, Path("runs").absolute(), "milestones").run_dir
 
 
-def steps_of(loaded: Scenario, until_us: int) -> list[Step]:
+def steps_of(loaded: Scenario, until_us: int) -> list[TimelineStep]:
     recorder, collected = Recorder(), collector.Collector()
     collected.listen(recorder)
     simulation = build(loaded, recorder)
@@ -225,10 +225,12 @@ def test_nondeterministic_debug_notes_do_not_fail_the_run() -> None:
 
 
 def test_timeline_shows_a_repeated_step_only_if_its_message_has_an_effect() -> None:
-    def answer(number: int) -> Step:
-        return Step(number, number, "a", Item("receive", "ask"), [Item("send", "yes", peer="b")])
+    def answer(number: int) -> TimelineStep:
+        return TimelineStep(
+            number, number, "a", Item("receive", "ask"), [Item("send", "yes", peer="b")]
+        )
 
-    acts = Step(3, 3, "b", Item("receive", "yes"), [Item("write", "vote")], cause=2)
+    acts = TimelineStep(3, 3, "b", Item("receive", "yes"), [Item("write", "vote")], cause=2)
     shown, what = select([answer(1), answer(2), acts, answer(4)], [], None, Filter(since_us=0))
     assert [step.number for step in shown] == [1, 2, 3]
     assert what == "all events in the period, without repetition"

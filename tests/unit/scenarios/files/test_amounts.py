@@ -13,7 +13,7 @@ import pytest
 from scenarios.files.formats import Numbers
 from scenarios.files.number_formats import format_unit
 from scenarios.files.quantities.money_words import MoneyUnit, unit_of
-from scenarios.files.records import Entry, Table
+from scenarios.files.records import CellEntry, Table
 from scenarios.files.sheets import FileError, trimmed
 from scenarios.loader import ScenarioErrors, load_text
 from tests.unit.scenarios.files.answers import followed_import
@@ -42,7 +42,7 @@ def test_character_beside_an_amount_is_understood_or_refused():
             code = cell if "0.00" in cell else ""
             try:
                 number, text = TABLE.figure(
-                    Entry(Decimal("5.25") if code else trimmed(cell), 1, 1, code)
+                    CellEntry(Decimal("5.25") if code else trimmed(cell), 1, 1, code)
                 )
                 unit = format_unit(code, number, has_credits=False) if code else unit_of(text)
             except (FileError, ValueError):
@@ -150,7 +150,7 @@ def test_unknown_word_can_be_explained_only_if_every_amount_has_it(tmp_path):
 
 def test_arabic_separators_and_a_minus_before_the_currency_are_read(tmp_path):
     assert cash_summary(tmp_path, ["1\u066c250\u066b50", 1]).totals == {"PKR": 125150}
-    assert TABLE.figure(Entry("1,250.50- €", 1, 1)) == (Decimal("-1250.50"), "€")
+    assert TABLE.figure(CellEntry("1,250.50- €", 1, 1)) == (Decimal("-1250.50"), "€")
 
 
 def test_three_digits_after_the_only_point_are_a_question_in_a_currency_with_two(tmp_path):

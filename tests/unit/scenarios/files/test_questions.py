@@ -6,7 +6,7 @@ import pytest
 
 from scenarios.files import kinds
 from scenarios.files.questions import MAX_UNSAMPLED, sampled
-from scenarios.files.sheets import Row, Sheet
+from scenarios.files.sheets import Sheet, SheetRow
 from scenarios.loader import ScenarioErrors
 from tests.unit.scenarios.files.answers import CUSTODIAN, refused
 from tests.unit.scenarios.files.samples import HOLDERS_AND_SUM
@@ -29,8 +29,8 @@ def test_questions_that_follow_from_a_guess_stand_below_it() -> None:
 
 
 def test_sample_for_trials_keeps_rare_values_and_empty_cells() -> None:
-    rows = [Row(n + 1, (str(n), "usual")) for n in range(MAX_UNSAMPLED + 1)]
-    rows[2000:2002] = [Row(2001, ("2000", "rare")), Row(2002, ("", "usual"))]
+    rows = [SheetRow(n + 1, (str(n), "usual")) for n in range(MAX_UNSAMPLED + 1)]
+    rows[2000:2002] = [SheetRow(2001, ("2000", "rare")), SheetRow(2002, ("", "usual"))]
     sample = sampled(Sheet("", tuple(rows), ",")).rows
     assert len(sample) < len(rows) / 4
     assert {2001, 2002} <= {it.line for it in sample}
