@@ -9,6 +9,7 @@ that are still valid.
 from __future__ import annotations
 
 import gc
+import tomllib
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
@@ -25,7 +26,7 @@ from scenarios.calendar import default_times
 from scenarios.calendar.calendar_gaps import warn_of_calendar_gaps
 from scenarios.calendar.timetable import timetable_of
 from scenarios.data_files import shipped, shipped_text
-from scenarios.errors import ScenarioError, ScenarioErrors, printable
+from scenarios.errors import Advisory, ScenarioError, ScenarioErrors, printable
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.network import Link
 from scenarios.files import expand
@@ -48,12 +49,14 @@ from scenarios.misleading import Origin, judge_amounts, price_warnings
 from scenarios.notation import Notation, rewrite_early, written
 from scenarios.overridden import lost_city_warnings, override_warnings
 from scenarios.places.city_names import unify_cities
+from scenarios.plan import needed_days
 from scenarios.plan.selectors import with_owners_resolved
 from scenarios.plan.submissions import context_of
 from scenarios.programmes.expansion import Programmes
 from scenarios.programmes.first_week import first_week_warnings
 from scenarios.programmes.rollover import rollover_warnings
 from scenarios.qbft_spec import expand_preset
+from scenarios.saved_by import is_saved, states_defaults
 from scenarios.schema import Calendar, Network, Scenario, declared, is_long
 from scenarios.short_forms import ShortForms
 from scenarios.sources import Source, check_depth, read_text
@@ -175,6 +178,7 @@ def _load(
     report: Report | None,
     stored: bool,
     days: older_schemas.DayGuess,
+    added_days: Raw | None = None,
 ) -> Scenario:
     parsed = Source(text, source, folder)
     document = parsed.document
@@ -193,6 +197,8 @@ def _load(
     origin = partial(_origin, parsed, settings)
     is_day_stated = _states_day(document)
     _state_clock(parsed, short, origin)
+    if added_days:  # last, so that the other workloads keep their random numbers
+        document["workload"].append(added_days)
     if short.days_implied_by:
         days.try_real_days(document)
     if not stored:
@@ -232,6 +238,7 @@ def _load(
     paths = [f"{error.path}." for error in unread]
     errors += [e for e in converter.errors if not any(t.startswith(f"{e.path}.") for t in paths)]
     conflicts: list[ScenarioError] = []
+    needs_day = ""
     if isinstance(scenario, Scenario):
         days.keep_if_long(scenario)
         scenario = short.with_long_genesis(scenario, programmes.declared)
@@ -250,6 +257,14 @@ def _load(
         errors += conflicts
         if not errors:
             scenario, errors = with_implied(scenario)
+        may_add_days = Meanings.of(document).implied_days
+        if not stored and (may_add_days or report is not None):
+            needs_day = needed_days.unmet_need(document, scenario, is_valid=not errors)
+        if needs_day and may_add_days:
+            table = needed_days.days_to_add(document, scenario)
+            if table and (errors or not _is_saved_run(parsed, scenario)):
+                # Times and plans depend on the days, so the file is read again with them.
+                return _load(text, source, settings, folder, report, stored, days, table)
     in_cells = {it.field: it.amount_doubt for it in files if it.amount_doubt}
     refused, misleading = judge_amounts(
         {} if stored else notation.doubts | in_cells, document, origin
@@ -272,6 +287,9 @@ def _load(
         found = earlier.warning(), _loss_warning(document, scenario), _idle_warning(scenario)
         read += filter(None, found)
         read += misleading
+        if needs_day:
+            problem = f"{needs_day} needs a business day, but none is opened"
+            read.append(Advisory(f'{problem}; add a workload of kind = "days"'))
         if not stored:
             read += price_warnings(document, imported, origin)
         if not (stored or is_day_stated) and scenario.calendar.day == Calendar().day:
@@ -307,6 +325,17 @@ def _load(
     doubts = [text for item in read if isinstance(item, FileSummary) for text in _doubts(item)]
     warnings = (*(scenario.warnings or ()), *map(printable, doubts)) or None
     return msgspec.structs.replace(scenario, calendar=calendar, faults=faults, warnings=warnings)
+
+
+def _is_saved_run(parsed: Source, scenario: Scenario) -> bool:
+    """Whether chainsim wrote the file of a valid scenario, which must then repeat as it ran."""
+    if not is_saved(parsed.text):
+        return False
+    if states_defaults(parsed.text):
+        return True
+    # A user's file can begin like a brief one, but it won't state its market as chainsim does.
+    own, brief = tomllib.loads(parsed.text), tomllib.loads(brief_toml(scenario))
+    return all(own.get(key) == brief.get(key) for key in ("calendar", "genesis", "workload"))
 
 
 def _states_day(document: Raw) -> bool:

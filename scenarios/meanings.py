@@ -49,6 +49,7 @@ class Meanings:
     unannounced_orders = Rule(5)  # Business does not wait for a freeze or a similar order.
 
     real_clock = Rule(6)  # A day has 24 hours unless stated, and the run begins at its 00:00.
+    implied_days = Rule(6)  # Business days open whenever a workload, step or rule needs them.
     one_end = Rule(6)  # Figures cover the whole duration, even if the simulation stops early.
     holder_accounts = Rule(6)  # A holder without an account gets one, whatever others have.
     comma_thousands = Rule(6)  # "50,000 JPY" is fifty thousand, and no question.

@@ -18,7 +18,7 @@ _RESOLVED_TABLES: Final = ("consensus", "network", "calendar", "genesis", "expec
 
 def is_saved(text: str) -> bool:
     """Whether a text has the layout of ``resolved_toml`` or ``brief_toml``. Saved files have no
-    mark, so this is a guess, which must never decide a value."""
+    mark, so this is a guess, which must never decide a value by itself."""
     comments = _COMMENTS.match(text)
     body = text[comments.end() :] if comments else text
     if comments and _HEADER.search(comments[0]):

@@ -26,6 +26,7 @@ from scenarios.market.genesis_spec import (
     plain_role,
 )
 from scenarios.market.raw_genesis import Raw, RawGenesis, named_tables, tables
+from scenarios.plan.needed_days import opens_days
 from scenarios.schema import Scenario
 from scenarios.sources import Source
 from scenarios.syntax.conversion import entries, whole
@@ -129,10 +130,8 @@ class ShortForms:
 
     def _lacks_days(self, verbs: Raw) -> bool:
         """Whether a verb issues a series, but no workload opens the business day for that."""
-        for workload in tables(self._document, "workload"):
-            is_scripted = any(step.get("tx") == "DAY_OPEN" for step in tables(workload, "steps"))
-            if is_scripted or workload.get("kind") in ("days", "market"):
-                return False
+        if opens_days(self._document):
+            return False
         series = RawGenesis(self._document).series_units()
         return any(str(verb.get("issue")).rpartition(" ")[2] in series for verb in verbs.values())
 

@@ -1,6 +1,5 @@
 """Warns where a market relies on defaults that schema 3 changes: the issuance cap, the rules that
-an empty genesis took from Pakistan, and the account that receives a holder's income. It also
-warns of an auction without a business day."""
+an empty genesis took from Pakistan, and the account that receives a holder's income."""
 
 from __future__ import annotations
 
@@ -27,13 +26,11 @@ from scenarios.market.genesis import (
 from scenarios.market.genesis_merge import NOTHING, merged
 from scenarios.market.implied import uncounted_series
 from scenarios.market.unequal_coupons import unequal_coupon_warnings
-from scenarios.plan.openings import planned_days
 from scenarios.plan.submissions import context_of, workload_name
 from scenarios.schema import Scenario
 from scenarios.short_lists import listed
 from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.planned_issues import issues, outline
-from scenarios.workload.auction import Auction
 from scenarios.workload.base import Context
 from scenarios.workload.dvp import Dvp
 from scenarios.workload.script import Script
@@ -49,12 +46,6 @@ def market_warnings(scenario: Scenario) -> Iterator[str]:
         yield (
             "genesis.policies.programme_cap doesn't count the opening holdings of "
             f"{listed(uncounted, 3)}; to count them, set schema = 3, or give each series per_usd"
-        )
-    _, _, openings_us = planned_days(scenario)
-    if not openings_us and any(isinstance(workload, Auction) for workload in scenario.workload):
-        yield (
-            "no business day is opened, so the ledger will refuse auctions with E_DATE; "
-            'add a workload of kind = "days"'
         )
     yield from _stranded_income(scenario, context)
     yield from unequal_coupon_warnings(scenario, context)

@@ -138,6 +138,8 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     securities in ``DEALER/bonds``.
     """
 
+    NEEDS_DAYS = True
+
     id: Annotated[str, msgspec.Meta(max_length=MAX_ID)]
     """The auction's id on the ledger."""
     series: str

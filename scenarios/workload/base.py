@@ -5,7 +5,7 @@ from __future__ import annotations
 import datetime
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from decimal import Decimal
-from typing import Final, Literal
+from typing import ClassVar, Final, Literal
 
 import msgspec
 
@@ -282,6 +282,10 @@ class Workload(
     msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag_field="kind"
 ):
     """Base of the tables ``[[workload]]``; ``kind`` picks the class from ``WORKLOADS``."""
+
+    NEEDS_DAYS: ClassVar[bool]
+    """Whether another workload must always open business days for this kind. Each kind states it
+    itself; ``scenarios.plan.needed_days`` finds the needs that depend on steps or on a series."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         """Yield the workload's submissions in time order. Deterministic for a given context."""

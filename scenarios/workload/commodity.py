@@ -32,6 +32,8 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
     ``calendar.hours``, these fractions refer to the opening hours.
     """
 
+    NEEDS_DAYS = True
+
     start: Time = 500_000
     """When the first business day begins. Use the same ``start`` as in the ``days`` workload. From
     schema 6, the default is 0."""

@@ -31,6 +31,8 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     the series matures. The issuer's account must hold the money.
     """
 
+    NEEDS_DAYS = True
+
     start: Time = 500_000
     """When the first business day begins. Use the same ``start`` as in the ``days`` workload. From
     schema 6, the default is 0."""

@@ -43,6 +43,8 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
     (FX_FIX) follows the opening, with the delay ``fx_after``.
     """
 
+    NEEDS_DAYS = False
+
     start: Time = 500_000
     """When the first day opens. From schema 6, the default is 0."""
     count: Annotated[int, msgspec.Meta(ge=1, le=10_000)] | None = None

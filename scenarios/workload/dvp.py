@@ -23,6 +23,8 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
     ``PARTY/cash``. With ``cancel_one_in = 5``, every fifth trade is cancelled instead of settled.
     """
 
+    NEEDS_DAYS = False
+
     series: str
     """The security that is traded."""
     between: tuple[PartyId, ...]

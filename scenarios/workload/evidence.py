@@ -26,6 +26,8 @@ class EvidenceDesk(Workload, frozen=True, kw_only=True, tag="evidence", rename={
     The workload sends one EVIDENCE transaction for each culprit and kind of misbehaviour.
     """
 
+    NEEDS_DAYS = False
+
     from_: PartyId
     """The party that submits the evidence. It must not send any other transaction."""
     after: Duration = 1_000_000

@@ -50,6 +50,8 @@ class IntradayCredit(Workload, frozen=True, kw_only=True, tag="intraday-credit")
     Once the day's payments have ended, it repays as much as it can.
     """
 
+    NEEDS_DAYS = True
+
     haircut: Percent
     """The part of a security's value that is not lent. 100 means no credit."""
     parties: tuple[PartyId, ...] | None = None

@@ -102,6 +102,8 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
     available.
     """
 
+    NEEDS_DAYS = False
+
     rows: Annotated[tuple[LogRow, ...], takes_file("log")]
     """The payments and trades, in any order."""
     queue: bool = False

@@ -34,6 +34,8 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
     offer settles on the first business day after ``close``; a ``days`` workload must open that day.
     """
 
+    NEEDS_DAYS = True
+
     series: str
     """The security or commodity that is sold or bought back."""
     amount: Money

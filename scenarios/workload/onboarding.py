@@ -29,6 +29,8 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
     their accounts.
     """
 
+    NEEDS_DAYS = False
+
     start: Time = 1_000_000
     """When the first step is sent."""
     step: Duration = 3_000_000

@@ -15,6 +15,8 @@ from scenarios.workload.steady import Steady
 class Requests(Steady, frozen=True, kw_only=True, tag="requests"):
     """Requests without content (NOOP) at a steady rate, from ``start`` until ``stop``."""
 
+    NEEDS_DAYS = False
+
     senders: tuple[PartyId, ...] = ()
     """The parties from which each request's sender is drawn. Left out: all parties in the genesis,
     except validators and parties that a fault makes malicious."""

@@ -76,6 +76,8 @@ class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
 class Script(Workload, frozen=True, kw_only=True, tag="script"):
     """An explicit list of transactions, sent in order of ``at``."""
 
+    NEEDS_DAYS = False
+
     steps: Annotated[tuple[Step, ...], takes_file("steps")]
     """The transactions, in any order."""
 

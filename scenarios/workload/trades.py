@@ -49,6 +49,8 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
     of the run. Several such workloads must follow each other in time.
     """
 
+    NEEDS_DAYS = False
+
     step: Duration = 500_000
     """The time from proposal to acceptance, and from there to settlement."""
     without: tuple[str, ...] | None = None

@@ -38,6 +38,8 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
     transfer for lack of funds (E_FREE_BAL), unless ``queue`` is set.
     """
 
+    NEEDS_DAYS = False
+
     between: tuple[AccountId, ...] = ()
     """The accounts among which cash moves. Left out: all accounts that hold the currency at the
     start and whose owner may send a TRANSFER."""

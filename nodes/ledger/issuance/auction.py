@@ -70,6 +70,7 @@ class AuctionOpen(Body, frozen=True, kw_only=True, tag="AUCTION_OPEN"):
     """Opens an auction that takes bids today and settles some business days later."""
 
     DEAL = DealStep("auction", "opens", "id")
+    TRAITS = ("dated",)
 
     id: NewName
     series: Name

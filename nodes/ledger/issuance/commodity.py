@@ -50,6 +50,7 @@ class VaultAttest(Body, frozen=True, kw_only=True, tag="VAULT_ATTEST"):
     """Attests all bars or other lots that the vault keeps for a commodity series today."""
 
     DEAL = None
+    TRAITS = ("dated",)
 
     series: Name
     bars: tuple[Bar, ...]
@@ -90,7 +91,7 @@ class CommodityMint(Body, frozen=True, kw_only=True, tag="COMMODITY_MINT"):
     """Creates tokens of a commodity, in thousandths of its unit, against a vault's attestation."""
 
     DEAL = DealStep("mint", "settles")
-    TRAITS = ("payment",)
+    TRAITS = ("payment", "dated")
 
     series: Name
     account: Name

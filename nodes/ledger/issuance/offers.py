@@ -67,6 +67,7 @@ class OfferOpen(Body, frozen=True, kw_only=True, tag="OFFER_OPEN"):
 
     DEAL = DealStep("offer", "opens", "id")
     SINCE = RuleSet.offers.since
+    TRAITS = ("dated",)
 
     id: NewName
     amount: Money

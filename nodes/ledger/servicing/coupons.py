@@ -43,6 +43,7 @@ class RateFixing(Body, frozen=True, kw_only=True, tag="RATE_FIX"):
 
     DEAL = None
     SINCE = RuleSet.coupon_fixings.since
+    TRAITS = ("dated",)
 
     series: Name
     number: CouponNumber
@@ -74,6 +75,7 @@ class CouponDeclare(Body, frozen=True, kw_only=True, tag="COUPON_DECLARE"):
     """Declares coupon ``number`` (from 1) of a series, and fixes what each account is due."""
 
     DEAL = None
+    TRAITS = ("dated",)
 
     series: Name
     number: Annotated[int, msgspec.Meta(gt=0, lt=1000)]

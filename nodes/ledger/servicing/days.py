@@ -71,6 +71,7 @@ class FxFixing(Body, frozen=True, kw_only=True, tag="FX_FIX"):
     """Sets the exchange rate of the current business day: units of a currency per USD, 10^-4."""
 
     DEAL = None
+    TRAITS = ("dated",)
 
     date: datetime.date
     rate_e4: Annotated[int, msgspec.Meta(gt=0, le=MAX_RATE_E4)]
@@ -99,6 +100,7 @@ class PriceFixing(Body, frozen=True, kw_only=True, tag="PRICE_FIX"):
     """Sets a commodity's price on the current business day: home currency per unit, 10^-4."""
 
     DEAL = None
+    TRAITS = ("dated",)
 
     date: datetime.date
     metal: NewName

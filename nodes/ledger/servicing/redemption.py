@@ -46,7 +46,7 @@ class Redeem(Body, frozen=True, kw_only=True, tag="REDEEM"):
     """Redeems a series: the issuer pays the face value, and the securities are destroyed."""
 
     DEAL = DealStep("redemption", "settles")
-    TRAITS = ("meets obligations", "cancels trades")
+    TRAITS = ("meets obligations", "cancels trades", "dated")
 
     series: Name
     limit: Annotated[int, msgspec.Meta(gt=0, lt=2**31)] | None = None

@@ -34,13 +34,14 @@ Quote: TypeAlias = Annotated[int, msgspec.Meta(ge=MIN_YIELD_E4, le=10**9)]
 Index: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=2**31)]
 TimeUs: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=2**62)]
 
-Trait: TypeAlias = Literal["payment", "meets obligations", "queues", "cancels trades"]
-"""A label that classifies a transaction type in results. The ledger and its audit ignore it.
+Trait: TypeAlias = Literal["payment", "meets obligations", "queues", "cancels trades", "dated"]
+"""A label that classifies a transaction type in plans and results. The ledger ignores it.
 
 - payment: it requests a payment, whose value date is the day of the request.
 - meets obligations: it pays coupons, redemptions, allotments or trades that already exist.
 - queues: after it, the ledger settles by itself as soon as it may.
 - cancels trades: it may cancel other parties' trades, listed as "dvp" in its receipt.
+- dated: the ledger refuses it until a business day is open.
 """
 
 DealKind: TypeAlias = Literal[

@@ -35,6 +35,8 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
     days itself, unless the scenario has a ``days`` workload.
     """
 
+    NEEDS_DAYS = False
+
     start: Time = 500_000
     """When the first business day opens. The ``start`` of a ``days`` workload overrides this
     field. From schema 6, the default is 0."""

@@ -92,6 +92,8 @@ def test_each_trait_selects_the_expected_transaction_types() -> None:
         "meets obligations": "AUCTION_SETTLE COUPON_PAY DVP_SETTLE OFFER_SETTLE REDEEM",
         "queues": "DVP_MATCH PAYMENT_QUEUE",
         "cancels trades": "FORCED_TRANSFER FREEZE REDEEM",
+        "dated": "AUCTION_OPEN COMMODITY_MINT COUPON_DECLARE FX_FIX OFFER_OPEN PRICE_FIX RATE_FIX "
+        "REDEEM VAULT_ATTEST",
     }
 
 

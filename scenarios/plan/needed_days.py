@@ -1,0 +1,130 @@
+"""Finds what needs an open business day in a scenario that opens none.
+
+A workload declares that need with ``NEEDS_DAYS``, and a transaction type with the trait "dated".
+Three rules need a day for some transactions only: a trade's settlement date, a claim's expiry, and
+a series' limit on transfers within a window of days.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import date
+from typing import Final
+
+from msgspec.structs import replace
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.values.codes import E_DATE, E_FX_STALE, E_LATE, E_STALE_ATTEST, OK
+from scenarios.calendar.business_days import CLOCK_DAY_US
+from scenarios.market.genesis import make_genesis
+from scenarios.market.genesis_spec import PARTY_ROLES
+from scenarios.market.raw_genesis import Raw, RawGenesis, tables
+from scenarios.plan.context import context_of
+from scenarios.plan.openings import planned_timetable
+from scenarios.plan.order import body_of
+from scenarios.schema import Scenario
+from scenarios.syntax.conversion import entries, whole
+from scenarios.units import show_duration
+from scenarios.validation.genesis import cheap_keys
+from scenarios.workload.base import Context, Submission, Workload
+from scenarios.workload.commodity import Commodity
+from scenarios.workload.coupons import Coupons
+from scenarios.workload.log import Log, LogRow
+from scenarios.workload.script import Script
+
+_DATED: Final = tx.types_with("dated")
+_DATE_FIELDS: Final = frozenset({"expires", "settlement_date"})
+_AFTER_THE_DATE: Final = ("", OK, E_LATE, E_FX_STALE, E_STALE_ATTEST)
+"""The expected codes that a step can get only on an open day. Other refusals need none."""
+
+
+def opens_days(document: Raw) -> bool:
+    """Whether a workload of an unvalidated scenario opens business days."""
+    for workload in tables(document, "workload"):
+        is_scripted = any(step.get("tx") == "DAY_OPEN" for step in tables(workload, "steps"))
+        if is_scripted or workload.get("kind") in ("days", "market"):
+            return True
+    return False
+
+
+def unmet_need(document: Raw, scenario: Scenario, *, is_valid: bool) -> str:
+    """The path of a workload or step that needs a business day, although the file opens none and
+    doesn't expect that refusal; otherwise empty."""
+    if opens_days(document) or _expects_no_day(document):
+        return ""
+    for path, workload in entries("workload", scenario.workload, Workload):
+        if workload.NEEDS_DAYS:
+            return path
+        # Without days, a row that settles on a later day makes its scenario invalid.
+        if isinstance(workload, Log) and not is_valid:
+            rows = entries("rows", workload.rows, LogRow)
+            if any(row.is_trade and row.settlement_date not in (None, row.date) for _, row in rows):
+                return path
+    return next(_dated_steps(scenario), "") if is_valid else ""
+
+
+def days_to_add(document: Raw, scenario: Scenario) -> Raw | None:
+    """The table of the workload that meets the need; None if no central bank could open a day."""
+    parties = RawGenesis(document).merged("parties").values()
+    if all(PARTY_ROLES.get(str(party.get("role"))) != "sbp" for party in parties):
+        return None
+    start_us = 0
+    # Real days begin at midnight, but short ones must keep in step with a daily workload's.
+    if whole(scenario.calendar) and scenario.calendar.day != CLOCK_DAY_US:
+        workloads = (each for _, each in entries("workload", scenario.workload, Workload))
+        daily = (each for each in workloads if isinstance(each, Coupons | Commodity))
+        start_us = min((each.start for each in daily if whole(each.start)), default=0)
+    return {"kind": "days", "start": show_duration(start_us)}
+
+
+def _expects_no_day(document: Raw) -> bool:
+    """Whether a step or an entry of ``expect.receipts`` expects E_DATE."""
+    expect = document.get("expect")
+    for receipts in tables(expect if isinstance(expect, dict) else {}, "receipts"):
+        if receipts.get("code") == E_DATE and 0 not in (receipts.get("count"), receipts.get("max")):
+            return True
+    steps = (step for table in tables(document, "workload") for step in tables(table, "steps"))
+    return any(step.get("expect_code") == E_DATE for step in steps)
+
+
+def _dated_steps(scenario: Scenario) -> Iterator[str]:
+    """Yield the paths of the planned steps that need a business day."""
+    keys = cheap_keys(scenario)
+    context = context_of(scenario, make_genesis(scenario, keys), keys)
+    last_day = planned_timetable(scenario).date_at(scenario.duration - 1)
+    owners = {account.id: account.owner for account in context.genesis.accounts}
+    known = context.definitions()
+    limited = {id_ for id_, definition in known.items() if definition.series.rules.window_limit}
+    for index, workload in enumerate(scenario.workload):
+        for step in _candidates(workload, replace(context, index=index), bool(limited)):
+            if step.expect_code not in _AFTER_THE_DATE:
+                continue
+            if step.type in _DATED or _rule_needs_day(body_of(step), last_day, limited, owners):
+                yield f"workload[{index}].{step.path}".removesuffix(".")
+
+
+def _candidates(workload: Workload, context: Context, has_limits: bool) -> Iterator[Submission]:
+    """The submissions that may need a day. Bulk load is planned only if a series has a limit."""
+    steps = workload.steps if isinstance(workload, Script) else ()
+    if has_limits or any(step.tx in _DATED or _DATE_FIELDS & step.body.keys() for step in steps):
+        yield from workload.submissions(context)
+
+
+def _rule_needs_day(
+    body: tx.Body | None, last_day: date, limited: set[str], owners: dict[str, str]
+) -> bool:
+    """Whether a transaction meets a rule that depends on the date. ``limited`` has the series with
+    a window, and ``owners`` the owner of each account in genesis."""
+
+    def is_limited(leg: tx.Leg | tx.Transfer) -> bool:
+        has_one_owner = owners.get(leg.source, leg.source) == owners.get(leg.target, leg.target)
+        return leg.amount.asset in limited and not has_one_owner
+
+    match body:
+        case tx.ClaimAdd(expires=date() as expires):  # Without days, it would stay valid.
+            return expires < last_day
+        case tx.DvpPropose():
+            return bool(body.settlement_date) or any(map(is_limited, (body.delivery, body.payment)))
+        case tx.Transfer():
+            return is_limited(body)
+    return False
