@@ -52,6 +52,7 @@ def test_byzantine_fault_without_a_behaviour_says_where_they_are_listed(line: st
     ],
 )
 def test_auction_without_a_business_day_gets_a_remedy(opener: str, is_warned: bool) -> None:
+    """Schema 6 opens the day instead."""
     warnings: list = []
-    load_text(MARKET + opener + AUCTION, report=warnings.append)
+    load_text(MARKET + opener + AUCTION, overrides=["schema=5"], report=warnings.append)
     assert any('add a workload of kind = "days"' in str(text) for text in warnings) == is_warned
