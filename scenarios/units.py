@@ -48,6 +48,13 @@ from nodes.ledger.conventions.currencies import places_of as places_of  # noqa: 
 PPM: Final = 1_000_000
 """Parts per million in one."""
 
+MILLISECOND_US: Final = 1_000
+SECOND_US: Final = 1_000 * MILLISECOND_US
+MINUTE_US: Final = 60 * SECOND_US
+HOUR_US: Final = 60 * MINUTE_US
+CLOCK_DAY_US: Final = 24 * HOUR_US
+"""A day on the clock. A scenario's business day, ``calendar.day``, may be shorter."""
+
 FACE_PLACES: Final = 2
 """The decimal places of a security's face value, if its currency is not known."""
 
@@ -57,13 +64,13 @@ _LARGEST: Final = 10**18
 _NUMBER: Final = r"(-?[0-9]{1,30}(?:\.[0-9]{1,30})?)"
 _DURATION_US: Final = {
     "us": 1,
-    "ms": 1000,
-    "s": PPM,
-    "m": 60 * PPM,
-    "h": 3600 * PPM,
-    "d": 86_400 * PPM,
-    "w": 7 * 86_400 * PPM,
-    "y": 365 * 86_400 * PPM,
+    "ms": MILLISECOND_US,
+    "s": SECOND_US,
+    "m": MINUTE_US,
+    "h": HOUR_US,
+    "d": CLOCK_DAY_US,
+    "w": 7 * CLOCK_DAY_US,
+    "y": 365 * CLOCK_DAY_US,
 }
 _DURATION_WORDS: Final = {
     "microsecond": "us", "millisecond": "ms", "second": "s", "sec": "s", "minute": "m", "min": "m",

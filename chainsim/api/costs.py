@@ -16,12 +16,12 @@ from chainsim.runs.forecast import Watch
 from chainsim.studies.planning.cost_figures import Costs as Figures
 from chainsim.studies.planning.cost_figures import YearCosts
 from chainsim.studies.planning.costs import measure, measure_trades
-from chainsim.studies.planning.horizon import DAY_US, MAX_YEARS, YEAR_DAYS, Period, horizon_of
+from chainsim.studies.planning.horizon import MAX_YEARS, YEAR_DAYS, Period, horizon_of
 from chainsim.studies.planning.trades import Kind, Trades
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.text.quantities import byte_count, long_duration, percent, plural
 from scenarios.schema import Scenario, declared
-from scenarios.workload.base import HOUR_US
+from scenarios.units import CLOCK_DAY_US, HOUR_US
 from scenarios.workload.days import Days
 
 VOLUME: Final = re.compile(r"([0-9]{1,15})/(day|hour)")
@@ -70,7 +70,7 @@ def _per_hour(trades: str, market_us: int) -> int:
         (int(found[1]), market_us if found[2] == "day" else HOUR_US) if found else (0, 1)
     )
     if not unit_us <= count * HOUR_US <= MAX_PER_DAY * unit_us // 24:
-        low, high = -(-market_us // HOUR_US), MAX_PER_DAY * market_us // DAY_US
+        low, high = -(-market_us // HOUR_US), MAX_PER_DAY * market_us // CLOCK_DAY_US
         raise Refused(
             f'--trades must be between {low}/day and {high:,}/day, like 10000/day, got "{trades}"'
         )
@@ -146,7 +146,9 @@ def _assumptions(costs: Figures, scenario: Scenario) -> Iterator[tuple[str, str]
             f"the part of this run within {it}" if (it := scenario.calendar.hours) else "this run"
         )
         yield "time", f"{part} repeated for {hours}"
-        if scenario.calendar.day < DAY_US and any(isinstance(w, Days) for w in scenario.workload):
+        if scenario.calendar.day < CLOCK_DAY_US and any(
+            isinstance(w, Days) for w in scenario.workload
+        ):
             day = long_duration(scenario.calendar.day)
             yield "calendar", f"a business day lasts {day} here, so these hours hold many of them"
     yield "business days", costs.horizon.basis

@@ -16,10 +16,10 @@ from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.values import Curve, Settlements
 from chainsim.support.text.foreign import harmless
 from chainsim.support.text.moments import Clock
+from scenarios.units import MINUTE_US
 
 _TOP_PX: Final = 16
 _BOTTOM_PX: Final = 130
-_MINUTE_US: Final = 60_000_000
 _STEPS_IN_MINUTES: Final = (1, 2, 5, 15, 30, 60, 120, 180, 240, 360)
 _MAX_TICKS: Final = 5
 """The number of labels on an axis; more clock times would touch on a phone."""
@@ -87,6 +87,6 @@ def _levels(highest: int) -> range:
 
 def _times(from_us: int, to_us: int) -> range:
     """Times at round intervals from the start of the curve."""
-    steps_us = [minutes * _MINUTE_US for minutes in _STEPS_IN_MINUTES]
+    steps_us = [minutes * MINUTE_US for minutes in _STEPS_IN_MINUTES]
     fitting_us = (step_us for step_us in steps_us if (to_us - from_us) // step_us < _MAX_TICKS)
     return range(from_us, to_us + 1, next(fitting_us, steps_us[-1]))

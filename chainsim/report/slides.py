@@ -23,6 +23,7 @@ from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
 from chainsim.results.transactions.requests import Requests
 from chainsim.support.text.moments import Clock
+from scenarios.units import SECOND_US
 
 SIZE: Final = (10, 5.6)
 """Figure size in inches, 16:9."""
@@ -32,7 +33,6 @@ MAX_SHADED: Final = 4
 """Limit on the faults shaded in a chart."""
 MIN_WAIT_S: Final = 0.01
 """Lower end of the logarithmic time axis; shorter waits are drawn there."""
-SECOND_US: Final = 1_000_000
 CLOCK_STEPS_S: Final = (1, 5, 15, 60, 300, 900, 3600, 3 * 3600, 6 * 3600, 12 * 3600)
 MAX_TICKS: Final = 7
 LABEL_WIDTH: Final = 50

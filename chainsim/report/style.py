@@ -22,6 +22,7 @@ from bokeh.plotting import figure
 from chainsim.results.service.periods import State
 from chainsim.results.summary import RunSummary
 from consensus.declaration import Declaration
+from scenarios.units import HOUR_US, MINUTE_US, SECOND_US
 
 INK: Final = "#1f2933"
 MUTED: Final = "#52606d"
@@ -151,7 +152,7 @@ def timed(height: int, label: str, summary: RunSummary, **options: Any) -> Any:
 
 def time_unit(us: float) -> tuple[str, int]:
     """The name and the microseconds of the unit for an axis of durations up to ``us``."""
-    units = (("hours", 3_600_000_000), ("minutes", 60_000_000), ("seconds", 1_000_000))
+    units = (("hours", HOUR_US), ("minutes", MINUTE_US), ("seconds", SECOND_US))
     return next((unit for unit in units if us >= 3 * unit[1]), ("ms", 1000))
 
 

@@ -40,7 +40,7 @@ from scenarios.places.sites import NEAREST, entry_nodes
 from scenarios.plan.openings import business_year, hours_of, planned_days
 from scenarios.reliability_spec import Reliability
 from scenarios.schema import Scenario, Validator, conduct, configured_bound, followers
-from scenarios.workload.base import HOUR_US
+from scenarios.units import HOUR_US
 from scenarios.workload.transfers import Transfers
 
 MAX_VALIDATORS: Final = 128

@@ -17,7 +17,7 @@ import msgspec
 from chainsim.explore.generate.budget import Usage
 from chainsim.simulation.network.congestion import HEADER_BYTES
 from chainsim.testing.generator_besu import with_besu
-from chainsim.testing.generator_faults import HOUR, MINUTE, MS, SECOND, FaultDraws, end_us, spread
+from chainsim.testing.generator_faults import FaultDraws, end_us, spread
 from chainsim.testing.generator_machines import MESSAGE_BITS, with_machines
 from chainsim.testing.generator_participants import with_participants
 from chainsim.testing.generator_recovery import with_recovery
@@ -30,6 +30,7 @@ from scenarios.places.cities import city_matrix
 from scenarios.qbft_spec import Qbft, usual_spelling
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.units import HOUR_US, MILLISECOND_US, MINUTE_US, SECOND_US
 from scenarios.validation.rules import largest_round_trip_us
 from scenarios.workload.transfers import Transfers
 
@@ -42,7 +43,7 @@ TRANSPORTS: Final[tuple[Literal["ordered", "tcp"] | None, ...]] = (
     "tcp",
     "tcp",
 )
-LONG_FAULT_US: Final = 10 * MINUTE
+LONG_FAULT_US: Final = 10 * MINUTE_US
 OVERLOAD_TRANSFERS: Final = 20
 """A shorter burst doesn't count as overload, whatever its rate."""
 MAX_GOSSIPING: Final = 7
@@ -102,7 +103,7 @@ def has_long_fault(scenario: Scenario) -> bool:
 def is_overloaded(scenario: Scenario) -> bool:
     """Whether a burst of transfers arrives faster than the leader's CPU or link can serve it."""
     return any(
-        _count(burst) >= OVERLOAD_TRANSFERS and burst.rate * _service_us(scenario) > HOUR
+        _count(burst) >= OVERLOAD_TRANSFERS and burst.rate * _service_us(scenario) > HOUR_US
         for burst in scenario.workload
         if isinstance(burst, Transfers)
     )
@@ -119,12 +120,12 @@ def draw_scenario(stream: Stream, protocols: tuple[str, ...] = PROTOCOLS) -> Sce
         cluster = msgspec.structs.replace(cluster, network=network)
     bursts = _traffic(stream, cluster, budget, overload)
     faults = FaultDraws(stream, cluster, protocol, bursts).schedule(LONG_FAULT_US)
-    busy_us = max([SECOND, *(burst.stop for burst in bursts), *map(end_us, faults)])
+    busy_us = max([SECOND_US, *(burst.stop for burst in bursts), *map(end_us, faults)])
     scenario = msgspec.structs.replace(
         cluster,
         workload=bursts,
         faults=faults,
-        duration=busy_us + spread(stream, 10 * MS, 10 * MINUTE),
+        duration=busy_us + spread(stream, 10 * MILLISECOND_US, 10 * MINUTE_US),
     )
     consensus = _consensus(stream, scenario, protocol, budget, busy_us)
     scenario = msgspec.structs.replace(scenario, consensus=consensus)
@@ -177,7 +178,7 @@ def with_transport(stream: Stream, scenario: Scenario) -> Scenario:
     consensus = scenario.consensus
     if network.transport == "tcp":
         bits = len(scenario.validators) * (MESSAGE_BITS + 8 * HEADER_BYTES)
-        interval_us = max(consensus.status_interval, 4 * bits * SECOND // network.bandwidth)
+        interval_us = max(consensus.status_interval, 4 * bits * SECOND_US // network.bandwidth)
         consensus = msgspec.structs.replace(consensus, status_interval=interval_us)
     return msgspec.structs.replace(scenario, network=network, consensus=consensus)
 
@@ -206,11 +207,15 @@ def _cluster(stream: Stream, overload: bool) -> Scenario:
             bandwidth=1000 * spread(stream, 64, 1000 if scarce == "link" else 10**7),
         ),
         cpu=schema.Cpu(
-            sign=spread(stream, 5, 5 * MS),
-            verify=spread(stream, 5, 5 * MS),
-            execute=spread(stream, 5 * MS if scarce == "cpu" else 1, 200 * MS),
+            sign=spread(stream, 5, 5 * MILLISECOND_US),
+            verify=spread(stream, 5, 5 * MILLISECOND_US),
+            execute=spread(
+                stream, 5 * MILLISECOND_US if scarce == "cpu" else 1, 200 * MILLISECOND_US
+            ),
         ),
-        disk=schema.Disk(fsync=spread(stream, 20, 200 * MS), rewrite_after=spread(stream, 8, 1024)),
+        disk=schema.Disk(
+            fsync=spread(stream, 20, 200 * MILLISECOND_US), rewrite_after=spread(stream, 8, 1024)
+        ),
         genesis=GenesisSpec(
             include="none",
             parties=(
@@ -228,7 +233,7 @@ def _cluster(stream: Stream, overload: bool) -> Scenario:
 def _latency(stream: Stream) -> str | schema.Latency:
     if not stream.chance(500_000):
         return _MATRIX
-    typical = spread(stream, 100, 500 * MS)
+    typical = spread(stream, 100, 500 * MILLISECOND_US)
     models: tuple[schema.Latency, ...] = (
         schema.ConstantLatency(value=typical),
         schema.UniformLatency(low=typical // 10, high=2 * typical),
@@ -251,13 +256,15 @@ def _traffic(
     for index in range(stream.between(1, 3)):
         if overload and index == 0:
             count = spread(stream, OVERLOAD_TRANSFERS, max(30, min(300, budget // (16 * n))))
-            rate = HOUR * spread(stream, 12, 300) // (10 * _service_us(cluster))
+            rate = HOUR_US * spread(stream, 12, 300) // (10 * _service_us(cluster))
         else:
             count = spread(stream, 1, max(3, min(60, budget // (20 * n * n))))
             rate = spread(stream, 120, 1000 * 3600)
         rate -= rate % 10  # stays an integer when time is scaled by ten
-        start = now_us + spread(stream, 10 * MS, 20 * MINUTE if index else 10 * SECOND)
-        now_us = start + (count - 1) * HOUR // rate + 1
+        start = now_us + spread(
+            stream, 10 * MILLISECOND_US, 20 * MINUTE_US if index else 10 * SECOND_US
+        )
+        now_us = start + (count - 1) * HOUR_US // rate + 1
         bursts.append(Transfers(rate=rate, start=start, stop=now_us))
     return tuple(bursts)
 
@@ -269,10 +276,10 @@ def _consensus(
     n, cpu, network = len(scenario.validators), scenario.cpu, scenario.network
     bursts = [burst for burst in scenario.workload if isinstance(burst, Transfers)]
     transfers = sum(map(_count, bursts))
-    block_interval = spread(stream, MS, 10 * SECOND)
-    view_change_timeout = spread(stream, 50 * MS, MINUTE)
+    block_interval = spread(stream, MILLISECOND_US, 10 * SECOND_US)
+    view_change_timeout = spread(stream, 50 * MILLISECOND_US, MINUTE_US)
     round_trip_us = largest_round_trip_us(scenario)
-    broadcast_us = cpu.sign + n * (cpu.verify + MESSAGE_BITS * SECOND // network.bandwidth)
+    broadcast_us = cpu.sign + n * (cpu.verify + MESSAGE_BITS * SECOND_US // network.bandwidth)
     drain_us = block_interval + 3 * round_trip_us + transfers * _service_us(scenario)
     stuck_us = scenario.duration if ends_without_quorum(scenario) else 0
 
@@ -281,13 +288,13 @@ def _consensus(
     for burst in bursts:
         ends = [end_us(fault) for fault in scenario.faults if (fault.begins_us() or 0) < burst.stop]
         waiting_us += _count(burst) * (max(burst.start, stuck_us, *ends) - burst.start + drain_us)
-    request_timeout = max(spread(stream, 50 * MS, MINUTE), waiting_us * n // budget)
+    request_timeout = max(spread(stream, 50 * MILLISECOND_US, MINUTE_US), waiting_us * n // budget)
 
     run_us = max(busy_us, stuck_us) + drain_us + 4 * (request_timeout + view_change_timeout)
     status_interval = max(
-        spread(stream, 20 * MS, 30 * SECOND),
+        spread(stream, 20 * MILLISECOND_US, 30 * SECOND_US),
         run_us * n * n // budget,
-        3 * round_trip_us + MS,  # the loader's limit, at the highest jitter
+        3 * round_trip_us + MILLISECOND_US,  # the loader's limit, at the highest jitter
         4 * broadcast_us,  # if STATUS alone saturated a node, delays would have no bound
     )
     checkpoint_interval = spread(stream, 1, 100)
@@ -305,7 +312,7 @@ def _consensus(
 
 
 def _count(burst: Transfers) -> int:
-    return -((burst.start - burst.stop) * burst.rate // HOUR)
+    return -((burst.start - burst.stop) * burst.rate // HOUR_US)
 
 
 def _service_us(scenario: Scenario) -> int:
@@ -315,4 +322,4 @@ def _service_us(scenario: Scenario) -> int:
     cpu, leader = scenario.cpu, scenario.validators[0]
     cores = (leader.cpu and leader.cpu.cores) or cpu.cores or 1
     bandwidth = leader.bandwidth or scenario.network.bandwidth
-    return max(cpu.verify // cores + cpu.execute, bits * SECOND // bandwidth)
+    return max(cpu.verify // cores + cpu.execute, bits * SECOND_US // bandwidth)

@@ -7,10 +7,11 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.runs.settings import world_settings
-from chainsim.testing.generator_faults import SECOND, end_us, spread
+from chainsim.testing.generator_faults import end_us, spread
 from scenarios.loader import load_text
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.units import SECOND_US
 
 MAX_MESSAGES: Final = 6_000
 """About the messages that the blocks of a run may take; there is one in every period."""
@@ -35,7 +36,7 @@ def with_besu(stream: Stream, scenario: Scenario) -> Scenario:
         rules = replace(rules, max_build_percent=spread(stream, 50, 500))
     n, world = len(scenario.validators), world_settings(scenario)
     stops = (getattr(it, "stop", 0) for it in scenario.workload)
-    run_us = max([SECOND, *stops, *map(end_us, scenario.faults)]) + 4 * settings.request_timeout
+    run_us = max([SECOND_US, *stops, *map(end_us, scenario.faults)]) + 4 * settings.request_timeout
     execute_us = max(world.machine(node).cpu.execute for node in world.nodes)
     interval_us = max(
         settings.block_interval,

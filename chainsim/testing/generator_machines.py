@@ -8,11 +8,12 @@ from typing import Final, TypeVar
 from msgspec.structs import replace
 
 from chainsim.runs.settings import world_settings
-from chainsim.testing.generator_faults import SECOND, spread
+from chainsim.testing.generator_faults import spread
 from consensus.limits import MAX_PAYLOAD_BYTES
 from consensus.types import quorum_size, weak_quorum_size
 from scenarios.rng import Stream
 from scenarios.schema import ClientSettings, OwnCpu, OwnDisk, Scenario, Validator, declared
+from scenarios.units import SECOND_US
 
 T = TypeVar("T")
 
@@ -39,10 +40,10 @@ def with_machines(stream: Stream, scenario: Scenario) -> Scenario:
         bps for it in machines for bps in (it.network.bandwidth, it.network.downlink) if bps
     )
     broadcast_us = max(it.cpu.sign + n * it.cpu.verify for it in machines)
-    broadcast_us += n * MESSAGE_BITS * SECOND // slowest_bps
+    broadcast_us += n * MESSAGE_BITS * SECOND_US // slowest_bps
     # The copies of one payload take at most a quarter of a second, or of a time-out.
-    sending_us = min(SECOND, scenario.consensus.request_timeout) // 4
-    max_payload = max(16, min(MAX_PAYLOAD_BYTES, slowest_bps * sending_us // (8 * n * SECOND)))
+    sending_us = min(SECOND_US, scenario.consensus.request_timeout) // 4
+    max_payload = max(16, min(MAX_PAYLOAD_BYTES, slowest_bps * sending_us // (8 * n * SECOND_US)))
     clients = _clients(stream, scenario, max_payload)
     request_bytes = 300 + clients.payload_bytes
     consensus = replace(

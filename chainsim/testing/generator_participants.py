@@ -22,13 +22,14 @@ from chainsim.explore.generate.faults.reconfiguration import (
     with_licences,
 )
 from chainsim.explore.generate.market.market_rules import with_latest_rules
-from chainsim.testing.generator_faults import HOUR, MS, SECOND, end_us, spread
+from chainsim.testing.generator_faults import end_us, spread
 from nodes.hostile_clients import ATTACKS
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.client import FASTEST_US
 from scenarios.loader import load
 from scenarios.rng import Stream
 from scenarios.schema import Observer, Scenario
+from scenarios.units import HOUR_US, MILLISECOND_US, SECOND_US
 from scenarios.validation.rules import problems
 from scenarios.workload.market import Market
 from scenarios.workload.transfers import Transfers
@@ -57,14 +58,14 @@ def with_participants(stream: Stream, scenario: Scenario) -> Scenario:
 def _busy_us(scenario: Scenario) -> int:
     """The time at which the scenario's traffic and timed faults have all ended."""
     stops = (getattr(it, "stop", 0) for it in scenario.workload)
-    return min(scenario.duration - 1, max([SECOND, *stops, *map(end_us, scenario.faults)]))
+    return min(scenario.duration - 1, max([SECOND_US, *stops, *map(end_us, scenario.faults)]))
 
 
 def _moment_us(stream: Stream, scenario: Scenario) -> int:
     """Choose a random time, preferably one at which requests are pending."""
     spans = [(it.start, it.stop) for it in scenario.workload if isinstance(it, Transfers | Market)]
     start, stop = stream.pick([*spans, *spans, (1, _busy_us(scenario))])
-    return min(_busy_us(scenario), stream.between(start, stop) + spread(stream, 10, SECOND))
+    return min(_busy_us(scenario), stream.between(start, stop) + spread(stream, 10, SECOND_US))
 
 
 def _with(scenario: Scenario, *faults: Fault) -> Scenario:
@@ -95,7 +96,7 @@ def _market(stream: Stream, scenario: Scenario) -> Scenario:
         crowds=own.crowds,
     )
     start = 1 + stream.below(_busy_us(scenario) // 2)
-    day = spread(stream, 20 * MS, (_busy_us(scenario) - start) // MARKET_DAYS)
+    day = spread(stream, 20 * MILLISECOND_US, (_busy_us(scenario) - start) // MARKET_DAYS)
     market = Market(start=start, stop=start + MARKET_DAYS * day, cycles=stream.between(1, 6))
     scenario = replace(
         _with_refusals(scenario),
@@ -111,7 +112,9 @@ def _outage(stream: Stream, scenario: Scenario, node: str, kinds: tuple[str, ...
     kind = stream.pick(kinds)
     fields: dict[str, Any] = {"node": node, "at": _moment_us(stream, scenario)}
     if kind not in ("crash", "isolate") or stream.chance(750_000):
-        fields["downtime" if kind == "restart" else "for_"] = spread(stream, MS, _busy_us(scenario))
+        fields["downtime" if kind == "restart" else "for_"] = spread(
+            stream, MILLISECOND_US, _busy_us(scenario)
+        )
     return FAULTS[kind](**fields)
 
 
@@ -141,9 +144,9 @@ def _client_faults(stream: Stream, scenario: Scenario) -> Scenario:
 
 def _attack(stream: Stream, scenario: Scenario) -> Scenario:
     """Add a malicious client whose attack has 2 to 64 steps."""
-    length_us = spread(stream, 10 * MS, _busy_us(scenario))
+    length_us = spread(stream, 10 * MILLISECOND_US, _busy_us(scenario))
     interval_us = max(FASTEST_US, length_us // spread(stream, 2, 64))
-    fields: dict[str, Any] = {"node": INTRUDER, "rate": 10 * max(1, HOUR // interval_us // 10)}
+    fields: dict[str, Any] = {"node": INTRUDER, "rate": 10 * max(1, HOUR_US // interval_us // 10)}
     at_us = _moment_us(stream, scenario)
     attack = FAULTS[stream.pick(tuple(ATTACKS))](at=at_us, for_=length_us, **fields)
     return with_intruder(_with(_with_refusals(scenario), attack))
@@ -162,7 +165,7 @@ def _reconfiguration(stream: Stream, scenario: Scenario) -> Scenario:
         if kind == "revoke-licence":
             fields["notice"] = stream.between(1, at_us)
         elif kind == "proactive-recovery":
-            every_us = spread(stream, 10 * MS, _busy_us(scenario))
+            every_us = spread(stream, 10 * MILLISECOND_US, _busy_us(scenario))
             fields = {"at": at_us, "every": every_us, "until": at_us + 2 * every_us}
         changed = with_licences(
             with_joiner(_with(_with_refusals(scenario), FAULTS[kind](**fields)))

@@ -12,13 +12,14 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import Usage
 from chainsim.runs.settings import world_settings
-from chainsim.testing.generator_faults import HOUR, MS, SECOND, end_us, spread
+from chainsim.testing.generator_faults import end_us, spread
 from chainsim.testing.generator_machines import MESSAGE_BITS
 from consensus.parameters import DEFAULT_LIMITS
 from scenarios.faults import FAULTS
 from scenarios.market.genesis_spec import CrowdSpec
 from scenarios.rng import Stream
 from scenarios.schema import ConsensusLimits, Scenario, conduct, declared
+from scenarios.units import HOUR_US, MILLISECOND_US, SECOND_US
 from scenarios.validation.rules import largest_round_trip_us
 from scenarios.workload.transfers import Transfers
 
@@ -42,7 +43,9 @@ def with_recovery(stream: Stream, scenario: Scenario) -> Scenario:
 
 def _distant(stream: Stream, scenario: Scenario, node: str) -> Scenario:
     """Give the links of ``node`` a latency of up to 600 ms, in one direction or in both."""
-    latency_us = max(largest_round_trip_us(scenario), spread(stream, 50 * MS, 600 * MS))
+    latency_us = max(
+        largest_round_trip_us(scenario), spread(stream, 50 * MILLISECOND_US, 600 * MILLISECOND_US)
+    )
     ends = stream.pick((("from_",), ("to",), ("from_", "to"), ("from_", "to")))
     fields: list[dict[str, Any]] = [{end: (node,), "at": 1, "latency": latency_us} for end in ends]
     status_us = max(scenario.consensus.status_interval, 8 * latency_us)
@@ -82,10 +85,10 @@ def _steady_load(stream: Stream, scenario: Scenario, node: str) -> Scenario:
         ),
     )
     stops = (it.stop for it in scenario.workload if isinstance(it, Transfers))
-    start = max([SECOND, *stops, *map(end_us, scenario.faults)])
+    start = max([SECOND_US, *stops, *map(end_us, scenario.faults)])
     away_us = period_us * stream.between(4 * interval, blocks // 2)
     stop = start + away_us + LOAD_INTERVALS * status_us
-    rate = 10 * max(1, per_block * HOUR // period_us // 10)
+    rate = 10 * max(1, per_block * HOUR_US // period_us // 10)
     forgets = not (conduct(scenario).remembers_votes and declared(scenario).has_disk)
     away: dict[str, Any] = {"node": node, "at": start, "for_": away_us}
     outage = FAULTS["isolate" if forgets else stream.pick(("crash", "isolate"))](**away)
@@ -111,6 +114,6 @@ def _costs_us(scenario: Scenario, transfers: int, copies: int) -> tuple[int, int
     cpu_us = max(
         messages * max(it.cpu.sign, it.cpu.verify) + transfers * it.cpu.execute for it in machines
     )
-    link_us = messages * (2 * MESSAGE_BITS + payload_bits) * SECOND // bps
+    link_us = messages * (2 * MESSAGE_BITS + payload_bits) * SECOND_US // bps
     disk_us = max(it.disk.fsync for it in machines)
-    return cpu_us + link_us + disk_us, 8 * DEFAULT_LIMITS.piece_bytes * SECOND // bps
+    return cpu_us + link_us + disk_us, 8 * DEFAULT_LIMITS.piece_bytes * SECOND_US // bps

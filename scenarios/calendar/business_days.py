@@ -19,9 +19,8 @@ from nodes.ledger.conventions.calendar import (
     previous_business_day,
 )
 from nodes.ledger.conventions.closed_days import ClosedDays
-from scenarios.units import PPM, UnitError
+from scenarios.units import CLOCK_DAY_US, PPM, UnitError
 
-CLOCK_DAY_US: Final = 86_400 * PPM
 TICK: Final = datetime.timedelta(microseconds=1)
 LAST_DAY: Final = datetime.date(9998, 12, 31)
 """Later dates are out of range, so that a search for the next business day can't overflow."""

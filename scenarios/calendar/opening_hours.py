@@ -8,9 +8,9 @@ from itertools import count
 import msgspec
 
 from consensus.lazy import lazy
-from scenarios.calendar.business_days import CLOCK_DAY_US, DayGrid
+from scenarios.calendar.business_days import DayGrid
 from scenarios.calendar.real_weeks import StoredWeeks
-from scenarios.units import parse_hours
+from scenarios.units import CLOCK_DAY_US, parse_hours
 
 
 class OpeningHours(msgspec.Struct, frozen=True, dict=True):

@@ -12,7 +12,8 @@ from collections.abc import Iterator
 import msgspec
 
 from nodes.ledger.conventions.closed_days import ClosedDays, Weekend
-from scenarios.calendar.business_days import CLOCK_DAY_US, LAST_DAY, TICK, Timetable
+from scenarios.calendar.business_days import LAST_DAY, TICK, Timetable
+from scenarios.units import CLOCK_DAY_US
 
 
 class RealWeeks(Timetable):

@@ -10,9 +10,8 @@ from typing import ClassVar, Final
 
 from scenarios.faults.base import NodeFault, Selector
 from scenarios.faults.primitives import HostileClient, Primitive
-from scenarios.units import Rate
+from scenarios.units import HOUR_US, Rate
 
-_HOUR_US: Final = 3_600_000_000
 FASTEST_US: Final = 100
 """The minimum interval between attack steps; one machine cannot exceed 10,000 a second."""
 
@@ -29,7 +28,7 @@ class ClientFault(NodeFault, frozen=True, kw_only=True):
     """The validators that receive the requests. Left out: all, or the attack's own choice."""
 
     def check(self) -> None:
-        if _HOUR_US // self.rate < FASTEST_US:
+        if HOUR_US // self.rate < FASTEST_US:
             raise ValueError("the field `rate` must be at most 10000/s")
 
     def primitives(self) -> tuple[Primitive, ...]:
@@ -37,7 +36,7 @@ class ClientFault(NodeFault, frozen=True, kw_only=True):
             HostileClient(
                 nodes=self.selectors(),
                 attack=self.kind,
-                interval_us=_HOUR_US // self.rate,
+                interval_us=HOUR_US // self.rate,
                 receivers=self.receivers,
             ),
         )

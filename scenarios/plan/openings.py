@@ -8,12 +8,13 @@ from msgspec import UNSET
 
 from nodes.ledger.conventions.calendar import add_months, is_business_day, next_business_day
 from nodes.ledger.conventions.closed_days import ClosedDays
-from scenarios.calendar.business_days import CLOCK_DAY_US, Timetable
+from scenarios.calendar.business_days import Timetable
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks, StoredWeeks
 from scenarios.market.genesis import closed_days, first_business_day
 from scenarios.market.genesis_merge import merged
 from scenarios.schema import Scenario
+from scenarios.units import CLOCK_DAY_US
 from scenarios.workload.days import Days
 from scenarios.workload.market import Market
 from scenarios.workload.script import Script

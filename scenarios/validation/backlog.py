@@ -8,7 +8,6 @@ from typing import Final
 from msgspec.structs import replace
 
 from consensus.types import quorum_size
-from scenarios.calendar.business_days import CLOCK_DAY_US
 from scenarios.faults import Fault
 from scenarios.faults.network import Partition
 from scenarios.market.genesis import make_genesis
@@ -17,6 +16,7 @@ from scenarios.plan.attackers import client_parties
 from scenarios.plan.selectors import selected
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario, configured_bound
+from scenarios.units import CLOCK_DAY_US
 from scenarios.validation.genesis import cheap_keys
 from scenarios.workload.transfers import Transfers
 

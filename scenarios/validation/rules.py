@@ -17,7 +17,6 @@ from msgspec.structs import replace
 from consensus.protocol import is_withheld
 from consensus.types import Bound, max_faulty
 from nodes.ledger.genesis import Genesis
-from scenarios.calendar.business_days import CLOCK_DAY_US
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unknown
 from scenarios.faults import Fault
@@ -55,7 +54,7 @@ from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import inline
 from scenarios.table import SELECTOR_WORDS
-from scenarios.units import PPM, UnitError, parse_hours, show_duration
+from scenarios.units import CLOCK_DAY_US, PPM, UnitError, parse_hours, show_duration
 from scenarios.validation.clients import reply_problems, room_problems
 from scenarios.validation.expect import expect_problems
 from scenarios.validation.faults import fault_problems

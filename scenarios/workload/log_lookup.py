@@ -14,10 +14,9 @@ from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.instruments.schedule import ex_coupons
 from nodes.ledger.transactions import Money
 from nodes.ledger.values.records import MAX_AMOUNT, Account
-from scenarios.calendar.business_days import CLOCK_DAY_US as CLOCK_DAY_US  # noqa: PLC0414
 from scenarios.errors import ScenarioError, WithRemedy, did_you_mean, nearest, option_advice, quoted
 from scenarios.market.party_names import NameIndex
-from scenarios.units import parse_amount, show_duration
+from scenarios.units import CLOCK_DAY_US, parse_amount, show_duration
 from scenarios.workload.base import Context
 from scenarios.workload.days import Days
 

@@ -11,8 +11,8 @@ from nodes.ledger.instruments.registry import LATEST_YEAR
 from scenarios.calendar.opening_hours import OpeningHours, placed, total_us
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.errors import ScenarioError
-from scenarios.units import Rate, Time, show_rate
-from scenarios.workload.base import HOUR_US, Context, Workload
+from scenarios.units import HOUR_US, Rate, Time, show_rate
+from scenarios.workload.base import Context, Workload
 
 MAX_SUBMISSIONS: Final = 10_000_000
 """The limit per workload: the plan is kept in memory, at about 1 kB per submission."""

@@ -12,11 +12,11 @@ from chainsim.dashboard.model.facts import PlannedFault
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.sentences.wording import sparkline
 from chainsim.results.events.fault_lines import until_restarts
-from chainsim.results.measuring.figures import HOUR_US, percentile
+from chainsim.results.measuring.figures import percentile
 from chainsim.results.summary import FaultLine
 from chainsim.results.summary_parts.node_values import shown_deeds
-from chainsim.support.text.moments import SECOND_US
 from chainsim.support.text.quantities import per_second, seconds
+from scenarios.units import HOUR_US, SECOND_US
 
 MANY_OPEN: Final = 50
 

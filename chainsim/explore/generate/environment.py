@@ -21,9 +21,8 @@ from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.rng import Stream
 from scenarios.schema import Scenario, UniformLatency, declared
-from scenarios.units import parse_amount
+from scenarios.units import HOUR_US, parse_amount
 from scenarios.validation.rules import problems
-from scenarios.workload.base import HOUR_US
 from scenarios.workload.requests import Requests
 from scenarios.workload.transfers import Transfers
 

@@ -29,8 +29,8 @@ from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.places.sites import without_lost_entry_nodes
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Cpu, Scenario
+from scenarios.units import HOUR_US
 from scenarios.validation.rules import problems
-from scenarios.workload.base import HOUR_US
 from scenarios.workload.requests import Requests
 
 BLOCK_SIZES: Final = (1, 64, 64, 64)

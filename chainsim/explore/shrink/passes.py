@@ -22,7 +22,7 @@ from scenarios.market.genesis import has_assets, make_genesis
 from scenarios.market.implied import with_workloads
 from scenarios.plan.submissions import of_workload, submissions
 from scenarios.schema import Consensus, ConsensusLimits, Disk, Scenario, declared
-from scenarios.workload.base import HOUR_US
+from scenarios.units import HOUR_US
 from scenarios.workload.log import Log
 from scenarios.workload.market import Market
 from scenarios.workload.requests import Requests

@@ -11,11 +11,12 @@ from rich.padding import Padding
 from rich.text import Text
 
 from chainsim.report.terminal.layout import grid, section
-from chainsim.results.downtime.model import HOUR_US, YEAR_HOURS
+from chainsim.results.downtime.model import YEAR_HOURS
 from chainsim.results.downtime.wording import cause, length, number
 from chainsim.results.downtime.yearly import Downtime, EntryDowntime, NoQuorum
 from chainsim.support.text.names import names
 from chainsim.support.text.quantities import seconds
+from scenarios.units import HOUR_US
 
 MIN_SHARE: Final = 0.005
 """Contributors with a smaller share of the time without a quorum are not listed."""

@@ -10,7 +10,6 @@ import msgspec
 from chainsim.results.money.summary.market_values import MAX_DETAILED_AUCTIONS
 from chainsim.support.text.moments import Clock, clock_of
 from chainsim.support.text.quantities import plural
-from scenarios.calendar.timetable import CLOCK_DAY_US
 from scenarios.faults import Fault, NodeFault, When
 from scenarios.faults.base import STAGE_ENDED, LineFault, several
 from scenarios.faults.network import Partition
@@ -20,7 +19,7 @@ from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import of_workload
 from scenarios.schema import Scenario
 from scenarios.syntax.toml_writer import to_document
-from scenarios.units import show_duration
+from scenarios.units import CLOCK_DAY_US, show_duration
 
 _TIMES: Final = frozenset({"kind", "at", "for", "until", "every", "when"})
 _TARGET_FIELDS: Final[dict[type[Fault], frozenset[str]]] = {

@@ -19,8 +19,8 @@ import msgspec
 from scenarios.plan.owners import named_owners, owner_of
 from scenarios.reliability_spec import OVERRIDES, Kind, Reliability
 from scenarios.schema import Validator
+from scenarios.units import HOUR_US
 
-HOUR_US: Final = 3_600_000_000
 YEAR_HOURS: Final = 365 * 24
 STEP: Final = 1e-40
 

@@ -21,10 +21,8 @@ from chainsim.results.money.figures import MONEY_FORMULAS, money_figure
 from chainsim.results.money.summary.subjects import late_coupon_days
 from chainsim.results.service.periods import OUTAGE_STATES, Service, State
 from chainsim.results.transactions.request_log import RequestRow
-from scenarios.calendar.business_days import CLOCK_DAY_US
-from scenarios.units import PPM
+from scenarios.units import CLOCK_DAY_US, HOUR_US, PPM
 
-HOUR_US: Final = 3_600_000_000
 RECOVERIES_PER_DAY: Final = 12
 """The recovery target is a day divided by this: two hours of business time."""
 

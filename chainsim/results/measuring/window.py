@@ -15,10 +15,10 @@ from chainsim.results.measuring.measured import Measured
 from chainsim.results.money.clock import starts_of
 from chainsim.results.service.periods import Service
 from chainsim.support.text.quantities import seconds
-from scenarios.calendar.business_days import CLOCK_DAY_US
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.plan.openings import hours_of, planned_days
 from scenarios.schema import Scenario
+from scenarios.units import CLOCK_DAY_US
 
 
 def has_real_days(scenario: Scenario) -> bool:

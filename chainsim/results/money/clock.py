@@ -15,9 +15,10 @@ from nodes.ledger.conventions.calendar import ONE_DAY, next_business_day
 from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.instruments.schedule import payment_day
 from nodes.ledger.transactions import DayOpen, decode
-from scenarios.calendar.business_days import CLOCK_DAY_US, DayGrid
+from scenarios.calendar.business_days import DayGrid
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks
+from scenarios.units import CLOCK_DAY_US
 from scenarios.workload import Submission
 
 

@@ -13,11 +13,11 @@ from chainsim.results.money.summary.values import Curve, CurvePoint, HoldUp
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.valuation import Valuation
 from chainsim.support.text.moments import Clock
+from scenarios.units import HOUR_US
 
 MAX_POINTS: Final = 80
 _SAMPLES: Final = 1000
 """The number of evenly spaced times from which points are chosen: more than a chart has pixels."""
-_HOUR_US: Final = 3_600_000_000
 
 
 class _Settled:
@@ -72,8 +72,8 @@ def _curve(
     if not times_us:  # the peak, or all business, comes before the first day opens
         return None
     # The curve spans the opening hours, and the whole hours outside them in which value settles.
-    from_us = min(times_us) - (min(times_us) - day.start) % _HOUR_US
-    to_us = max(times_us) - (max(times_us) - day.start) % _HOUR_US + _HOUR_US
+    from_us = min(times_us) - (min(times_us) - day.start) % HOUR_US
+    to_us = max(times_us) - (max(times_us) - day.start) % HOUR_US + HOUR_US
     close_us = None
     if (hours := table.clock.hours) and day.start in clock.timetable:
         opening_us, close_us = hours.of_day_at(day.start)

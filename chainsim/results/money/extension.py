@@ -7,13 +7,12 @@ compressed. ``overtime`` derives the value from the table of settlements.
 from __future__ import annotations
 
 import datetime
-from typing import Final, Literal
+from typing import Literal
 
 import msgspec
 
 from chainsim.support.text.quantities import long_duration, plural
-
-_MINUTE_US: Final = 60_000_000
+from scenarios.units import MINUTE_US
 
 Kind = Literal["used", "needed", "impossible", "unknown"]
 """Whether an extension lets all outstanding rows keep their value date.
@@ -87,9 +86,9 @@ def _needed(extension: Extension, failed: int) -> str:
 
 def _rounded_up(us: int) -> int:
     """A length in whole minutes, so that a scenario which states it has enough."""
-    return -(-us // _MINUTE_US) * _MINUTE_US
+    return -(-us // MINUTE_US) * MINUTE_US
 
 
 def _length(us: int) -> str:
-    minutes, rest_us = divmod(us, _MINUTE_US)
+    minutes, rest_us = divmod(us, MINUTE_US)
     return long_duration(us) if rest_us or minutes >= 60 else f"{minutes} min"

@@ -26,12 +26,12 @@ from msgspec.structs import replace
 from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.money.harm import business_of
 from chainsim.results.money.summary.obligations import FAILURES
-from chainsim.results.money.summary.row_wording import FULL_DAY_US
 from chainsim.results.money.summary.values import HoldUp, LongerWaits
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.turns import Turns
 from chainsim.results.money.valuation import Valuation
 from scenarios.schema import Calendar
+from scenarios.units import CLOCK_DAY_US
 
 BRIEF_US: Final = 60_000_000
 """A hold-up is brief if all its waits are shorter than this, on the market's clock."""
@@ -63,10 +63,10 @@ class HoldUpRule:
 
     def __init__(self, calendar: Calendar, tolerance_us: int) -> None:
         """``tolerance_us`` is the longest wait that is normal."""
-        stated_us = (calendar.held_up_after or 0) * calendar.day // FULL_DAY_US
+        stated_us = (calendar.held_up_after or 0) * calendar.day // CLOCK_DAY_US
         self.after_us: Final = max(tolerance_us, stated_us)
         """The time for which value must have waited before it counts."""
-        self.brief_us: Final = BRIEF_US * calendar.day // FULL_DAY_US
+        self.brief_us: Final = BRIEF_US * calendar.day // CLOCK_DAY_US
 
     def counts(self, from_us: int, until_us: int) -> bool:
         """Whether a wait is long enough to count at any moment."""

@@ -14,7 +14,7 @@ from chainsim.results.changes.wording import brief_cause
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.obligations import FAILURES, business_minutes
 from chainsim.results.money.summary.orders import ORDER_NOUNS
-from chainsim.results.money.summary.row_wording import FULL_DAY_US, hours
+from chainsim.results.money.summary.row_wording import hours
 from chainsim.results.money.summary.setback_values import Origin, Setback
 from chainsim.results.money.summary.subjects import in_turns
 from chainsim.results.money.summary.values import Breach, HoldUp, Settlements, Sum
@@ -24,6 +24,7 @@ from chainsim.results.story.grounds import ledger_reason
 from chainsim.support.text.prose import MAX_NAMED, first_few, listed
 from chainsim.support.text.quantities import long_duration, percent, plural
 from nodes.ledger.values.codes import E_DEADLINE, E_FREE_BAL, E_FUNDS
+from scenarios.units import CLOCK_DAY_US
 
 _OF_PAYERS: Final = (E_DEADLINE, E_FREE_BAL, E_FUNDS)
 """The refusals whose explanation names the payers."""
@@ -225,7 +226,7 @@ def _of_origin(money: Settlements, *origins: Origin) -> list[Setback]:
     def matters(setback: Setback) -> bool:
         if setback.result != "delayed":
             return True
-        is_long = money.details.day_us == FULL_DAY_US and setback.longest_us >= MIN_DELAY_US
+        is_long = money.details.day_us == CLOCK_DAY_US and setback.longest_us >= MIN_DELAY_US
         return setback.origin == "unknown" and is_long
 
     return [each for each in money.setbacks or () if each.origin in origins and matters(each)]
@@ -299,9 +300,9 @@ def _up_to(group: Sequence[Setback]) -> str:
 
 
 def _lateness(money: Settlements, late_us: int, group: Sequence[Setback]) -> str:
-    day_us = money.details.day_us or FULL_DAY_US
+    day_us = money.details.day_us or CLOCK_DAY_US
     words = f"{_up_to(group)}{hours(business_minutes(late_us, day_us))} late"
-    if day_us == FULL_DAY_US:
+    if day_us == CLOCK_DAY_US:
         return words
     return f"{words}, with {long_duration(day_us)} counting as a day"
 
@@ -350,7 +351,7 @@ class _Share(NamedTuple):
 def _group_share(money: Settlements, group: Sequence[Setback]) -> _Share | None:
     """The share of setbacks that are all of one asset and one real day."""
     wholes = {(setback.day_value, setback.day, setback.asset) for setback in group}
-    if money.details.day_us != FULL_DAY_US or len(wholes) > 1:
+    if money.details.day_us != CLOCK_DAY_US or len(wholes) > 1:
         return None
     day_value, day, asset = wholes.pop()
     value = sum(setback.value for setback in group)

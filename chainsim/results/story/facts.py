@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final
 
 import msgspec
 from msgspec.structs import replace
@@ -48,8 +47,7 @@ from chainsim.support.text.moments import Clock
 from chainsim.support.text.prose import first_few
 from consensus.types import Quorum
 from scenarios.schema import Scenario
-
-_MINUTE_US: Final = 60_000_000
+from scenarios.units import MINUTE_US
 
 
 class Story(msgspec.Struct, frozen=True, kw_only=True):
@@ -211,7 +209,7 @@ def story_of(
 
 def _follows(outage: Outage, event_us: int) -> bool:
     """Whether an outage began at about the time of an event, and had not ended before it."""
-    return event_us <= outage.until_us and abs(outage.from_us - event_us) < _MINUTE_US
+    return event_us <= outage.until_us and abs(outage.from_us - event_us) < MINUTE_US
 
 
 def _fork(summary: RunSummary, names: Names) -> ForkAccount | None:

@@ -17,10 +17,10 @@ from chainsim.results.service.periods import OUTAGE_STATES, Outage, Period, Stat
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Completion
 from chainsim.support.text.quantities import long_duration
+from scenarios.units import HOUR_US, MINUTE_US, SECOND_US
 
-RESUMPTION_US: Final = 2 * 3_600_000_000
-_SECOND_US: Final = 1_000_000
-_HALF_MINUTE_US: Final = 30 * _SECOND_US
+RESUMPTION_US: Final = 2 * HOUR_US
+_HALF_MINUTE_US: Final = 30 * SECOND_US
 _RESTORED: Final = {
     "repair": "once the fault had ended",
     "restart": "after the restart",
@@ -89,7 +89,7 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     def is_routine(self) -> bool:
         """Whether both objectives are known to be met without an extension, and every outage is
         known to be under a minute. A story then omits the objectives."""
-        is_brief = self.longest_us < 60 * _SECOND_US and not self.is_presumed
+        is_brief = self.longest_us < MINUTE_US and not self.is_presumed
         return bool(is_brief and self.resumed_in_time and self.completed and not self.is_extended)
 
     @property
@@ -97,7 +97,7 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
         """A clause on ``after_fault_us``, the part of an outage that is no assumption."""
         if self.after_fault_us is None:
             return ""
-        is_prompt = self.after_fault_us < _SECOND_US
+        is_prompt = self.after_fault_us < SECOND_US
         length = "under a second" if is_prompt else long_duration(self.after_fault_us)
         return f"{_RESTORED[self.restored_by]}, recovery took {length}"
 

@@ -18,14 +18,12 @@ from nodes.block import Block
 from nodes.ledger.transactions import DvpPropose, PaymentQueue, Transfer, decode
 from nodes.ledger.values.codes import OK
 from scenarios.schema import Scenario
-from scenarios.units import parse_amount
+from scenarios.units import CLOCK_DAY_US, MINUTE_US, parse_amount
 from scenarios.workload import Submission
 from scenarios.workload.log import Log, LogRow
-from scenarios.workload.log_lookup import CLOCK_DAY_US
 
 MAX_NAMED: Final = 5
 """The number of delayed rows, and of unsettled rows, that a summary names."""
-MINUTE_US: Final = 60_000_000
 
 
 class LogLine(msgspec.Struct, frozen=True):

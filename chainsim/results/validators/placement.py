@@ -8,7 +8,7 @@ from typing import Final, Literal
 
 import msgspec
 
-from chainsim.results.downtime.model import HOUR_US, YEAR_HOURS
+from chainsim.results.downtime.model import YEAR_HOURS
 from chainsim.results.downtime.wording import cause, length
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.summary import ExpectationLine, Shown
@@ -20,7 +20,7 @@ from scenarios.expect_spec import Group
 from scenarios.reliability_spec import OVERRIDES
 from scenarios.schema import Scenario
 from scenarios.table import ROLES
-from scenarios.units import show_duration
+from scenarios.units import HOUR_US, show_duration
 
 NEEDED: Final = {"halt": to_halt, "fork": to_fork}
 

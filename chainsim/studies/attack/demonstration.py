@@ -8,7 +8,6 @@ from msgspec.structs import replace
 
 from chainsim.results.validators.coalitions import Prospect
 from chainsim.studies.attack.excerpt import ExcerptRun
-from chainsim.studies.attack.market import SECOND_US
 from chainsim.studies.attack.members import Members
 from chainsim.studies.attack.plans import AttackPlan
 from chainsim.studies.attack.values import Aim, Answer, Demonstration, GoalResult, Means
@@ -16,6 +15,7 @@ from nodes.ledger.values.codes import E_QUORUM, OK
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.process import Crash
 from scenarios.schema import Scenario
+from scenarios.units import SECOND_US
 
 MAX_ATTEMPTS: Final = 8
 """The number of leader orders in which an attack is made before its goal counts as not shown."""

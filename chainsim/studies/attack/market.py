@@ -41,12 +41,12 @@ from scenarios.market.party_names import distinct_names
 from scenarios.plan.order import phase_of
 from scenarios.plan.submissions import of_workload
 from scenarios.schema import Scenario, conduct, ledger_nodes, seats
+from scenarios.units import SECOND_US
 from scenarios.verbs.spec import ANY_CODE, PlannedVerb, Verb
 from scenarios.workload.base import Submission
 from scenarios.workload.script import Script, Step, step_of
 from scenarios.workload.steady import Steady
 
-SECOND_US: Final = 1_000_000
 MIN_WATCH_US: Final = 60 * SECOND_US
 MAX_DOUBLINGS: Final = 10
 CANDIDATES: Final = 4

@@ -10,10 +10,11 @@ from msgspec.structs import replace
 
 from chainsim.results.validators.coalitions import ANALYSED, Goal, Prospect, thresholds
 from chainsim.studies.attack.excerpt import Excerpt
-from chainsim.studies.attack.market import PAYING_ROLES, SECOND_US, AttackedMarket
+from chainsim.studies.attack.market import PAYING_ROLES, AttackedMarket
 from chainsim.studies.attack.values import Aim, Answer, GoalResult, Means, Power, Subject, Untried
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.transactions import LicenceSet, ValidatorUpdate
+from scenarios.units import SECOND_US
 from scenarios.workload.script import Step
 
 GOALS: Final = {

@@ -25,7 +25,7 @@ from chainsim.runs.forecast import Watch
 from chainsim.studies.planning.bottleneck import identify
 from chainsim.studies.planning.cost_figures import Costs, Idle, projected
 from chainsim.studies.planning.disk_use import NEVER_COMPACT, State, peak, stored_size
-from chainsim.studies.planning.horizon import ALWAYS_OPEN, DAY_US, YEAR_DAYS, Horizon
+from chainsim.studies.planning.horizon import ALWAYS_OPEN, YEAR_DAYS, Horizon
 from chainsim.studies.planning.steady_load import SteadyLoad, steady_load
 from chainsim.studies.planning.trades import Trades
 from chainsim.studies.planning.usage import Meter, Work
@@ -39,9 +39,9 @@ from nodes.store_file import SnapshotRecord
 from nodes.validator import Validator
 from scenarios.calendar.timetable import Timetable, timetable_of
 from scenarios.schema import Scenario, conduct
-from scenarios.workload.base import HOUR_US
+from scenarios.units import CLOCK_DAY_US, HOUR_US
 
-__all__ = ["DAY_US", "YEAR_DAYS", "Costs", "Meter", "Work", "measure", "measure_trades"]
+__all__ = ["YEAR_DAYS", "Costs", "Meter", "Work", "measure", "measure_trades"]
 
 MAX_DOUBLINGS: Final = 2
 """The most doublings of a sample of trades, to tell a slow warm-up from an overload."""
@@ -90,7 +90,7 @@ def _idle(scenario: Scenario, horizon: Horizon) -> Idle:
         sample = _Sample(quiet, None, since_us)
         sample.simulation.world.run(quiet.duration - 1)
         idle, sent = sample.idle(length_us), sample.meter.messages
-        if sent.total() >= IDLE_MESSAGES * max(1, len(sent)) or length_us >= DAY_US:
+        if sent.total() >= IDLE_MESSAGES * max(1, len(sent)) or length_us >= CLOCK_DAY_US:
             return idle
         length_us *= 8
 

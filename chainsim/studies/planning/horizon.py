@@ -15,9 +15,8 @@ from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.calendar.weekdays import show_week
 from scenarios.plan.openings import business_year, hours_of, planned_days
 from scenarios.schema import Scenario
-from scenarios.workload.base import HOUR_US
+from scenarios.units import CLOCK_DAY_US, HOUR_US
 
-DAY_US: Final = 24 * HOUR_US
 YEAR_DAYS: Final = 365
 MAX_YEARS: Final = 50
 
@@ -39,7 +38,7 @@ class Year(msgspec.Struct, frozen=True):
 class Horizon(msgspec.Struct, frozen=True):
     """The years of a cost projection; the load runs for ``market_us`` of each business day."""
 
-    market_us: int = DAY_US
+    market_us: int = CLOCK_DAY_US
     years: tuple[Year, ...] = (Year(),)
     basis: str = f"{YEAR_DAYS} a year; --years, --market-hours and --business-days set a horizon"
     """The source of the number of business days, as printed among the assumptions."""
@@ -55,7 +54,7 @@ class Horizon(msgspec.Struct, frozen=True):
     def period(self, years: Sequence[Year]) -> Period:
         """The market hours and the idle time of ``years``."""
         market_us = self.market_us * sum(year.business_days for year in years)
-        return Period(market_us, DAY_US * sum(year.days for year in years) - market_us)
+        return Period(market_us, CLOCK_DAY_US * sum(year.days for year in years) - market_us)
 
 
 ALWAYS_OPEN: Final = Horizon()
@@ -70,7 +69,7 @@ def horizon_of(
     if years is None and market_hours is None and business_days is None and hours is None:
         return ALWAYS_OPEN
     if market_hours is None:
-        market_us = hours.clock_us if hours else DAY_US
+        market_us = hours.clock_us if hours else CLOCK_DAY_US
     elif isinstance(market_hours, Real) and 0.25 <= float(market_hours) <= 24:
         market_us = round(float(market_hours) * HOUR_US)
     else:

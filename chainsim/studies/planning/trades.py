@@ -11,7 +11,8 @@ from scenarios.expect_spec import Expect
 from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
-from scenarios.workload.base import HOUR_US, Context
+from scenarios.units import HOUR_US
+from scenarios.workload.base import Context
 from scenarios.workload.dvp import Dvp
 from scenarios.workload.transfers import Transfers
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -11,14 +11,18 @@ from chainsim.support.text.quantities import seconds
 from consensus.lazy import lazy
 from nodes.ledger.conventions.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
 from scenarios.calendar.real_weeks import RealWeeks
-from scenarios.calendar.timetable import CLOCK_DAY_US, Timetable, timetable_of
-from scenarios.units import UnitError, parse_duration, parse_moment
+from scenarios.calendar.timetable import Timetable, timetable_of
+from scenarios.units import (
+    CLOCK_DAY_US,
+    HOUR_US,
+    SECOND_US,
+    UnitError,
+    parse_duration,
+    parse_moment,
+)
 
 if TYPE_CHECKING:
     from scenarios.schema import Scenario
-
-SECOND_US: Final = 1_000_000
-_HOUR_US: Final = 3_600 * SECOND_US
 
 
 class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
@@ -79,7 +83,7 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         rounded = moment + datetime.timedelta(microseconds=SECOND_US // 2)
         text = f"{rounded if rounded.day == moment.day else moment:%H:%M:%S}"
         # Beside "00:00:02", a short run's "00:01" would read as one second.
-        return text if SECOND_US <= at_us < _HOUR_US else text.removesuffix(":00")
+        return text if SECOND_US <= at_us < HOUR_US else text.removesuffix(":00")
 
     def span(self, from_us: int, until_us: int | None) -> str:
         """A period, such as ``2027-03-29 10:15 to 12:15``; ``until_us`` is None if it never ends.

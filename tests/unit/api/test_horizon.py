@@ -10,8 +10,9 @@ import chainsim
 from chainsim.runs.build import build
 from chainsim.studies.planning.cost_figures import Costs, Idle, projected
 from chainsim.studies.planning.disk_use import DiskUse, State
-from chainsim.studies.planning.horizon import DAY_US, Horizon, Year, horizon_of
+from chainsim.studies.planning.horizon import Horizon, Year, horizon_of
 from chainsim.studies.planning.usage import Meter, Work
+from scenarios.units import CLOCK_DAY_US
 from tests.unit.cli.conftest import SMALL
 
 SECOND_US, HOUR_US = 1_000_000, 3_600_000_000
@@ -92,7 +93,7 @@ def test_projected_traffic_of_a_business_day_matches_a_fully_simulated_day() -> 
     load = {"workload[0].rate": "20/h", "workload[0].stop": "2h", "duration": "24h"}
     scenario = chainsim.load(SMALL, settings | load)
     meter = Meter(scenario)
-    build(scenario, meter.recorder).world.run(DAY_US)
+    build(scenario, meter.recorder).world.run(CLOCK_DAY_US)
     assert priced.report.trades_per_day == 40
     assert sum(priced.traffic["bytes_per_day"]) == pytest.approx(meter.bytes.total(), rel=0.03)
 

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from chainsim.cli.costs_report import _traffic
 from chainsim.runs.build import build
-from chainsim.studies.planning.costs import DAY_US, measure, measure_trades
+from chainsim.studies.planning.costs import measure, measure_trades
 from chainsim.studies.planning.disk_use import State, peak, stored_size
 from chainsim.studies.planning.trades import SAMPLE, Kind, Trades
 from consensus.encoding import encode
@@ -20,6 +20,7 @@ from nodes.state_tree import StateTree
 from nodes.store_file import StoreFile
 from nodes.validator import BLOCKS_KEPT
 from scenarios.loader import load, load_text
+from scenarios.units import CLOCK_DAY_US
 from tests.cases import sized
 from tests.unit.cli.conftest import SMALL, Chainsim
 
@@ -41,7 +42,7 @@ def test_trades_option_simulates_the_requested_daily_volume(chainsim: Chainsim) 
     done = chainsim("costs", "quick", *cheap, "--trades", "10,000/day", "--json")
     assert done.returncode == 0, done.stderr
     costs = json.loads(done.stdout)
-    assert 9_500 <= costs["final"] * DAY_US / costs["virtual_time_us"] <= 10_500
+    assert 9_500 <= costs["final"] * CLOCK_DAY_US / costs["virtual_time_us"] <= 10_500
     assert (costs["trades_per_day"], costs["sustained"]) == (10_008, True)
 
 
@@ -121,7 +122,7 @@ def test_disk_estimate_matches_a_compacted_file_with_a_growing_state(entries: in
 def test_traffic_table_accounts_for_every_route() -> None:
     """Five cities have 20 routes between them, of 1 kB each, and send 2 kB within each."""
     lines = {f"{a} > {b}": 2000 if a == b else 1000 for a in "abcde" for b in "abcde"}
-    costs = replace(measure(load_text(SMALL)), lines=lines, virtual_time_us=DAY_US)
+    costs = replace(measure(load_text(SMALL)), lines=lines, virtual_time_us=CLOCK_DAY_US)
     labels, per_day, _ = (list(column.cells) for column in _traffic(costs).columns)
     assert per_day[:12] == ["1 kB"] * 12
     assert dict(zip(labels[12:], per_day[12:], strict=True)) == {

@@ -9,8 +9,8 @@ from chainsim.simulation.scheduler import gc_disabled
 from chainsim.support import wall_clock
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load
+from scenarios.units import HOUR_US
 
-HOUR_US: Final = 3_600_000_000
 FRAME_US: Final = 20_000_000
 """The virtual time between two frames."""
 NEVER_NS: Final = 1 << 62

@@ -26,8 +26,7 @@ from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
-from scenarios.units import Amount, show_amount
-from scenarios.workload.base import HOUR_US
+from scenarios.units import HOUR_US, Amount, show_amount
 from scenarios.workload.script import Script, Step
 from scenarios.workload.transfers import Transfers
 

@@ -28,7 +28,7 @@ from scenarios.faults.process import Crash
 from scenarios.market.genesis import has_assets
 from scenarios.rng import PPM, Stream
 from scenarios.schema import ClientSettings, Scenario, declared
-from scenarios.workload.base import HOUR_US
+from scenarios.units import HOUR_US
 from scenarios.workload.transfers import Transfers
 
 CHANCE: Final = 220_000

@@ -27,7 +27,7 @@ from scenarios.faults import Fault
 from scenarios.faults.stage import Stage
 from scenarios.rng import Stream
 from scenarios.schema import Scenario, declared
-from scenarios.workload.base import HOUR_US
+from scenarios.units import HOUR_US
 from scenarios.workload.requests import Requests
 
 STAGE: Final = "stage"

@@ -28,8 +28,9 @@ from nodes.ledger.transactions import (
     Transaction,
     decode,
 )
+from scenarios.units import CLOCK_DAY_US
 
-VALID_US: Final = 7 * 86_400 * 10**6
+VALID_US: Final = 7 * CLOCK_DAY_US
 """The time from writing a request file until it expires: seven days."""
 MAX_FILE_BYTES: Final = 1 << 20
 

@@ -12,11 +12,11 @@ from chainsim.studies.stress.findings import reasons
 from chainsim.studies.stress.findings.remedies import HALT_US
 from chainsim.studies.stress.findings.values import LargestHoldUp, Outage
 from chainsim.studies.stress.findings.wording import Wording
-from chainsim.studies.stress.outages.variants import MINUTE_US
 from chainsim.studies.stress.ranking import HELD_UP
 from chainsim.studies.stress.selection import whole_minutes
 from chainsim.support.text.prose import listed, sentences
 from chainsim.support.text.quantities import long_duration, plural
+from scenarios.units import MINUTE_US
 
 MAX_REASONS: Final = 2
 """The number of ways of failing that the details of the largest failure describe."""

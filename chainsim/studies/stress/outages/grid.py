@@ -27,7 +27,7 @@ from chainsim.studies.stress.outages.targets import (
     is_pairs,
     selectors_of,
 )
-from chainsim.studies.stress.outages.variants import MINUTE_US, WITHOUT_FAULTS, Varied, business_of
+from chainsim.studies.stress.outages.variants import WITHOUT_FAULTS, Varied, business_of
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.moments import clock_of
 from chainsim.support.text.quantities import long_duration
@@ -35,7 +35,7 @@ from scenarios.market.genesis import has_assets
 from scenarios.places.cities import stated_cities
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import for_shell
-from scenarios.units import UnitError, show_duration
+from scenarios.units import MINUTE_US, UnitError, show_duration
 
 Load = Callable[[Point], Scenario]
 

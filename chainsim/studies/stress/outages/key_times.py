@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import datetime
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from chainsim.support.text.moments import clock_of
 from scenarios.plan.openings import hours_of
 from scenarios.schema import Scenario
+from scenarios.units import MINUTE_US
 from scenarios.workload.auction import Auction
-
-_MINUTE_US: Final = 60_000_000
 
 
 class KeyTime(NamedTuple):
@@ -65,7 +64,7 @@ def clear_of_close(scenario: Scenario, start_us: int, length_us: int) -> int:
     end_us = start_us + length_us
     end = clock_of(scenario).moment(end_us)
     if end_us in _cut_offs_us(scenario) or (end and end.time() == datetime.time.min):
-        return max(0, start_us - _MINUTE_US)
+        return max(0, start_us - MINUTE_US)
     return start_us
 
 
@@ -74,7 +73,7 @@ def between_closes(one: Scenario, other: Scenario, length_us: int) -> Iterator[K
     Without such an outage, a later close would seem to make no difference."""
     for pair in zip(_cut_offs_us(one), _cut_offs_us(other), strict=False):
         early_us, late_us = sorted(pair)
-        time = KeyTime(min(early_us, late_us - length_us) - _MINUTE_US, early_us + _MINUTE_US)
+        time = KeyTime(min(early_us, late_us - length_us) - MINUTE_US, early_us + MINUTE_US)
         if time.covering_starts(length_us):
             yield time
 
@@ -89,12 +88,12 @@ def with_covering_starts(
         if not covering:
             # The bidding is longer than the outage. One that just outlasts it loses most bids.
             first_us = time.until_us - length_us + 1
-            covering = range(first_us, first_us + min(length_us - 1, _MINUTE_US))
+            covering = range(first_us, first_us + min(length_us - 1, MINUTE_US))
         if not covering or any(at_us in covering for at_us in starts_us):
             continue
         start_us = covering[len(covering) // 2]
         # A whole minute makes a better label. The clock's minutes begin with the first opening.
-        earlier_us = start_us - (start_us - regular_us[0]) % _MINUTE_US
-        whole_us = [us for us in (earlier_us, earlier_us + _MINUTE_US) if us in covering]
+        earlier_us = start_us - (start_us - regular_us[0]) % MINUTE_US
+        whole_us = [us for us in (earlier_us, earlier_us + MINUTE_US) if us in covering]
         starts_us.append(max(0, whole_us[0] if whole_us else start_us))
     return sorted(starts_us)

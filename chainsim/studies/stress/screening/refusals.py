@@ -20,7 +20,7 @@ from scenarios.market.genesis import has_assets
 from scenarios.metrics import MONEY_FIGURES
 from scenarios.plan.newcomers import governance_verbs
 from scenarios.schema import Scenario
-from scenarios.workload.base import HOUR_US
+from scenarios.units import HOUR_US
 
 MAX_BACKLOG_US: Final = 60_000_000
 """A load is near the capacity if a request would wait this long at half of the network's speed."""

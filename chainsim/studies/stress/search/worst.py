@@ -14,7 +14,6 @@ from chainsim.results.money.held_up import HoldUpRule
 from chainsim.results.money.valuation import Valuation
 from chainsim.runs.forks import Forks
 from chainsim.studies.stress.outages.planned import PlannedOutage, Target
-from chainsim.studies.stress.outages.variants import MINUTE_US
 from chainsim.studies.stress.screening.rows import Screening
 from chainsim.studies.stress.search.own_starts import (
     KEY_SHARE,
@@ -30,6 +29,7 @@ from chainsim.studies.stress.search.own_starts import (
 )
 from chainsim.studies.stress.search.sketch import Harm, Measure, Sketch
 from scenarios.faults import Fault
+from scenarios.units import MINUTE_US
 
 BUDGET_STEPS: Final = 400_000
 """Where the sketch is not reliable, all of a target's starts are screened if their number times the
