@@ -106,14 +106,6 @@ def by_group(groups: Mapping[str, Sequence[str]]) -> list[str]:
     return [f"{title}: {', '.join(words)}" for title, words in groups.items() if words]
 
 
-def first_names(names: Iterable[str]) -> list[str]:
-    """At most ``MAX_LISTED`` distinct names, followed by the number of the others."""
-    listed = list(dict.fromkeys(names))
-    if len(listed) > MAX_LISTED:
-        listed[MAX_LISTED:] = [f"and {len(listed) - MAX_LISTED:,} more"]
-    return listed
-
-
 def unknown(path: str, what: str, name: object, known: Collection[str]) -> Iterator[ScenarioError]:
     """Yield an "unknown name" error with a spelling hint unless ``name`` is in ``known``.
 

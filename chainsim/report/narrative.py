@@ -16,6 +16,7 @@ from chainsim.results.summary import RunSummary
 from chainsim.results.transactions.requests import Requests
 from chainsim.support.text.prose import first_few, listed, sentences
 from chainsim.support.text.quantities import plural, seconds
+from scenarios.short_lists import capped
 
 MAX_SEATS: Final = 12
 """The number of validators that the first screen names."""
@@ -126,8 +127,7 @@ def seats(summary: RunSummary, names: Names) -> str:
     # A node that was never admitted has no term. Early releases recorded none at all.
     admitted = [node for node in summary.nodes if node.terms] or summary.nodes
     holders = [names.party(node.id) for node in admitted if not node.removed]
-    if rest := holders[MAX_SEATS:]:
-        holders[MAX_SEATS:] = [f"{len(rest)} more"]
+    holders = capped(holders, MAX_SEATS, "{:,} more")
     return f"At the end, the validators' seats were held by {listed(holders)}." if holders else ""
 
 

@@ -20,6 +20,7 @@ from scenarios.data_files import data_names, data_text
 from scenarios.market.genesis_merge import investors, merged
 from scenarios.market.genesis_spec import PartySpec
 from scenarios.schema import MatrixLatency, Scenario, ledger_nodes
+from scenarios.short_lists import listed
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
 from scenarios.units import UnitError, microseconds
@@ -90,9 +91,7 @@ def own_matrix(latency: MatrixLatency) -> tuple[CityMatrix, list[tuple[str, str]
 
 def format_pairs(pairs: Iterable[tuple[str, str]], limit: int = 5) -> str:
     """Format the first ``limit`` city pairs for an error message."""
-    listed = list(pairs)
-    words = ", ".join(f"{one} - {other}" for one, other in listed[:limit])
-    return words + (f" and {len(listed) - limit} more" if len(listed) > limit else "")
+    return listed((f"{one} - {other}" for one, other in pairs), limit)
 
 
 def stated_cities(scenario: Scenario) -> list[str]:

@@ -50,6 +50,7 @@ from scenarios.schema import (
     light_observers,
     seats,
 )
+from scenarios.short_lists import listed
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import inline
@@ -198,15 +199,10 @@ def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
 
 def _unknown_city(path: str, city: object, matrix: CityMatrix) -> Iterator[ScenarioError]:
     if isinstance(city, str) and city not in matrix.cities:
-        hint = did_you_mean(city, matrix.cities) or f"; known: {_city_list(matrix)}"
+        hint = did_you_mean(city, matrix.cities) or f"; known: {listed(matrix.cities, MAX_CITIES)}"
         if hint.startswith("; known"):  # it is no misspelling
             hint += "; for other cities, set network.latency to a constant or to your own matrix"
         yield ScenarioError(path, f"unknown city {quoted(city)}{hint}")
-
-
-def _city_list(matrix: CityMatrix) -> str:
-    rest = len(matrix.cities) - MAX_CITIES
-    return ", ".join(matrix.cities[:MAX_CITIES]) + (f" and {rest:,} more" if rest > 0 else "")
 
 
 def _unplaced(field: str, matrix: CityMatrix) -> str:
@@ -216,7 +212,7 @@ def _unplaced(field: str, matrix: CityMatrix) -> str:
     if field == "validators":
         remedy += f", or add at the top of the scenario cities = {inline(list(pair))}"
     text = f"{field} without a city are in {DEFAULT_NODE_CITY}, which network.latency lacks"
-    return f"{text}; {remedy}; its cities are {_city_list(matrix)}"
+    return f"{text}; {remedy}; its cities are {listed(matrix.cities, MAX_CITIES)}"
 
 
 def _furthest(scenario: Scenario, matrix: CityMatrix) -> tuple[str, str] | None:

@@ -16,6 +16,7 @@ from chainsim.support.text.quantities import plural
 from nodes.ledger.outcomes.deals import types_of
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.market_records import BidEntry, Instruction, Lot
+from scenarios.short_lists import capped
 
 DEMONSTRATION: Final = (
     "A proof from a simulated or --real run is only a demonstration: its keys derive from the seed."
@@ -95,9 +96,7 @@ def details(signed: SignedFact) -> Iterator[str]:
 
 
 def _cut(items: list[str]) -> str:
-    if len(items) > MAX_AMOUNTS:
-        items = [*items[:MAX_AMOUNTS], f"--json lists {len(items) - MAX_AMOUNTS:,} more"]
-    return listed(items)
+    return listed(capped(items, MAX_AMOUNTS, "--json lists {:,} more"))
 
 
 def _holding(holding: Amount, units: Units) -> str:

@@ -10,10 +10,11 @@ from chainsim.dashboard.actions.command_syntax import COMMANDS, command_named, s
 from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.runs.setup import Setup
 from nodes.byzantine import BEHAVIOURS
-from scenarios.errors import by_group, first_names
+from scenarios.errors import MAX_LISTED, by_group
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF
 from scenarios.plan.newcomers import newcomers
+from scenarios.short_lists import capped
 from scenarios.syntax.typed_line import split_line
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import FIELDS, NEW_ROLES
@@ -104,7 +105,11 @@ def examples(run: LiveRun, text: str) -> list[str]:
         useful = [name for name in ("pay", "partition", "crash") if name in samples]
         return [*(f"{name} {samples[name]}" for name in useful), "heal"]
     lines = [form, f"{kind} {samples[kind]}"] if kind in samples else [form]
-    values = {name: first_names(known) for name, known in _values(run).items() if name in form}
+    values = {
+        name: capped(dict.fromkeys(known), MAX_LISTED)
+        for name, known in _values(run).items()
+        if name in form
+    }
     if "BEHAVIOUR" in values:  # unlike parties, they are on no panel, so list them all
         values["BEHAVIOUR"] = list(BEHAVIOURS)
     if kind == "admit":

@@ -26,6 +26,7 @@ from chainsim.support.stopping import POLL_S, Abandoned, checkpoint
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, NodeChanged, Reached, Record, Signed, Violation
 from scenarios.schema import Scenario
+from scenarios.short_lists import capped
 
 MILESTONES: Final = (
     "view-change-started",
@@ -256,5 +257,4 @@ class _OriginalRun:
         within = [each for each in self._events if first_us < each[0] <= last_us]
         rare = [each for each in within if each[1]]
         lines = [f"{at_us / 1e6:.3f} s  {text}" for at_us, _, text in rare or within]
-        more = len(lines) - EVENTS
-        return (*lines[:EVENTS], *((f"… and {more} more",) if more > 0 else ()))
+        return tuple(capped(lines, EVENTS, "… and {:,} more"))

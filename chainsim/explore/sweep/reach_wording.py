@@ -7,6 +7,7 @@ from typing import Final
 
 from chainsim.explore.sweep.reach import Reach
 from chainsim.support.text.quantities import plural
+from scenarios.short_lists import listed
 
 PLACES_SHOWN: Final = 20
 NO_ROUNDS: Final = (
@@ -36,7 +37,7 @@ def reach_lines(reach: Reach, runs: int, seeds: int, *, is_node: bool) -> Iterat
     if is_node:
         yield _unexecuted(reach, seeds)
     if reach.unwatched:
-        yield f"not watched (imported late, edited or rewritten): {_some(reach.unwatched)}"
+        yield f"not watched (imported late, edited or rewritten): {first_listed(reach.unwatched)}"
 
 
 def _depth(reach: Reach) -> str:
@@ -63,12 +64,16 @@ def _unexecuted(reach: Reach, seeds: int) -> str:
             file, _, function = name.rpartition(":")
             places.append(f"{file}:{_ranges(lines)} ({function.replace('.<locals>', '')})")
     files = sorted({name.rpartition(":")[0] for name in reach.unexecuted})
-    return f"{heading}: {_some(places)}" if places else f"{heading}: none in {_some(files)}"
+    return (
+        f"{heading}: {first_listed(places)}"
+        if places
+        else f"{heading}: none in {first_listed(files)}"
+    )
 
 
-def _some(places: Sequence[str]) -> str:
-    more = len(places) - PLACES_SHOWN
-    return ", ".join(places[:PLACES_SHOWN]) + (f" and {more} more (see --json)" if more > 0 else "")
+def first_listed(names: Sequence[str], limit: int = PLACES_SHOWN) -> str:
+    """Lists the first ``limit`` names, and says where the others are."""
+    return listed(names, limit, " and {:,} more (see --json)")
 
 
 def _ranges(lines: tuple[int, ...]) -> str:

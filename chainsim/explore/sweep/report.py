@@ -20,7 +20,13 @@ from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import ALONE, PROPERTY_KINDS, property_kinds
 from chainsim.explore.sweep.reach import Reach
-from chainsim.explore.sweep.reach_wording import NO_CLAIMS, NO_PIPE_CLAIMS, NO_ROUNDS, reach_lines
+from chainsim.explore.sweep.reach_wording import (
+    NO_CLAIMS,
+    NO_PIPE_CLAIMS,
+    NO_ROUNDS,
+    first_listed,
+    reach_lines,
+)
 from chainsim.explore.sweep.runner import LATE_LISTED, Sweep, rounded_rate
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.explore.sweep.untried import (
@@ -40,6 +46,7 @@ from consensus.claims import RULES
 from consensus.external import command_of
 from scenarios import shell
 from scenarios.schema import declared
+from scenarios.short_lists import listed
 
 GROUPS_SHOWN = 12
 UNSEEN_SHOWN = 24
@@ -372,7 +379,7 @@ def caveats(one: SweepReport) -> Iterator[str]:
         yield f"not tested: {attack}, because {reason}"
     if one.reach and one.reach.uncopyable:
         yield (
-            f"the node can't be copied, because pickle fails on {_listed(one.reach.uncopyable)}. "
+            f"the node can't be copied, because pickle fails on {first_listed(one.reach.uncopyable, UNSEEN_SHOWN)}. "
             "Without trials on copies, the search finds fewer bugs. Use module-level functions "
             "and classes, or define __getstate__ and __setstate__"
         )
@@ -381,7 +388,7 @@ def caveats(one: SweepReport) -> Iterator[str]:
     if len(one.never_claimed) == len(RULES) and not one.failures:
         yield NO_PIPE_CLAIMS if one.is_piped else NO_CLAIMS
     if one.never_seen and one.runs:
-        yield f"never seen: {_listed(one.never_seen)}: not tested by this sweep"
+        yield f"never seen: {first_listed(one.never_seen, UNSEEN_SHOWN)}: not tested by this sweep"
     if one.excluded_features:
         yield f"market features that this genesis excludes: {', '.join(one.excluded_features)}"
     if undecided := one.undecided_seeds:
@@ -415,12 +422,7 @@ def _how_to_continue(one: SweepReport) -> str:
 
 
 def _seeds(seeds: Sequence[int]) -> str:
-    return "seeds " + ", ".join(map(str, seeds[:LATE_LISTED])) + " …" * (len(seeds) > LATE_LISTED)
-
-
-def _listed(names: Sequence[str]) -> str:
-    more = len(names) - UNSEEN_SHOWN
-    return ", ".join(names[:UNSEEN_SHOWN]) + (f" and {more} more (see --json)" if more > 0 else "")
+    return "seeds " + listed(seeds, LATE_LISTED, " …")
 
 
 def headline(one: SweepReport) -> str:

@@ -12,6 +12,7 @@ from scenarios.faults import Fault
 from scenarios.places.sites import simulated_sites
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.schema import Scenario, own_values, simulated_quorum
+from scenarios.short_lists import listed
 from scenarios.validation.fault_budget import is_foreseen
 
 MAX_VALIDATORS: Final = 32
@@ -75,8 +76,7 @@ def ignored_hardware(scenario: Scenario, *, models_links: bool) -> str:
     paths += ["network.downlink"] if scenario.network.downlink else []
     paths += (path for path, _, _ in own_values(scenario))
     paths = [it for it in paths if not (models_links and it.endswith(("bandwidth", "downlink")))]
-    more = f" and {len(paths) - MAX_NAMED} more" if len(paths) > MAX_NAMED else ""
-    named = f"{', '.join(paths[:MAX_NAMED])}{more}"
+    named = listed(paths, MAX_NAMED)
     return f"Ignored, because real nodes use their own hardware: {named}." if paths else ""
 
 

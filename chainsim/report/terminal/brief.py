@@ -35,6 +35,7 @@ from chainsim.support.text.names import fit_names
 from chainsim.support.text.quantities import plural
 from consensus.protocol import known
 from nodes.ledger.values.codes import OK
+from scenarios.short_lists import capped
 
 MAX_LINES: Final = 3
 """Entries shown under one label; the others are counted."""
@@ -136,9 +137,7 @@ def _repeated_figures(summary: RunSummary) -> set[str]:
 
 
 def _capped(lines: list[str], limit: int = MAX_LINES) -> list[str]:
-    if len(lines) <= limit:
-        return lines
-    return [*lines[: limit - 1], f"and {len(lines) - limit + 1:,} more"]
+    return lines if len(lines) <= limit else capped(lines, limit - 1)
 
 
 def _states(summary: RunSummary, nodes: Sequence[NodeLine], room: int) -> list[str]:

@@ -16,6 +16,7 @@ from chainsim.results.downtime.wording import cause, length, number
 from chainsim.results.downtime.yearly import Downtime, EntryDowntime, NoQuorum
 from chainsim.support.text.names import names
 from chainsim.support.text.quantities import seconds
+from scenarios.short_lists import capped, listed
 from scenarios.units import HOUR_US
 
 MIN_SHARE: Final = 0.005
@@ -54,11 +55,10 @@ def assumptions_view(reports: Iterable[Downtime]) -> RenderableType:
     for unit in reports[-1].units:
         alike.setdefault((unit.kind, unit.mtbf_us, unit.mttr_us), []).append(unit.name)
     lines = []
-    for (kind, mtbf_us, mttr_us), ids in list(alike.items())[:MAX_RATES]:
-        which = f"{kind} {ids[0]}" + (f" and {len(ids) - 1} more" if ids[1:] else "")
+    for (kind, mtbf_us, mttr_us), ids in alike.items():
+        which = f"{kind} {listed(ids, 1)}"
         lines.append(f"{which}: MTBF {length(mtbf_us / HOUR_US)}, MTTR {length(mttr_us / HOUR_US)}")
-    if len(alike) > MAX_RATES:
-        lines.append(f"and {len(alike) - MAX_RATES} more pairs of times; --json lists them")
+    lines = capped(lines, MAX_RATES, "and {:,} more pairs of times; --json lists them")
     lines += dict.fromkeys(line for report in reports for line in report.assumptions)
     return section("assumptions", Text("\n".join(lines)))
 

@@ -65,12 +65,11 @@ def brief_cause(found: Cause) -> str:
         clause += ", and then the network was out"
     elif found.outage:
         clause = _IN_OUTAGE.get(found.kind, clause)
-    *first, last = found.parties
-    parties = f"{', '.join(first)} and {last}" if first else last
+    parties = list(found.parties)
     return clause.format(
         type=found.type,
-        party=names(found.parties) if first[NODES_NAMED - 1 :] else parties,
-        was="were" if first else "was",
+        party=names(parties) if len(parties) > NODES_NAMED else listed(parties),
+        was="were" if len(parties) > 1 else "was",
         censor="a coalition" if found.by_coalition else found.censor,
         entry=entry_failure(dict(found.entry_nodes or ())),
     )

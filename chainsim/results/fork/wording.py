@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from chainsim.results.fork.values import Branch, Differences, Fork
 from chainsim.results.summary import NodeLine, RunSummary
 from chainsim.support.text.moments import Clock
-from chainsim.support.text.prose import listed, sentences, spelled
+from chainsim.support.text.prose import abridged, listed, sentences, spelled
 from chainsim.support.text.quantities import plural
 from chainsim.trace.unsafe_quorum import NOT_GUILTY
 
@@ -114,10 +114,7 @@ def side(summary: RunSummary, node: NodeLine) -> str:
 
 
 def _names(ids: Iterable[str], name: Name) -> str:
-    names = [name(id_) for id_ in dict.fromkeys(ids)]
-    if len(names) > MAX_NAMED + 1:
-        names[MAX_NAMED:] = [f"{len(names) - MAX_NAMED:,} more"]
-    return listed(names)
+    return listed(abridged([name(id_) for id_ in dict.fromkeys(ids)], MAX_NAMED))
 
 
 def _branch(branch: Branch, name: Name) -> str:

@@ -23,6 +23,7 @@ from scenarios.expect_spec import Expect
 from scenarios.plan.remedies import TOO_LATE
 from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
+from scenarios.short_lists import listed
 from scenarios.workload import Submission
 from scenarios.workload.log import Log
 
@@ -103,8 +104,7 @@ def _is_partial(receipt: Receipt) -> bool:
 
 
 def _senders(refusals: Sequence[Receipt]) -> str:
-    others = len({receipt.client for receipt in refusals}) - 1
-    return refusals[0].client + (f" and {others:,} more" if others else "")
+    return listed(dict.fromkeys(receipt.client for receipt in refusals), 1)
 
 
 def _reason(refusals: Sequence[Receipt], reference: str, detail: str) -> str:

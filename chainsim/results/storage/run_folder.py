@@ -14,6 +14,7 @@ from chainsim import __version__
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import valid_unicode
 from scenarios.paths import has_folder
+from scenarios.short_lists import listed
 
 RUNS: Final = Path("runs")
 """The default folder for runs, relative to the working directory."""
@@ -144,7 +145,7 @@ def _unnumbered(name: str) -> str:
 
 
 def _several(argument: str, matching: list[str]) -> str:
-    shown = ", ".join(matching[:5]) + (" …" if len(matching) > 5 else "")
+    shown = listed(matching, 5, " …")
     return f'"{argument}" is ambiguous; it matches {len(matching)} runs: {shown}'
 
 

@@ -7,7 +7,7 @@ from datetime import date
 from typing import Any, Final
 
 from chainsim.results.story.settings import Settings, entry_noun, field_of, noun
-from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.prose import abridged, first_few, listed
 from chainsim.support.text.quantities import plural
 from scenarios.market.raw_genesis import Raw
 
@@ -79,8 +79,7 @@ class ValueWords:
         if items and all(isinstance(item, dict) for item in items):
             return self._entries(path, items, [own for own in rivals if isinstance(own, list)])
         words = [self.of(f"{path}[{index}]", item) for index, item in enumerate(items)]
-        if len(words) > MAX_ITEMS + 1:
-            words[MAX_ITEMS:] = [f"{len(words) - MAX_ITEMS:,} more"]
+        words = abridged(words, MAX_ITEMS)
         if field_of(path) == "via":  # a client tries them in this order
             return " then ".join(words) or "direct access to all validators"
         return listed(words) or "none"

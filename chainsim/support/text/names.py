@@ -7,6 +7,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
+from scenarios.short_lists import listed
+
 MIN_RANGE: Final = 3
 NODES_NAMED: Final = 7
 """Maximum number of nodes that a message lists by name."""
@@ -22,9 +24,7 @@ def shown_node(node: str) -> str:
 
 def names(nodes: Iterable[str]) -> str:
     """List nodes as in ``v0, v1 and 5 more``."""
-    known = list(map(shown_node, nodes))
-    more = len(known) - NODES_NAMED
-    return ", ".join(known[:NODES_NAMED]) + (f" and {more} more" if more > 0 else "")
+    return listed(map(shown_node, nodes), NODES_NAMED)
 
 
 def fit_names(names: Sequence[str], width: int, more: str = " +{}") -> str:

@@ -5,15 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
+from scenarios.short_lists import capped
+
 MAX_NAMED: Final = 3
 """Number of institutions, faults or failures that are named; the rest are counted."""
 
 
+def abridged(words: list[str], limit: int) -> list[str]:
+    """Replaces the phrases after the first ``limit`` by their number. A single one is kept, since
+    "1 more" would save no space."""
+    return capped(words, limit, "{:,} more") if len(words) > limit + 1 else words
+
+
 def first_few(words: Iterable[str]) -> list[str]:
     """Keeps the first few distinct phrases, and appends the number of the omitted ones."""
-    distinct = list(dict.fromkeys(words))
-    more = len(distinct) - MAX_NAMED
-    return [*distinct[:MAX_NAMED], f"{more} more"] if more > 1 else distinct
+    return abridged(list(dict.fromkeys(words)), MAX_NAMED)
 
 
 def listed(words: list[str]) -> str:

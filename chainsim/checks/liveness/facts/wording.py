@@ -20,6 +20,7 @@ from chainsim.support.text.outline import cut
 from chainsim.support.text.quantities import percent, plural, seconds
 from consensus.types import NodeId
 from scenarios.rng import PPM
+from scenarios.short_lists import capped
 
 K = TypeVar("K", bound=Hashable)
 V = TypeVar("V")
@@ -247,8 +248,7 @@ def _grouped(pairs: Iterable[tuple[K, V]]) -> dict[K, list[V]]:
 
 
 def _limited(lines: list[str]) -> tuple[str, ...]:
-    more = [f"and {len(lines) - MAX_LINES:,} more"] if lines[MAX_LINES:] else []
-    return *map(harmless, lines[:MAX_LINES]), *more
+    return tuple(map(harmless, capped(lines, MAX_LINES)))
 
 
 def _latest(times: Iterable[str]) -> str:
