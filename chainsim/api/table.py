@@ -10,6 +10,7 @@ from itertools import islice
 from typing import Any, Final
 
 from chainsim.support.exit_codes import Refused
+from chainsim.support.text.columns import aligned
 from chainsim.support.text.foreign import harmless
 
 SHOWN_ROWS: Final = 20
@@ -69,9 +70,7 @@ class Table(dict[str, list[Any]]):
         return f"the first {SHOWN_ROWS} of {count}" if len(self) > SHOWN_ROWS else count
 
     def __repr__(self) -> str:
-        shown = self._shown()
-        widths = [max(map(len, column)) for column in zip(*shown, strict=True)]
-        lines = ("  ".join(map(str.ljust, row, widths)).rstrip() for row in shown)
+        lines = map(str.rstrip, aligned(self._shown()))
         return "\n".join([*lines, f"({self._footer()})"])
 
     def _repr_html_(self) -> str:

@@ -12,6 +12,7 @@ from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import complete, load
 from chainsim.support.cores import available_cores
 from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.text.columns import aligned
 from scenarios import shell
 
 if TYPE_CHECKING:
@@ -85,9 +86,12 @@ def _list_groups(scenario: Scenario, argument: str, *, as_json: bool) -> None:
     if as_json:
         output.write_json({"groups": groups})
         return
-    width = max(map(len, groups))
-    for selector, seated in groups.items():
-        output.line(f"{selector:{width}}  {len(seated)} of {len(validators)}  {', '.join(seated)}")
+    rows = [
+        (selector, f"{len(seated)} of {len(validators)}  {', '.join(seated)}")
+        for selector, seated in groups.items()
+    ]
+    for line in aligned(rows):
+        output.line(line)
     example = shell.join((argument, max(groups, key=lambda selector: len(groups[selector]))))
     output.line(f"Name groups or validators, as in: {output.invocation()} attack {example}")
 

@@ -11,6 +11,7 @@ from chainsim.cli.options import FOLDER, refusing
 from chainsim.cli.scenario_argument import complete, load
 from chainsim.protocols.external.commands import require_internal
 from chainsim.support.exit_codes import Refused
+from chainsim.support.text.columns import aligned
 from scenarios import shell
 
 
@@ -107,10 +108,11 @@ def command(
     require_internal(loaded.consensus.protocol, "deploy")
     with refusing():
         sites = deploy(loaded, out, hosts.replace(",", " ").split(), port)
-    width = max(len(str(out / name)) for name in sites)
+    rows = []
     for name, site in sites.items():
         what = "party" if site is None else f"validator on {site.peers}, metrics on {site.metrics}"
-        output.write(f"{out / name!s:<{width}}  {what}\n")
+        rows.append((str(out / name), what))
+    output.write("".join(f"{line}\n" for line in aligned(rows)))
     if note := ignored_hardware(loaded, models_links=False):
         output.note(note)
     recovery.warn_of_old_rules(

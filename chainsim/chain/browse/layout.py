@@ -7,6 +7,7 @@ from typing import Final, Literal, NamedTuple
 
 from rich.cells import cell_len, chop_cells
 
+from chainsim.support.text.columns import column_widths
 from chainsim.support.text.foreign import one_line
 
 GAP: Final = "  "
@@ -65,8 +66,7 @@ def _table(section: Section, width: int) -> Iterator[tuple[str, Style]]:
     rows = [[one_line(str(cell)) for cell in row] for row in section.rows]
     if section.columns:
         rows.insert(0, [one_line(name.lstrip(">")) for name in section.columns])
-    columns = zip(*(row for row in rows if len(row) > 1), strict=True)
-    widths = [max(map(cell_len, column)) for column in columns]
+    widths = column_widths((row for row in rows if len(row) > 1), cell_len)
     right = {index for index, name in enumerate(section.columns) if name.startswith(">")}
     for number, row in enumerate(rows):
         lines = _row(row, widths, right, width) if len(row) > 1 else _wrapped(row[0], width)

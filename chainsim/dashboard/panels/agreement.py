@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from chainsim.dashboard.drawing.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.model.scene import Scene
+from chainsim.support.text.columns import column_widths
 
 
 def branches(scene: Scene, width: int, height: int) -> list[Row]:
@@ -22,7 +23,7 @@ def branches(scene: Scene, width: int, height: int) -> list[Row]:
             joint = f"{indent}  {' ' if is_last else '│'} "
     table = account.balances[: max(0, height - len(rows))]
     if len(table) > 1:  # headings alone say nothing
-        widths = [max(map(len, column)) for column in zip(*table, strict=True)]
+        widths = column_widths(table)
         for index, (name, *amounts) in enumerate(table):
             texts = [cells(name, widths[0]), *map(str.rjust, amounts, widths[1:])]
             rows.append(row(span(f" {'   '.join(texts)}", "" if index else "head")))

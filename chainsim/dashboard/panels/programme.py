@@ -13,6 +13,7 @@ from chainsim.chain.browse.programme_screen import abroad, share
 from chainsim.dashboard.drawing.rows import Row, cells, heading, row, span, wrapped
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.sentences.wording import bar, short_amount, short_number, short_unit
+from chainsim.support.text.columns import column_widths
 from chainsim.support.text.prose import first_few
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
 
@@ -125,7 +126,7 @@ def _holding(scene: Scene, party: str, tokens: list[Token]) -> str:
 
 def _aligned(table: Sequence[Sequence[str]], width: int) -> Iterator[str]:
     """Yields a table's lines. If space is short, the labels of the first column are cut."""
-    longest, *widths = (max(map(cell_len, column)) for column in zip(*table, strict=True))
+    longest, *widths = column_widths(table, cell_len)
     space = max(MIN_LABEL_CELLS, width - 1 - sum(widths) - 2 * len(widths))
     for label, *figures in table:
         yield " " + "  ".join((cells(label, min(longest, space)), *map(str.rjust, figures, widths)))

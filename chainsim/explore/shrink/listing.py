@@ -13,6 +13,7 @@ from chainsim.explore.sweep.outcome import Found
 from chainsim.report.terminal.account import account_lines, is_brief
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.support.text.amounts import Units, scenario_units
+from chainsim.support.text.columns import aligned
 from nodes.ledger.transactions import BODIES
 from scenarios.schema import Scenario
 from scenarios.syntax.toml_writer import inline, to_document
@@ -55,12 +56,11 @@ def as_told(failure: Found, scenario: Scenario) -> Found:
 def fault_lines(scenario: Scenario) -> list[str]:
     """The first ``MAX_LINES`` faults in file order: the kind, and the fields that are set."""
     tables = [to_document(fault, brief=True) for fault in scenario.faults[:MAX_LINES]]
-    width = max((len(table["kind"]) for table in tables), default=0)
-    lines = []
+    rows = []
     for table in tables:
         fields = (f"{name}={inline(value)}" for name, value in table.items() if name != "kind")
-        lines.append(f"{table['kind']:<{width}}  {', '.join(fields)}".rstrip())
-    return lines + _rest(len(scenario.faults))
+        rows.append((table["kind"], ", ".join(fields)))
+    return [line.rstrip() for line in aligned(rows)] + _rest(len(scenario.faults))
 
 
 def step_lines(scenario: Scenario) -> list[str]:
@@ -80,8 +80,8 @@ def step_lines(scenario: Scenario) -> list[str]:
         )
         for step in steps[:MAX_LINES]
     ]
-    at, by, tx = (max((len(row[column]) for row in rows), default=0) for column in range(3))
-    lines = [f"{r[0]:>{at}}  {r[1]:<{by}}  {r[2]:<{tx}}  {r[3]}".rstrip() for r in rows]
+    at = max((len(time) for time, *_ in rows), default=0)
+    lines = [line.rstrip() for line in aligned([(time.rjust(at), *rest) for time, *rest in rows])]
     verbs = [verb for each in scenario.workload if isinstance(each, Verbs) for verb in each.steps]
     for verb in verbs[: MAX_LINES - len(lines)]:
         lines.append(f"{'next' if verb.at is None else show_duration(verb.at):>{at}}  {verb}")

@@ -379,7 +379,8 @@ def caveats(one: SweepReport) -> Iterator[str]:
         yield f"not tested: {attack}, because {reason}"
     if one.reach and one.reach.uncopyable:
         yield (
-            f"the node can't be copied, because pickle fails on {first_listed(one.reach.uncopyable, UNSEEN_SHOWN)}. "
+            "the node can't be copied, because pickle fails on "
+            f"{first_listed(one.reach.uncopyable, UNSEEN_SHOWN)}. "
             "Without trials on copies, the search finds fewer bugs. Use module-level functions "
             "and classes, or define __getstate__ and __setstate__"
         )

@@ -18,6 +18,7 @@ from chainsim.processes.deployed.cosigning.request_text import block_time, descr
 from chainsim.processes.deployed.folder import NEXT_KEY, PARTY_KEY, Folder, Unusable
 from chainsim.support import wall_clock
 from chainsim.support.output_files import write_file
+from chainsim.support.text.columns import aligned
 from consensus.limits import MAX_COSIGNATURES, MAX_OPERATION_BYTES
 from nodes.ledger.request_checks.approvals import approved_digest
 from nodes.ledger.transactions import (
@@ -122,8 +123,8 @@ class RequestFile:
             ("invalid", ", ".join(map(printable, self.invalid))),
             ("missing", "; ".join(self.missing)),
         ]
-        width = max(len(label) for label, _ in rows)
-        return "".join(f"{label:<{width}}  {text}\n" for label, text in rows if text)
+        lines = zip(aligned(rows), rows, strict=True)
+        return "".join(f"{line}\n" for line, (_, text) in lines if text)
 
     def approval(self) -> Approval:
         """Creates this party's co-signature; raises ``Unusable`` if the party must not sign."""
