@@ -14,6 +14,7 @@ from chainsim.cli.report import needs_extra
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_files import write_or_refuse
+from chainsim.support.text.columns import aligned, column_widths
 
 if TYPE_CHECKING:
     from rich.console import RenderableType
@@ -141,7 +142,7 @@ def _sections(
             found.add_row(*map(Text, line[: len(widths)]), style=style)
         return found
 
-    names, *values, changes = (max(map(len, it)) for it in zip(*map(cells, rows), strict=True))
+    names, *values, changes = column_widths(map(cells, rows))
     names = min(names, width * NAME_WIDTH // 80)
     room = max(1, (width - names - (changes and changes + 2)) // len(runs) - 2)
     widths = [names, *(min(room, max(*values, len(run))) for run in runs)]
@@ -178,11 +179,11 @@ def _show(compared: Comparison, *, everything: bool) -> None:
     for parting in compared.partings:
         if parting.difference is not None:
             first = compared.runs[0]
-            width = max(len(first), len(parting.run)) + 1
-            lines = (
-                f"{parting.run} differs from {first} at milestone {parting.difference.index:,}",
-                f"  {first + ':':<{width}} {parting.difference.recorded or 'nothing more'}",
-                f"  {parting.run + ':':<{width}} {parting.difference.replayed or 'nothing more'}",
+            sides = (
+                (f"  {first}:", parting.difference.recorded or "nothing more"),
+                (f"  {parting.run}:", parting.difference.replayed or "nothing more"),
             )
+            title = f"{parting.run} differs from {first} at milestone {parting.difference.index:,}"
+            lines = (title, *aligned(sides, " "))
             console.print(Text("\n".join(lines)), soft_wrap=True)
     console.print(Text(verdict(compared), style="bold"))

@@ -15,7 +15,6 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_DATE, E_FX_STALE, E_LATE, E_STALE_ATTEST, OK
-from scenarios.calendar.business_days import CLOCK_DAY_US
 from scenarios.market.genesis import make_genesis
 from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.market.raw_genesis import Raw, RawGenesis, tables
@@ -24,7 +23,7 @@ from scenarios.plan.openings import planned_timetable
 from scenarios.plan.order import body_of
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
-from scenarios.units import show_duration
+from scenarios.units import CLOCK_DAY_US, show_duration
 from scenarios.validation.genesis import cheap_keys
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.commodity import Commodity

@@ -5,7 +5,7 @@ from __future__ import annotations
 import datetime
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from decimal import Decimal
-from typing import ClassVar, Final, Literal
+from typing import ClassVar, Literal
 
 import msgspec
 
@@ -25,7 +25,7 @@ from scenarios.keys import Keys
 from scenarios.market.genesis_spec import PartySpec, plain_role
 from scenarios.meanings import Meanings
 from scenarios.rng import Stream
-from scenarios.units import show_duration
+from scenarios.units import HOUR_US, show_duration
 from scenarios.verbs.register import PlannedChange
 from scenarios.verbs.spec import Need, PlannedVerb
 from scenarios.verbs.surroundings import Topology
@@ -198,8 +198,6 @@ def missing_role(role: str) -> str:
     name = plain_role(role)
     return f'this workload needs a party with role = "{name}"; add one to genesis.parties'
 
-
-HOUR_US: Final = 3_600_000_000
 
 Ordering = Literal["usual", "round", "overlapping", "none", "day-terms", "day-start", "day-end"]
 """The rule by which a step waits for earlier steps (see ``scenarios.plan.order``).

@@ -15,13 +15,13 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.rules import RuleSet
 from scenarios.errors import ScenarioError
 from scenarios.market.party_names import matches_note
+from scenarios.short_lists import listed
 from scenarios.syntax.conversion import entries, whole
 from scenarios.table import Table
-from scenarios.units import Duration, Money, Price, show_duration, takes_file
+from scenarios.units import CLOCK_DAY_US, Duration, Money, Price, show_duration, takes_file
 from scenarios.workload.base import Context, Ordering, Submission, Workload
 from scenarios.workload.log_lookup import (
     ADD_PARTIES,
-    CLOCK_DAY_US,
     BadRow,
     Clock,
     Directory,
@@ -160,7 +160,7 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
         if len(unknown) > _FEW_NAMES:
             groups = [found.pop(cause) for cause in causes]
             index, first = groups[0][0]
-            shown = ", ".join(unknown[:MAX_PROBLEMS]) + (", …" if unknown[MAX_PROBLEMS:] else "")
+            shown = listed(unknown, MAX_PROBLEMS, ", …")
             text = f"{len(unknown):,} names are not known parties or accounts: {shown}; add "
             text += f"them to genesis or a register, or translate them with names; {ADD_PARTIES}"
             yield first.at(index, text)

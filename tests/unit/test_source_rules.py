@@ -46,6 +46,19 @@ def test_no_source_file_uses_the_builtins_hash_or_id() -> None:
     assert found == []
 
 
+def time_units_defined(source: str) -> list[str]:
+    """The constants of a module that are named like a unit of time and hold a number."""
+    unit = r"_?(?:FULL_|CLOCK_)?(?:MS|MILLISECOND|SECOND|MINUTE|HOUR|DAY)(?:_US)?"
+    return re.findall(rf"(?m)^({unit})(?:: \w+)? = [0-9A-Z]", source)
+
+
+def test_only_the_units_module_defines_units_of_time() -> None:
+    assert time_units_defined("_HOUR_US: Final = 3_600\nDAY = 24 * HOUR") == ["_HOUR_US", "DAY"]
+    assert time_units_defined('SECOND = "twin"\nROUND_US = 2_000') == []
+    found = [path for path in SOURCES if time_units_defined(path.read_text("utf-8"))]
+    assert found == [ROOT / "scenarios" / "units.py"]
+
+
 def views_set(source: str) -> list[int]:
     """Lines that assign to a core's ``view``, ``active`` or ``slot_view``."""
     return [

@@ -31,7 +31,8 @@ from chainsim.support.output_files import valid_unicode
 from chainsim.support.text.foreign import one_line
 from chainsim.support.text.quantities import plural
 from nodes.ledger.values import codes
-from scenarios.errors import by_group, first_names, is_mistyped
+from scenarios.errors import MAX_LISTED, by_group, is_mistyped
+from scenarios.short_lists import capped
 
 _KINDS: Final = {
     **dict.fromkeys(("block", "blocks", "height"), "block"),
@@ -298,8 +299,8 @@ class Search:
         groups = {
             "For a list, use one of": _LISTS,
             "By outcome": outcomes,
-            "Parties": first_names(source.parties),
-            "Assets": first_names(source.assets),
+            "Parties": capped(dict.fromkeys(source.parties), MAX_LISTED),
+            "Assets": capped(dict.fromkeys(source.assets), MAX_LISTED),
         }
         return f"{hint}{'. '.join(by_group(groups))}."
 

@@ -64,11 +64,9 @@ def _unexecuted(reach: Reach, seeds: int) -> str:
             file, _, function = name.rpartition(":")
             places.append(f"{file}:{_ranges(lines)} ({function.replace('.<locals>', '')})")
     files = sorted({name.rpartition(":")[0] for name in reach.unexecuted})
-    return (
-        f"{heading}: {first_listed(places)}"
-        if places
-        else f"{heading}: none in {first_listed(files)}"
-    )
+    if places:
+        return f"{heading}: {first_listed(places)}"
+    return f"{heading}: none in {first_listed(files)}"
 
 
 def first_listed(names: Sequence[str], limit: int = PLACES_SHOWN) -> str:

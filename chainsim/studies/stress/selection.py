@@ -9,11 +9,11 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from chainsim.results.money.summary.obligations import business_minutes
-from chainsim.results.money.summary.row_wording import FULL_DAY_US
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.outages.planned import Target
-from chainsim.studies.stress.outages.variants import MINUTE_US, market_settings
+from chainsim.studies.stress.outages.variants import market_settings
 from chainsim.studies.stress.ranking import HELD_UP, MAX_ASSETS, Ranking
+from scenarios.units import CLOCK_DAY_US, MINUTE_US
 
 LEADING: Final = 3
 """The number of worst rows that ``run --vary --screen`` confirms."""
@@ -109,7 +109,7 @@ def critical_institutions(ranking: Ranking) -> list[Target]:
 
 def whole_minutes(us: int) -> int:
     """A lateness, rounded as the story of its run rounds it."""
-    return business_minutes(us, FULL_DAY_US)
+    return business_minutes(us, CLOCK_DAY_US)
 
 
 def _largest(rows: Sequence[RunRow], harm: Callable[[RunRow], tuple[int, ...]]) -> RunRow | None:

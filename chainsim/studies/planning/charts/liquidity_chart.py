@@ -15,6 +15,7 @@ from chainsim.studies.planning.setting_labels import headings, labels
 from chainsim.studies.planning.variation import RunRow
 from scenarios.metrics import METRICS, OVERNIGHT
 from scenarios.syntax.overrides import parse_value
+from scenarios.units import MINUTE_US
 
 LATE: Final = "value_settled_late"
 """The late value from any cause. The figure ``value_late`` has only what the faults add."""
@@ -24,7 +25,6 @@ AXES: Final = {
     ".haircut": ("haircut, in %", 1),
 }
 """For each setting of liquidity: the label of its axis, and the percent that 1 stands for."""
-MINUTE_US: Final = 60_000_000
 
 Curves = dict[str, dict[float, list[RunRow]]]
 """The runs by the label of the other settings, and by their place on the axis."""

@@ -33,7 +33,7 @@ from chainsim.studies.stress.findings.values import (
 )
 from chainsim.studies.stress.outages.key_times import auction_times
 from chainsim.studies.stress.outages.targets import used_entry_nodes
-from chainsim.studies.stress.outages.variants import MINUTE_US, market_settings
+from chainsim.studies.stress.outages.variants import market_settings
 from chainsim.studies.stress.ranking import HELD_UP, MAX_ASSETS, Ranking
 from chainsim.studies.stress.selection import by_sample, by_setting, quoted, whole_minutes
 from chainsim.support.text.moments import Clock, clock_of
@@ -44,6 +44,7 @@ from scenarios.faults.process import Crash
 from scenarios.places.sites import stated_standbys
 from scenarios.plan.selectors import group_selectors
 from scenarios.schema import Scenario, configured_bound, seats
+from scenarios.units import MINUTE_US
 
 
 class Analysis:

@@ -27,11 +27,11 @@ from scenarios.metrics import METRICS, MONEY_FIGURES
 from scenarios.moved_outages import with_moved_outages
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
+from scenarios.units import MINUTE_US
 
 Varied = Sequence[tuple[str, Sequence[str]]]
 """The path and the values of each varied setting."""
 
-MINUTE_US: Final = 60_000_000
 LONG_MINUTES: Final = 5
 TRANSACTION_US: Final = 600
 """The CPU time of a transaction for each validator, on the machine of the manual's benchmarks."""

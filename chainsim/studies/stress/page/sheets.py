@@ -23,12 +23,12 @@ from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.findings.statements import Statement, statements
 from chainsim.studies.stress.findings.values import Outage
 from chainsim.studies.stress.findings.wording import Wording, wordings
-from chainsim.studies.stress.outages.variants import MINUTE_US
 from chainsim.studies.stress.page import method
 from chainsim.studies.stress.page.design import Design
 from chainsim.studies.stress.page.grid import Grid
 from chainsim.support.text.prose import sentences
 from chainsim.support.text.quantities import long_duration
+from scenarios.units import MINUTE_US
 
 GRID_LINES: Final = 10
 GRID_LINES_BELOW_REMEDIES: Final = 4
