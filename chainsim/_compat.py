@@ -91,6 +91,8 @@ MOVED: Final = {
     "results.obligations": "results.money",
     "results.settlements": "results.money",
     "runs.evidence": "results.misbehaviour.evidence",
+    "runs.forks": "runs.child_processes",
+    "runs.stored_forks": "runs.chain_forks",
     "selftest": "cli.selftest",
     "simulation.director": "simulation.faults.scheduler",
     "simulation.hindrance": "simulation.faults.impairments",

@@ -21,7 +21,7 @@ from chainsim.results.measuring.reference import Reference, reference_of
 from chainsim.results.run_result import RunResult
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation
-from chainsim.runs.forks import dump
+from chainsim.runs.child_processes import dump
 from chainsim.simulation.status import Progress
 from consensus.external import command_of
 from consensus.protocol import declaration_of

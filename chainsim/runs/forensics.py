@@ -17,6 +17,7 @@ from chainsim.results.run_result import RunResult
 from chainsim.results.storage import run_folder
 from chainsim.results.summary import from_json
 from chainsim.runs.build import build
+from chainsim.runs.chain_forks import stored_forks
 from chainsim.runs.investigation import archive_of
 from chainsim.runs.recorded import play
 from chainsim.runs.replay import (
@@ -27,7 +28,6 @@ from chainsim.runs.replay import (
     milestones,
     recorded_of,
 )
-from chainsim.runs.stored_forks import stored_forks
 from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached

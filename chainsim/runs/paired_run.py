@@ -36,7 +36,7 @@ from chainsim.runs.branching import (
     start_us,
 )
 from chainsim.runs.build import Simulation, build
-from chainsim.runs.forks import Children, await_readable, exit_if_orphaned
+from chainsim.runs.child_processes import Children, await_readable, exit_if_orphaned
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import BaselineProgress, BaselineTurn, Progress
 from chainsim.support import system

@@ -14,7 +14,7 @@ from chainsim.explore.sweep.workers import workers
 from chainsim.runs.baseline import SHARED, undisturbed
 from chainsim.runs.branching import start_us
 from chainsim.runs.build import run_undisturbed
-from chainsim.runs.forks import Forks, exit_if_orphaned
+from chainsim.runs.child_processes import Forks, exit_if_orphaned
 from chainsim.studies.planning.variation import Point, RunRow, measure
 from chainsim.studies.stress.outages.grid import OutageGrid
 from chainsim.studies.stress.outages.variants import Variants

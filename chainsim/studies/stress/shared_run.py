@@ -31,7 +31,13 @@ from chainsim.runs.branching import (
     has_usual_deadlines,
     start_us,
 )
-from chainsim.runs.forks import Children, Forks, await_readable, exit_if_orphaned, send_result
+from chainsim.runs.child_processes import (
+    Children,
+    Forks,
+    await_readable,
+    exit_if_orphaned,
+    send_result,
+)
 from chainsim.runs.users_errors import keeping_origin
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.studies.planning.variation import MeteredRun, Point, RunRow, measure

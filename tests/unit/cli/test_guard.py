@@ -16,7 +16,7 @@ import pytest
 
 import chainsim as api
 from chainsim.explore.sweep.pools import WithoutMain, Workers
-from chainsim.runs.forks import Forks
+from chainsim.runs.child_processes import Forks
 from chainsim.runs.users_errors import origin_of
 from chainsim.studies.planning.variation import measure
 from chainsim.support.guard import TIMEOUT_VARIABLE

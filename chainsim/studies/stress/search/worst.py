@@ -12,7 +12,7 @@ import msgspec
 from chainsim.results.measuring.spans import Spans
 from chainsim.results.money.held_up import HoldUpRule
 from chainsim.results.money.valuation import Valuation
-from chainsim.runs.forks import Forks
+from chainsim.runs.child_processes import Forks
 from chainsim.studies.stress.outages.planned import PlannedOutage, Target
 from chainsim.studies.stress.screening.rows import Screening
 from chainsim.studies.stress.search.own_starts import (
