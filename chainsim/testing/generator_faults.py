@@ -13,12 +13,8 @@ from consensus.types import max_byzantine, quorum_size
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
+from scenarios.units import HOUR_US, MILLISECOND_US, MINUTE_US, SECOND_US
 from scenarios.workload.transfers import Transfers
-
-MS: Final = 1000
-SECOND: Final = 1000 * MS
-MINUTE: Final = 60 * SECOND
-HOUR: Final = 60 * MINUTE
 
 _NODE_KINDS: Final = (
     "crash", "crash", "crash", "pause", "pause", "isolate", "isolate", "restart", "late-start",
@@ -72,11 +68,11 @@ class FaultDraws:
 
         faults = [fault for id_ in byzantine for fault in self._byzantine(id_)]
         after_traffic = dead and self._bursts and stream.chance(250_000)
-        from_us = self._bursts[-1].stop + 10 * SECOND if after_traffic else 0
+        from_us = self._bursts[-1].stop + 10 * SECOND_US if after_traffic else 0
         faults += [_fault("crash", node=id_, at=max(from_us, self._moment_us())) for id_ in dead]
-        lengths = [spread(stream, MS, long_us // 2) for _ in range(stream.below(5))]
+        lengths = [spread(stream, MILLISECOND_US, long_us // 2) for _ in range(stream.below(5))]
         if stream.chance(100_000):
-            lengths.append(spread(stream, long_us + SECOND, 160 * MINUTE))
+            lengths.append(spread(stream, long_us + SECOND_US, 160 * MINUTE_US))
         kinds = [*_NODE_KINDS, *(_LINK_KINDS if n > 1 else ())]
         kinds = [kind for kind in kinds if kind not in excluded_kinds(self._protocol)]
         if not self._protocol.has_disk:
@@ -92,7 +88,7 @@ class FaultDraws:
     def _moment_us(self) -> int:
         """Choose a random start time before, during or after a burst of traffic."""
         stream = self._stream
-        offset_us = spread(stream, MS, 30 * SECOND)
+        offset_us = spread(stream, MILLISECOND_US, 30 * SECOND_US)
         if not self._bursts:
             return offset_us
         burst = stream.pick(self._bursts)
@@ -100,13 +96,16 @@ class FaultDraws:
         return stream.pick((during, max(1, burst.start - offset_us), burst.stop + offset_us))
 
     def _window(self) -> dict[str, int]:
-        return {"at": self._moment_us(), "for_": spread(self._stream, MS, 2 * MINUTE)}
+        return {
+            "at": self._moment_us(),
+            "for_": spread(self._stream, MILLISECOND_US, 2 * MINUTE_US),
+        }
 
     def _some(self, limit: int) -> tuple[str, ...]:
         return tuple(sorted(self._stream.sample(self._ids, spread(self._stream, 1, limit))))
 
     def _clock_error(self, node: str, max_us: int) -> Fault:
-        by = self._stream.pick((1, -1)) * spread(self._stream, MS, max_us)
+        by = self._stream.pick((1, -1)) * spread(self._stream, MILLISECOND_US, max_us)
         return _fault(self._stream.pick(("skew", "jump")), node=node, by=by, **self._window())
 
     def _byzantine(self, node: str) -> list[Fault]:
@@ -123,7 +122,7 @@ class FaultDraws:
                 rate = stream.pick((PPM // 4, 990_000, 1_010_000, 4 * PPM))
                 return [_fault("drift", node=node, rate=rate, **window)]
             case "clock":
-                return [self._clock_error(node, HOUR)]
+                return [self._clock_error(node, HOUR_US)]
             case kind:
                 return _with_crash(_fault(kind, node=node, **window))
 
@@ -142,7 +141,7 @@ class FaultDraws:
         if kind == "torn-write":
             return _with_crash(_fault(kind, at=self._moment_us(), **fields))
         # A long triggered fault could outlast the run, and would then count as permanent.
-        if length_us < 30 * SECOND and stream.chance(150_000):
+        if length_us < 30 * SECOND_US and stream.chance(150_000):
             steps = ("prepared", "committed", "executed", "view-change-started")
             event = stream.pick(tuple(OPAQUE_TRIGGERS) if self._protocol.opaque else steps)
             return [_fault(kind, when=When(event=event, count=spread(stream, 1, 4 * n)), **fields)]
@@ -157,7 +156,7 @@ class FaultDraws:
             return {"groups": (some, rest), "asymmetric": stream.chance(200_000)}
         fields: dict[str, Any] = {stream.pick(("from_", "to")): some}
         share = stream.pick((PPM, 600_000, 200_000, 20_000))
-        delay_us = spread(stream, MS, 30 * SECOND)
+        delay_us = spread(stream, MILLISECOND_US, 30 * SECOND_US)
         effects: dict[str, Any]
         if kind == "link":
             effects = {name: share for name in link_changes(self._protocol) if name != "latency"}

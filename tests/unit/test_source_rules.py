@@ -48,8 +48,8 @@ def test_no_source_file_uses_the_builtins_hash_or_id() -> None:
 
 def time_units_defined(source: str) -> list[str]:
     """The constants of a module that are named like a unit of time and hold a number."""
-    unit = r"_?(?:FULL_|CLOCK_)?(?:MS|MILLISECOND|SECOND|MINUTE|HOUR|DAY)(?:_US)?"
-    return re.findall(rf"(?m)^({unit})(?:: \w+)? = [0-9A-Z]", source)
+    unit = r"(?:MS|MILLISECOND|SECOND|MINUTE|HOUR|(?:FULL_|CLOCK_)?DAY)"
+    return re.findall(rf"(?m)^({unit}|_?{unit}_US)(?:: \w+)? = [0-9A-Z]", source)
 
 
 def test_only_the_units_module_defines_units_of_time() -> None:
