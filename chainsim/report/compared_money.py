@@ -11,10 +11,11 @@ from msgspec.structs import replace
 
 from chainsim.report.compared_halts import Halt, changed_halts
 from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.legacy import recorded_harm
 from chainsim.results.money import remedy
 from chainsim.results.money.remedy import Harm, Judgement
 from chainsim.results.money.summary import credit_wording, wording
-from chainsim.results.money.summary.values import Column, Settlements, TotalHarm
+from chainsim.results.money.summary.values import Column, Settlements
 from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
 from chainsim.support.text.prose import listed, sentences
@@ -80,17 +81,7 @@ def _knows_halts(run: RunSummary) -> bool:
 def _total_harm(run: RunSummary) -> Harm:
     if not (_is_sound(run) and run.money.totals):
         return ()
-    # Releases up to 0.7.0 recorded no delay and no rates, but the values of each asset.
-    return run.money.total_harm or tuple(
-        TotalHarm(
-            asset=line.asset,
-            value_due=line.due.value,
-            value_unsettled=line.failed.value,
-            value_settled_late=line.late.value,
-            at_least=bool(line.open or line.failed.unknown or line.late.unknown),
-        )
-        for line in run.money.totals
-    )
+    return run.money.total_harm or recorded_harm(run.money)
 
 
 def _without_faults(run: RunSummary) -> Harm:

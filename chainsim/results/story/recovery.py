@@ -13,9 +13,9 @@ import msgspec
 
 from chainsim.results.judging.outcome import LONG_OUTAGE_US, Outcome
 from chainsim.results.judging.verdict import while_closed
-from chainsim.results.service.periods import OUTAGE_STATES, Outage, Period, State
+from chainsim.results.legacy import recorded_completion
+from chainsim.results.service.periods import Outage, Period, State
 from chainsim.results.summary import RunSummary
-from chainsim.results.summary_parts.highlight_values import Completion
 from chainsim.support.text.quantities import long_duration
 from scenarios.units import HOUR_US, MINUTE_US, SECOND_US
 
@@ -146,7 +146,9 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
     is_over = all(outage.is_over for outage in outages) and not unopened_days
     is_observed = bool(service.periods) and all(it.state != "unknown" for it in service.periods)
     is_sound = summary.ended in ("settled", "duration") and "safety" not in outcome.violated
-    completion = summary.highlights.completion if summary.highlights else _recorded(summary)
+    completion = (
+        summary.highlights.completion if summary.highlights else recorded_completion(summary)
+    )
     is_counted = bool(money.totals) and money.source == "plan"
     may_be_too_long = service.presumed_us and longest_us + service.presumed_us > RESUMPTION_US
 
@@ -188,19 +190,6 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         is_only_late=is_sound and is_counted and not (money.count("failed") or money.count("open")),
         is_extended="extended" in outcome.concerns,
     )
-
-
-def _recorded(summary: RunSummary) -> Completion:
-    """The completion that a summary up to release 0.7.0 shows. It lists only the largest rows."""
-    money = summary.money
-    stopped = summary.service.spans(*OUTAGE_STATES)
-    for row in money.details.worst:
-        is_caused = row.baseline and not row.baseline.shares(row.outcome)
-        if is_caused and row.due_us and row.due_us - 1 in stopped:
-            return "missed"
-    if money.has_harm_by_faults or money.count("open"):
-        return "unknown"
-    return "apart" if money.count("failed") or money.count("late") else "complete"
 
 
 def interruptions(summary: RunSummary) -> list[Outage]:

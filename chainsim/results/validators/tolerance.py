@@ -5,31 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from chainsim.results.judging.outcome import gravely_censored
+from chainsim.results.legacy import recorded_voters
 from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.service.voters import ValidatorSet, Voters
 from chainsim.results.summary import FaultLine, RunSummary
-from consensus.protocol import known
-from consensus.types import NodeId, max_byzantine, quorum_size
+from consensus.types import NodeId
 
 
 def voters_of(summary: RunSummary) -> Voters:
-    """A summary's record of voters. Up to release 0.10.0, only its sets are known."""
-    if summary.service.voters:
-        return summary.service.voters
-    first = (node for node in summary.nodes if not node.terms or node.terms[0].from_height == 1)
-    ids = tuple(node.id for node in first)
-    members = {0: ids}
-    for change in summary.highlights.reconfigurations if summary.highlights else ():
-        ids = members[change.at_us] = (
-            *(id_ for id_ in ids if id_ not in change.left),
-            *change.joined,
-        )
-    bound = known(summary.protocol).fault_bound
-    sets = (
-        ValidatorSet(at_us, ids, quorum_size(len(ids), bound), max_byzantine(len(ids), bound))
-        for at_us, ids in members.items()
-    )
-    return Voters(tuple(sets))
+    """A summary's record of voters, also that of an older release."""
+    return summary.service.voters or recorded_voters(summary)
 
 
 def shielding(summary: RunSummary) -> list[FaultLine]:
