@@ -9,6 +9,7 @@ from chainsim.trace.records import Final as FinalRecord
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
 from nodes.ledger.transactions import Transaction, decode
+from scenarios.client_ids import party_of
 
 Name = tuple[bytes, str, int]
 """Identifies a request: (operation, party, request number)."""
@@ -50,7 +51,7 @@ class History:
             self._executed(record.node, record.block)
         elif isinstance(record, FinalRecord):
             self.answers[record.node, record.number] = record
-            party = record.node.removesuffix(".desk")
+            party = party_of(record.node)
             operation = self._operations.get((party, record.number), b"")
             self.final.append((operation, party, record.number))
         elif isinstance(record, NodeChanged) and record.state == "up":

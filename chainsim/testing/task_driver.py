@@ -20,6 +20,7 @@ from chainsim.testing.party import READ_US, Controls
 from chainsim.testing.pending import Pending
 from chainsim.testing.stalls import STALL_RETRIES, STALL_WAKE_UPS, Stall
 from chainsim.testing.trio_seed import timers
+from scenarios.client_ids import party_of
 
 T = TypeVar("T")
 
@@ -137,7 +138,7 @@ class TaskDriver:
         """When each party sent its oldest open request, of those that the test awaits or polls."""
         since_us = {}
         if self._polled is not None and self._polled.open:
-            since_us[self._polled.client.removesuffix(".desk")] = self._polled.due_us
+            since_us[party_of(self._polled.client)] = self._polled.due_us
         for party, requests in self._requests.items():
             while requests and requests[0].done:
                 requests.popleft()

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar, Final, Literal
 
+from scenarios.client_ids import party_of
 from scenarios.faults.base import Fault, NodeFault, Selector, by_kind
 from scenarios.faults.primitives import NewKey, Primitive, RecoverNext
 from scenarios.units import Duration, show_duration
@@ -151,7 +152,7 @@ class RevokeLicence(CommitteeChange, frozen=True, kw_only=True, tag="revoke-lice
     @property
     def about(self) -> str:
         """The party whose licence is revoked."""
-        return super().about.removesuffix(".desk")
+        return party_of(super().about)
 
 
 FAMILY: Final = (AddValidator, RemoveValidator, RotateKey, ProactiveRecovery, RevokeLicence)

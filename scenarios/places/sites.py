@@ -8,6 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.chain_spec import EntryNodes
+from scenarios.client_ids import party_of
 from scenarios.market.genesis_spec import PartySpec
 from scenarios.places.cities import client_cities
 from scenarios.places.standby_spec import Standby
@@ -62,8 +63,7 @@ def nodes_with_standby(scenario: Scenario, nodes: Iterable[str]) -> tuple[str, .
     """The validators, observers and clients among ``nodes`` that have a standby site."""
     servers = {node.id: node.second_site for node in ledger_nodes(scenario)}
     parties = party_standbys(scenario)
-    # A client has its party's id, with ".desk" if a server has that id too.
-    return tuple(it for it in nodes if servers.get(it, parties.get(it.removesuffix(".desk"))))
+    return tuple(it for it in nodes if servers.get(it, parties.get(party_of(it))))
 
 
 def stated_standbys(scenario: Scenario) -> Iterator[tuple[str, Validator | PartySpec, Standby]]:

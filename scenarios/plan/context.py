@@ -10,6 +10,7 @@ import msgspec
 from consensus.protocol import is_external
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import ValidatorUpdate
+from scenarios.client_ids import party_of
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import CommitteeChange, MembershipFault, RevokeLicence
 from scenarios.keys import Keys
@@ -38,7 +39,7 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
         scenario.calendar.day,
         index,
         workloads=workloads,
-        attackers=frozenset(name.removesuffix(".desk") for name in nodes),
+        attackers=frozenset(party_of(name) for name in nodes),
         hours=hours_of(valid),
         real_weeks=real_weeks_of(valid),
         meanings=scenario.meanings,

@@ -13,6 +13,7 @@ from typing import Final
 
 from consensus.types import Committee, NodeId, quorum_size
 from nodes.ledger.transactions import Transaction, ValidatorUpdate
+from scenarios.client_ids import party_of
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import ProactiveRecovery
 from scenarios.keys import Keys
@@ -81,7 +82,7 @@ def council_secretary(scenario: Scenario, plan: Iterable[Submission]) -> str:
     for fault in scenario.faults:
         if isinstance(fault, ClientFault):
             for name in fault.selectors():
-                idle.pop(name.removesuffix(".desk"), None)
+                idle.pop(party_of(name), None)
     for submission in plan:
         idle.pop(submission.party, None)
         if not idle:

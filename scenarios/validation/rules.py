@@ -18,6 +18,7 @@ from consensus.protocol import is_withheld
 from consensus.types import Bound, max_faulty
 from nodes.ledger.genesis import Genesis
 from scenarios.calendar.opening_hours import OpeningHours
+from scenarios.client_ids import client_id
 from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unknown
 from scenarios.faults import Fault
 from scenarios.faults.membership import ProactiveRecovery
@@ -379,7 +380,7 @@ def _fault_nodes(scenario: Scenario) -> Iterator[ScenarioError]:
     nodes = (*ledger_nodes(scenario), *light_observers(scenario))
     names = [*(node.id for node in nodes), *client_parties(scenario)]
     late = newcomers(scenario)
-    names += (*late.parties, *late.nodes, *(f"{id_}.desk" for id_ in late.nodes))
+    names += (*late.parties, *late.nodes, *(client_id(id_, late.nodes) for id_ in late.nodes))
     for path, selector in fault_selectors(scenario):
         if not selector.startswith((OWNER, ALL_VALIDATORS)):
             if problem := _selector_problem(selector, scenario, names):

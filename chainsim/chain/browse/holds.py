@@ -10,6 +10,7 @@ from chainsim.chain.browse import traced
 from chainsim.chain.browse.source import Source
 from chainsim.chain.lookup import RequestRow
 from chainsim.trace.records import Awaited, Deferred, Offered
+from scenarios.client_ids import party_of
 
 _TRACED: Final = rb'"record":"(?:offered|awaited|deferred)"'
 
@@ -22,7 +23,7 @@ def holds(source: Source, until_us: int) -> dict[RequestRow, str]:
     phrases = {}
     for record in traced.records(source.trace, _TRACED, [(0, until_us)]):
         if isinstance(record, Awaited | Deferred):
-            absent[record.step] = record.node.removesuffix(".desk")
+            absent[record.step] = party_of(record.node)
         elif isinstance(record, Offered) and record.step is not UNSET:
             if not (request := requests.get((record.node, record.ticket))):
                 continue

@@ -15,6 +15,7 @@ import msgspec
 from chainsim.chain.lookup import RequestRow
 from chainsim.trace.records import AnyRecord, Record, Submitted
 from chainsim.trace.records import Final as FinalRecord
+from scenarios.client_ids import party_of
 
 _CHUNK_BYTES: Final = 1 << 18
 _TIME: Final = re.compile(rb'"at_us":(-?\d+)')
@@ -47,7 +48,7 @@ def requests(path: Path) -> list[RequestRow]:
     sent: dict[tuple[str, int], RequestRow] = {}
     for record in records(path, rb'"record":"(?:submitted|final)"'):
         if isinstance(record, Submitted):
-            party, digest = record.node.removesuffix(".desk"), record.digest.hex()
+            party, digest = party_of(record.node), record.digest.hex()
             row = RequestRow(record.node, party, record.number, digest, record.at_us)
             sent.setdefault((record.node, record.number), row)
         elif isinstance(record, FinalRecord) and (key := (record.node, record.number)) in sent:

@@ -20,6 +20,7 @@ from msgspec.structs import replace
 from consensus.types import max_byzantine, max_faulty, quorum_size
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.transactions import LicenceSet, ValidatorUpdate
+from scenarios.client_ids import client_id
 from scenarios.faults import Fault
 from scenarios.faults.base import LineFault, NodeFault
 from scenarios.faults.clock import CLOCK_FAULTS
@@ -100,7 +101,7 @@ class Usage:
         if isinstance(fault, Partition):  # an operator's client stays with its validator
             minority = self._unavailable(fault)
             hosts = self._voters if minority & self.unresolved else minority
-            hit |= {f"{node}.desk" for node in hosts}
+            hit |= {client_id(node, hosts) for node in hosts}
         return any(name.startswith("city:") for name in hit) or not hit.isdisjoint(clients)
 
     def _worst_sets(self, bad: set[str]) -> Iterator[tuple[int, int]]:
@@ -208,7 +209,7 @@ class Budget:
             if own.quorum_margin < 0:
                 self.earliest_us = self._decided_us()
         clients = client_parties(base) if base.faults else {}
-        operators = [f"{node.id}.desk" for node in ledger_nodes(base)]
+        operators = [client_id(node.id, [node.id]) for node in ledger_nodes(base)]
         self._loses_client = any(own.strands(fault, clients) for fault in base.faults)
         self._excluded: set[str] = set()
         """Fault kinds that conflict with the base's own faults."""

@@ -41,7 +41,8 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, NodeChanged, Record, Signed, Submitted
 from consensus.types import NodeId
 from nodes.block import Block
-from scenarios.schema import Scenario, client_id
+from scenarios.client_ids import client_id
+from scenarios.schema import Scenario
 from scenarios.units import CLOCK_DAY_US
 
 ORDERED: Final = ("validity", "chain-integrity", "true-votes", "durability", "client-history")

@@ -22,6 +22,7 @@ from chainsim.results.money.table import SettlementTable
 from chainsim.results.service.periods import Service
 from chainsim.support.text.moments import Clock
 from nodes.ledger.transactions import Money
+from scenarios.client_ids import party_of
 from scenarios.plan.order import body_of
 from scenarios.workload import Submission
 
@@ -47,7 +48,7 @@ def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
     }
     for row in requests.rows:
         plan, (held_us, *later_us) = row.plan, parts[row.client, row.ticket]
-        party = plan.party if plan else row.client.removesuffix(".desk")
+        party = plan.party if plan else party_of(row.client)
         ticket = None if row.offered_us is None else row.ticket
         close_us = outcome = settled_us = None
         if (batch := payments.get((row.client, row.ticket))) and (

@@ -23,7 +23,7 @@ from chainsim.results.story.business import extended_sales, reversals, rulings, 
 from chainsim.results.story.divergences import disputed_checkpoints, divergence_clauses
 from chainsim.results.story.faults import fault_clauses, moment, unreliable_links
 from chainsim.results.story.membership_votes import vote_clauses
-from chainsim.results.story.names import Names, party_names, party_of
+from chainsim.results.story.names import Names, party_names
 from chainsim.results.story.network import aftermath, defences
 from chainsim.results.story.parties import PartyTable, party_tables
 from chainsim.results.story.permissions import permissions
@@ -46,6 +46,7 @@ from chainsim.results.summary_parts.highlight_values import (
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.prose import first_few
 from consensus.types import Quorum
+from scenarios.client_ids import party_of
 from scenarios.schema import Scenario
 from scenarios.units import MINUTE_US
 

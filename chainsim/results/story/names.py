@@ -15,6 +15,7 @@ from chainsim.results.money.summary.orders import AuthorityOrder
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.support.text.parties import labelled
 from chainsim.support.text.prose import first_few, listed
+from scenarios.client_ids import party_of
 from scenarios.faults import traits_of
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import distinct_names
@@ -27,11 +28,6 @@ ROLES: Final = {
     "registrar": "the securities registrar",
 }
 """Phrases for roles that only one institution has; the others are called by name."""
-
-
-def party_of(node: str) -> str:
-    """The institution that a validator, or its own client, belongs to."""
-    return node.removesuffix(".desk")
 
 
 def own_system(name: str) -> str:

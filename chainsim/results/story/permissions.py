@@ -9,7 +9,7 @@ from typing import Final
 
 from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.story.faults import moment
-from chainsim.results.story.names import Names, party_of
+from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import (
     Highlights,
@@ -19,6 +19,7 @@ from chainsim.results.summary_parts.highlight_values import (
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural
 from nodes.ledger.values.codes import OK
+from scenarios.client_ids import party_of
 
 MAX_SENTENCES: Final = 8
 """Further changes of licences, or of validators, are only counted."""

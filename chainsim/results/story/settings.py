@@ -5,12 +5,13 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
-from chainsim.results.story.names import city_name, own_system, party_of, unique_roles
+from chainsim.results.story.names import city_name, own_system, unique_roles
 from chainsim.support.text.amounts import Units
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import spoken
+from scenarios.client_ids import party_of
 from scenarios.market.party_names import distinct_names
 from scenarios.market.raw_genesis import Raw, RawGenesis, named_tables
 from scenarios.syntax.minor_units import token_decimals

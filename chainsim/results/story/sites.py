@@ -9,13 +9,14 @@ from chainsim.results.judging.verdict import business_wait
 from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.service.periods import OUTAGE_STATES, ClientDowntime, Outage, spans_of
 from chainsim.results.story.faults import moment
-from chainsim.results.story.names import Names, city_name, own_system, party_of
+from chainsim.results.story.names import Names, city_name, own_system
 from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Move, Unserved
 from chainsim.support.text.prose import MAX_NAMED, first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.trace.entry_access import ObstacleKind
+from scenarios.client_ids import party_of
 from scenarios.faults import NodeFault
 from scenarios.schema import Scenario
 

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
+from scenarios.client_ids import party_of
 from scenarios.short_lists import listed
 
 MIN_RANGE: Final = 3
@@ -18,7 +19,7 @@ _NUMBERED: Final = re.compile(r"(.*?)([0-9]+)")
 def shown_node(node: str) -> str:
     """A node's name in messages: ``bsp's client`` for ``bsp.desk``, the client of a party that is
     also a validator. Any other id is a name from the scenario, and stays as it is."""
-    party = node.removesuffix(".desk")
+    party = party_of(node)
     return node if party == node else f"{party}'s client"
 
 

@@ -10,7 +10,6 @@ from chainsim.dashboard.model.market.reader import Market
 from chainsim.dashboard.model.market.standing import State
 from chainsim.results.money.summary import row_wording, wording
 from chainsim.results.money.summary.subjects import summarise
-from chainsim.results.story.names import party_of
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
@@ -18,6 +17,7 @@ from chainsim.support.text.refusals import REFUSALS
 from chainsim.support.text.scales import spoken
 from chainsim.support.text.transactions import transaction_line
 from nodes.ledger.values.codes import OK
+from scenarios.client_ids import party_of
 from scenarios.plan.order import body_of
 from scenarios.verbs.spec import NEEDLESS
 

@@ -18,6 +18,7 @@ from chainsim.explore.generate.model import BYZANTINE, FaultModel, is_slow, poss
 from consensus.messages import BalanceProof, Headers, Message, ReceiptProof, Reply, StateProof
 from nodes.byzantine.forging.malformed import SHAPE
 from nodes.byzantine.forging.one_change import changes_of
+from scenarios.client_ids import client_id
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.base import SENT
 from scenarios.faults.byzantine import ByzantineFault
@@ -61,7 +62,7 @@ _EVENTS: Final = {
 
 def node_kinds_hit(scenario: Scenario) -> tuple[str, ...]:
     """Name the kinds of node that the scenario's faults select, such as ``fault-on:client``."""
-    operators = (f"{node.id}.desk" for node in ledger_nodes(scenario))
+    operators = (client_id(node.id, [node.id]) for node in ledger_nodes(scenario))
     kinds = dict.fromkeys((*client_parties(scenario), *operators), "client")
     kinds |= {it.id: "light-observer" if it.light else "observer" for it in scenario.observers}
     hit = {kinds.get(it, "validator") for fault in scenario.faults for it in fault.selectors()}

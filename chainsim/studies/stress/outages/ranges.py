@@ -14,6 +14,7 @@ from typing import Final
 from chainsim.studies.planning.variation import require_small_grid
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.moments import clock_of, parse_time
+from scenarios.client_ids import client_id
 from scenarios.errors import did_you_mean
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.clients import active_parties
@@ -21,7 +22,7 @@ from scenarios.plan.newcomers import governance_verbs, newcomers
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.plan.owners import OWNER, owners
 from scenarios.plan.submissions import plan_of
-from scenarios.schema import Scenario, client_id
+from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.toml_writer import inline
 from scenarios.units import UnitError, parse_duration, show_duration

@@ -10,6 +10,7 @@ from chainsim.results.story.names import city_name
 from chainsim.studies.stress.outages.planned import CITY
 from chainsim.studies.stress.outages.ranges import EVERY, TARGETS
 from chainsim.support.exit_codes import Refused
+from scenarios.client_ids import client_id
 from scenarios.errors import did_you_mean
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import distinct_names
@@ -20,7 +21,7 @@ from scenarios.plan.clients import active_parties
 from scenarios.plan.newcomers import newcomers
 from scenarios.plan.owners import ALL_VALIDATORS
 from scenarios.plan.submissions import plan_of
-from scenarios.schema import Scenario, client_id, ledger_nodes, light_observers
+from scenarios.schema import Scenario, ledger_nodes, light_observers
 from scenarios.units import UnitError
 from scenarios.validation.placement import occupied_cities
 
