@@ -2,6 +2,7 @@
 
 - Every verb follows the onboarding and the licensing of the parties that it needs.
 - The changes of one licence keep their order.
+- A ``revoke`` follows its firm's admission if either is strict, until the new node is absent.
 - ``admit`` and ``expel`` keep their order, because each decides whether the next leaves a quorum.
   But an expulsion that leaves enough validators passes an admission that an authority holds up.
 
@@ -73,7 +74,9 @@ class GovernanceOrder:
             if may_pass and other.verb.parties != run.verb.parties and _awaits_authority(other):
                 continue
             if other.taking_effect:
-                yield other.taking_effect
+                # A firm must not put off its revocation by keeping its new node away.
+                if not (run.verb.spec.revoke and other.taking_effect.absent):
+                    yield other.taking_effect
             elif not other.failure and other.unfinished:
                 yield other.steps[-1]
 
@@ -91,6 +94,8 @@ def _follows(verb: PlannedVerb, earlier: PlannedVerb) -> bool:
     spec = earlier.spec
     if spec.expel or not _may_wait_for(verb, earlier):
         return False
+    if spec.admit and verb.spec.revoke:  # It would take away the seat that is being granted.
+        return bool(verb.wait or earlier.wait)
     if spec.admit:  # Only with a second transaction does it register its party.
         return earlier.length > 1 and not (verb.spec.admit or verb.spec.expel)
     if spec.onboard:
