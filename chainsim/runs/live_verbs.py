@@ -160,7 +160,7 @@ class LiveVerbs:
             receipts = [self._receipt(step) for step in run.steps]
             receipts += [None] * (run.verb.length - len(receipts))
             clean_up = list(filter(None, map(self._receipt, run.clean_up)))
-            outcome = judge(receipts, clean_up, run.stop, run.skipped)
+            outcome = judge(receipts, clean_up, run.stop, run.skipped, run.verb.purchase)
             sent.outcome = with_seat(outcome, run.verb.spec, run.seat)
         if sent.on_done and sent.outcome:
             sent.on_done(sent.outcome)

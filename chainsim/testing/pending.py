@@ -11,8 +11,9 @@ from chainsim.processes.deployed import outcomes
 from chainsim.processes.deployed.intents import Intent, Result, is_conflict
 from chainsim.results.transactions.request_log import Ticket
 from chainsim.runs.live_verbs import SentVerb
+from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.receipts import Refusals
-from chainsim.support.text.verbs import remark, stop_reason
+from chainsim.support.text.verbs import remark, shortfall, stop_reason
 from chainsim.testing.stepper import Stepper
 from chainsim.trace import records
 from nodes.ledger.store.kinds import REFERENCE
@@ -176,7 +177,9 @@ def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
     else:
         result = _result(stepper, intent, step.answer or _from_block(intent, step.receipt))
         if result.ok and not outcome.ok:
-            result = replace(result, code=outcome.code or None, detail="nothing was delivered")
+            units = scenario_units(stepper.simulation.scenario)
+            detail = shortfall(outcome, run.verb, units) or "nothing was delivered"
+            result = replace(result, code=outcome.code or None, detail=detail)
         else:
             result = readable(stepper, result, step.plan)
     return replace(

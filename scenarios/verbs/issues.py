@@ -222,6 +222,7 @@ class Issues:
             amount=face,
             price_e4=self._quote_e4(verb, series, by_rate=False),
             settlement_date=date,
+            exchanges=self._distributors(account),
             direct=rules.direct_offers or UNSET,
         )
         order = tx.Subscribe(
@@ -241,6 +242,15 @@ class Issues:
             Part(agent, tx.OfferClose(offer=id_), undo=undo),
             Part(agent, settlement, at_us=settles_us),
         ]
+
+    def _distributors(self, account: Account) -> tuple[str, ...]:
+        """The firms to which the offer for an account is restricted. If the ledger takes no orders
+        through its firm, the offer names none, so that the order's refusal gives the reason."""
+        roles = (
+            ("vasp", "dealer") if self._surroundings.genesis.rules.banks_subscribe else ("vasp",)
+        )
+        keepers = self._names.keepers(account)
+        return tuple(firm for firm in keepers if self._names.roles.get(firm) in roles)
 
     def _next_day(self, account: Account, at_us: int) -> tuple[int, datetime.date]:
         """When an offer settles under rules that have no direct offers."""

@@ -50,7 +50,8 @@ class Names:
         """For each party outside genesis, the planned time of its first registration."""
         self.keyless: Final[set[str]] = set()
         """The parties that were registered with a key that the run doesn't have."""
-        self._new_accounts: Final[set[str]] = set()
+        self._new_accounts: Final[dict[str, list[str]]] = {}
+        """For each account outside genesis, the parties that are planned to open it."""
 
     def is_taken(self, name: str) -> bool:
         return name in self.roles or name in self._accounts or name in self.series
@@ -69,13 +70,21 @@ class Names:
     def add_account(self, id_: str, owner: str, opened_by: str) -> None:
         """Learn of an account that is opened during the run. Only a party's first account goes by
         the party's name, so that a new one never diverts its payments."""
+        if id_ in self._new_accounts:
+            self._new_accounts[id_].append(opened_by)
         if id_ in self._accounts or id_ in self.roles or owner not in self.roles:
             return
         custodian = "" if opened_by == owner else opened_by
         self._accounts[id_] = Account(id=id_, owner=owner, custodian=custodian)
-        self._new_accounts.add(id_)
+        self._new_accounts[id_] = [opened_by]
         if not self._owned[owner]:
             self._owned[owner].append(id_)
+
+    def keepers(self, account: Account) -> tuple[str, ...]:
+        """An account's custodian, or else its owner. There are several if several parties try to
+        open the account, since the plan can't know which one succeeds."""
+        openers = self._new_accounts.get(account.id, [account.custodian or account.owner])
+        return tuple(dict.fromkeys(openers))
 
     def may_lack_account(self, party: str) -> bool:
         """Whether a party has no account, or only an ``ID/cash`` whose opening may have failed."""

@@ -12,9 +12,9 @@ from msgspec.structs import replace
 from nodes.ledger.issuance.offer_settlement import lapse_codes
 from nodes.ledger.outcomes.deals import ENDINGS, step_of, types_of
 from nodes.ledger.request_checks.references import first_result
-from nodes.ledger.values.codes import E_DEADLINE, E_DUP, E_PAUSED, E_STATE, OK
+from nodes.ledger.values.codes import E_AMOUNT, E_DEADLINE, E_DUP, E_PAUSED, E_STATE, OK
 from nodes.ledger.values.receipts import Receipt
-from scenarios.verbs.spec import Seat, Verb
+from scenarios.verbs.spec import Purchase, Seat, Verb
 
 MAY_LAPSE: Final = types_of("auction", "offer", effect="settles")
 """The transactions that are accepted even if they deliver nothing."""
@@ -63,6 +63,8 @@ class VerbOutcome(msgspec.Struct, frozen=True):
     """Whether the remainder is cleaned up once the ledger's pause ends."""
     seat: Seat | None = None
     """What ``admit``, ``expel`` or ``revoke`` did to the seat; None until that is in force."""
+    delivered: int | None = None
+    """The minor units that the buyer got, if other orders took a share of an issue."""
 
     @property
     def ok(self) -> bool:
@@ -81,16 +83,18 @@ def judge(
     clean_up: Sequence[Receipt] = (),
     stop: Stop | None = None,
     skipped: Sequence[int] = (),
+    purchase: Purchase | None = None,
 ) -> VerbOutcome:
     """The outcome of a verb, given the receipt, or None, of each of its transactions in order, and
     the receipts of its clean-up. The first transaction that has not succeeded decides it.
-    ``skipped`` are the positions of the transactions that were needless."""
+    ``skipped`` are the positions of the transactions that were needless. An issue of debt
+    succeeds only if it has delivered its whole ``purchase``."""
     position, code = len(receipts) - 1, OK
     for index, receipt in enumerate(receipts):
         if index in skipped:
             continue
         position = index
-        if (code := _code(receipt)) != OK:
+        if (code := _code(receipt, purchase)) != OK:
             break
     last = receipts[-1]
     if last and last.code == E_DUP and (first := first_result(last.detail)):
@@ -101,7 +105,11 @@ def judge(
     is_paused = bool(remainder and clean_up and clean_up[-1].code == E_PAUSED)
     if stop:  # The transaction that was given up may still have got a result afterwards.
         return VerbOutcome(stop.code, stop.position, None, remainder, is_paused)
-    return VerbOutcome(code, position, receipts[position], remainder, is_paused)
+    decisive = receipts[position]
+    outcome = VerbOutcome(code, position, decisive, remainder, is_paused)
+    if code == E_AMOUNT and purchase and decisive and decisive.code == OK:
+        return replace(outcome, delivered=_delivered(decisive, purchase))
+    return outcome
 
 
 def with_seat(outcome: VerbOutcome, verb: Verb, seat: Seat | None) -> VerbOutcome:
@@ -128,14 +136,24 @@ def shows_trade_ended(type_: str, code: str) -> bool:
     return step.kind == "trade" and step.effect != "opens" and code in (E_DEADLINE, E_STATE)
 
 
-def _code(receipt: Receipt | None) -> str:
+def _code(receipt: Receipt | None, purchase: Purchase | None) -> str:
     if receipt is None:
         return ""
-    if receipt.code != OK or receipt.type not in MAY_LAPSE or receipt.minted:
+    if receipt.code != OK or receipt.type not in MAY_LAPSE or purchase is None:
         return OK if is_harmless(receipt.type, receipt.code) else receipt.code
-    lapsed = [code for name, code in receipt.data if name.startswith("bid.")]
-    lapsed += lapse_codes(receipt.data).values()
-    return lapsed[0] if lapsed else ""
+    if _delivered(receipt, purchase) == purchase.amount:
+        return OK
+    if lapsed := lapse_codes(receipt.data).get(purchase.cash_account):
+        return lapsed
+    if receipt.minted:  # The buyer's firm has sent other orders, so all were scaled down.
+        return E_AMOUNT
+    return next((code for name, code in receipt.data if name.startswith("bid.")), "")
+
+
+def _delivered(settlement: Receipt, purchase: Purchase) -> int:
+    holding = purchase.securities_account, purchase.series
+    postings = settlement.postings
+    return sum(posting.delta for posting in postings if (posting.account, posting.asset) == holding)
 
 
 def _remainder(receipts: Sequence[Receipt]) -> Remainder | None:

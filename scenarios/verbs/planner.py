@@ -28,7 +28,7 @@ from scenarios.verbs.issues import Issues
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import Part
 from scenarios.verbs.register import REGISTERED_TYPES, PlannedChange
-from scenarios.verbs.spec import GOVERNANCE, PlannedVerb, Verb, VerbError
+from scenarios.verbs.spec import GOVERNANCE, PlannedVerb, Purchase, Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
 
 _PREPARATIONS: Final = (tx.VaultAttest, tx.PriceFixing)
@@ -126,6 +126,7 @@ class Planner:
             binding=_binding(untimed),
             parties=self._parties(verb),
             commodity=self._commodity(untimed),
+            purchase=self._purchase(verb, untimed),
         )
         timed = self._timed(planned, untimed, at_us)
         if self.names.joins_us:
@@ -210,6 +211,15 @@ class Planner:
     def _commodity(self, expanded: list[Part]) -> str:
         body = expanded[-1].body
         return self.names.series[body.series].metal if isinstance(body, tx.CommodityMint) else ""
+
+    def _purchase(self, verb: Verb, expanded: list[Part]) -> Purchase | None:
+        for part in expanded:
+            if isinstance(order := part.body, tx.Bid | tx.Subscribe):
+                face = self.names.money(verb.subject, "issue")
+                return Purchase(
+                    face.asset, face.amount, order.cash_account, order.securities_account
+                )
+        return None
 
     def _timed(self, planned: PlannedVerb, untimed: list[Part], at_us: int) -> list[Part]:
         is_ordered = planned.wait is not False

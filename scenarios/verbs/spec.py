@@ -183,6 +183,15 @@ class Need(NamedTuple):
     amount: int
 
 
+class Purchase(NamedTuple):
+    """The debt that an ``issue`` must deliver, in minor units, and the buyer's two accounts."""
+
+    series: str
+    amount: int
+    cash_account: str
+    securities_account: str
+
+
 class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):
     """Links the transactions of one verb, and tells their executor what it must know."""
 
@@ -203,6 +212,8 @@ class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):
     """The parties outside genesis that it needs, and doesn't register itself."""
     commodity: str = ""
     """The commodity that it issues, if any."""
+    purchase: Purchase | None = None
+    """The debt that it issues, if any."""
     first: PlannedVerb | None = None
     """The earlier verb that has its reference. If there is one, this verb sends nothing."""
     is_conflict: bool = False

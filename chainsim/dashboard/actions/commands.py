@@ -18,7 +18,7 @@ from chainsim.runs.live_verbs import SentVerb
 from chainsim.runs.recording import ended
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.transactions import refusal_line
-from chainsim.support.text.verbs import remark, stop_reason, unfinished_change, with_unit
+from chainsim.support.text.verbs import remark, shortfall, stop_reason, unfinished_change, with_unit
 from nodes.byzantine import BEHAVIOURS
 from nodes.ledger.transactions import decode
 from nodes.ledger.values.codes import E_DUP
@@ -181,6 +181,8 @@ def _ending(run: LiveRun, sent: SentVerb, outcome: VerbOutcome) -> str:
         return f"✓ ordered in {block}"
     if outcome.ok:
         return f"✓ final in {block}"
+    if short := shortfall(outcome, sent.original.verb, run.model.subjects.units):
+        return f"✗ {short} ({outcome.code}); settled in {block}"
     transaction = decode(step.operation)
     body = transaction.body if transaction else None
     reason = refusal_line(outcome.code, outcome.detail, body, run.model.subjects)

@@ -16,7 +16,8 @@ from chainsim.results.transactions.requests import Requests
 from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.refusals import limit_in, refusal
-from chainsim.support.text.verbs import remark, stop_reason, unfinished_change, with_unit
+from chainsim.support.text.verbs import remark, shortfall, stop_reason, unfinished_change, with_unit
+from nodes.ledger.conventions.currencies import Units
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Receipt
 from scenarios.schema import Scenario, is_cut
@@ -53,7 +54,7 @@ class _Verbs:
             if row.step is not None and row.step in self._stops:
                 stop = Stop(position, self._stops[row.step])
         skipped = [position for position, row in enumerate(rows) if row.reason == NEEDLESS]
-        outcome = judge([receipt_of(row) for row in rows], clean_up, stop, skipped)
+        outcome = judge([receipt_of(row) for row in rows], clean_up, stop, skipped, verb.purchase)
         last = rows[-1].step
         return with_seat(outcome, verb.spec, None if last is None else self._seats.get(last))
 
@@ -72,7 +73,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         if wanted == ANY_CODE:
             wanted = OK if outcome.ok else IGNORED
         step = _plans(verbs.steps[judged])[outcome.position]
-        code, why = _result(outcome, judged, step, details)
+        code, why = _result(outcome, judged, step, details, units)
         # Another branch may have executed a step that the measured one lacks.
         got = f"{code} {scope(facts.fork)}" if facts.fork and not outcome.code else code
         got += f" ({why})" if why else ""
@@ -107,7 +108,7 @@ def _plans(rows: Sequence[RequestRow]) -> list[Submission]:
 
 
 def _result(
-    outcome: VerbOutcome, verb: PlannedVerb, step: Submission, details: Refusals
+    outcome: VerbOutcome, verb: PlannedVerb, step: Submission, details: Refusals, units: Units
 ) -> tuple[str, str]:
     """The code of an outcome, and the reason of a failure and what it has left."""
     code, reason = outcome.code, ""
@@ -124,6 +125,8 @@ def _result(
         code, reason = "no result", unfinished_change(verb)
     elif not code:
         code = "no delivery"
+    elif outcome.delivered is not None:
+        reason = shortfall(outcome, verb, units)
     elif outcome.receipt.code == OK:
         reason = f"nothing was delivered, because {refusal(code)}"
     else:

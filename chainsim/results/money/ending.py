@@ -31,6 +31,7 @@ Excuse = Literal[
     "not-allotted",
     "missed-auction",
     "replaced",
+    "excluded",
     "not-due",
     "only-without-faults",
 ]
@@ -54,6 +55,7 @@ _PHRASES: Final[dict[Failure | Excuse, str]] = {
     "not-allotted": "not allotted",
     "missed-auction": "planned to win, but missed the auction",
     "replaced": "replaced by other orders",
+    "excluded": "not allowed in the offer",
     "not-due": "not due before the run ended",
     "only-without-faults": "owed only without the faults",
 }

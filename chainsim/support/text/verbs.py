@@ -60,6 +60,16 @@ def stop_reason(outcome: VerbOutcome, verb: PlannedVerb, step: Submission) -> st
     return f"the {step.type} of {step.party} had not succeeded after 24 hours"
 
 
+def shortfall(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:
+    """What arrived of an issue that other orders have scaled down; empty for any other outcome."""
+    if outcome.delivered is None or verb.purchase is None:
+        return ""
+    arrived = "nothing"
+    if outcome.delivered:
+        arrived = f"only {units.text(outcome.delivered, verb.purchase.series)}"
+    return f"{arrived} arrived, because other orders through the buyer's firm shared the offer"
+
+
 def unfinished_change(verb: PlannedVerb) -> str:
     """What a verb still lacks although the ledger has accepted its change of seats."""
     if verb.spec.admit:

@@ -26,6 +26,7 @@ from chainsim.results.money.rows.intentions import Intentions, refusal_of
 from chainsim.results.money.rows.offers import filled
 from chainsim.results.transactions.request_log import RequestRow
 from nodes.ledger import transactions as tx
+from nodes.ledger.values import codes
 from nodes.ledger.values.records import Series
 from scenarios.plan.order import body_of
 
@@ -34,6 +35,11 @@ Order = tx.Subscribe | tx.Tender
 _OPERATORS_STEPS: Final = frozenset(
     {"SERIES_DEFINE", "AUCTION_OPEN", "AUCTION_CLOSE", "AUCTION_ALLOT", "OFFER_OPEN", "OFFER_CLOSE"}
 )
+_EXCLUSIONS: Final = (
+    codes.E_ROLE, codes.E_CUSTODY, codes.E_LICENCE, codes.E_UNVERIFIED, codes.E_COUNTRY,
+    codes.E_TOPIC, codes.E_MAXBAL, codes.E_TERMS, codes.E_DENOM,
+)  # fmt: skip
+"""The refusals of an order that the offer would not have taken at any time."""
 
 
 class Sales:
@@ -198,7 +204,9 @@ class Sales:
             elif unsold := _scaled(face, max(0, size - demand[id_]), left_out[id_]):
                 yield self._order(step, order, unsold, ending)
             else:
-                yield self._order(step, order, face, Ending("replaced", step.code))
+                is_excluded = step.code in _EXCLUSIONS
+                excuse = Ending("excluded" if is_excluded else "replaced", step.code)
+                yield self._order(step, order, face, excuse)
 
     def _ending(self, step: RequestRow, order: Order, is_allotted: bool) -> Ending | None:
         """Why an order that has no allotment will never get one; None if it still may."""
