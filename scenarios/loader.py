@@ -43,7 +43,7 @@ from scenarios.market.genesis_merge import merged
 from scenarios.market.implied import with_implied
 from scenarios.market.market_warnings import market_warnings
 from scenarios.market.party_names import matches_note
-from scenarios.market.raw_genesis import Raw, RawGenesis
+from scenarios.market.raw_genesis import Raw, RawGenesis, tables
 from scenarios.meanings import Meanings
 from scenarios.misleading import Origin, judge_amounts, price_warnings
 from scenarios.notation import Notation, rewrite_early, written
@@ -335,6 +335,9 @@ def _is_saved_run(parsed: Source, scenario: Scenario) -> bool:
         return True
     # A user's file can begin like a brief one, but it won't state its market as chainsim does.
     own, brief = tomllib.loads(parsed.text), tomllib.loads(brief_toml(scenario))
+    for workload in (*tables(own, "workload"), *tables(brief, "workload")):
+        for step in tables(workload, "steps"):
+            step.pop("origin", None)  # Loading adds it.
     return all(own.get(key) == brief.get(key) for key in ("calendar", "genesis", "workload"))
 
 
