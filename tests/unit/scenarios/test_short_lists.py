@@ -1,0 +1,11 @@
+"""The shortening of lists of names."""
+
+from scenarios.short_lists import capped, listed
+
+
+def test_a_list_is_cut_only_above_its_limit():
+    assert capped("abc", 3) == ["a", "b", "c"]
+    assert capped("abc", 2) == ["a", "b", "and 1 more"]
+    assert listed("abc", 3) == "a, b, c"
+    assert listed(range(1002), 2) == "0, 1 and 1,000 more"
+    assert listed("abc", 2, " …") == "a, b …"
