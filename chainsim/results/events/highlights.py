@@ -130,7 +130,8 @@ def _attack_waits(result: RunResult) -> AttackWaits | None:
     if tables.baseline is not None:
         # Faults can add steps to the plan, so a request is recognised by its client and time.
         planned, others = {(row.client, row.due_us) for row in rows}, tables.baseline.requests
-        usual_us = [others.wait_us(it) for it in others.rows if (it.client, it.due_us) in planned]
+        same = (row for row in others.rows if (row.client, row.due_us) in planned)
+        usual_us = list(map(others.own_wait_us, same))
     are_over = not any(row.open for row in rows)
     return AttackWaits(wait_of(during_us), are_over, wait_of(usual_us) if usual_us else None)
 

@@ -90,6 +90,8 @@ class RequestRow(msgspec.Struct, gc=False):
     """The receipt of the agreed chain that is the request's result."""
     chain_code: str = ""
     """The code of that receipt. After a fork, the client may have got another one."""
+    turn_us: int = 0
+    """For a verb without ``at``: when the verbs above it let it begin; see ``sequence``."""
 
     @property
     def open(self) -> bool:
@@ -127,6 +129,7 @@ class RequestLog:
         self.held: Final[dict[int, Held]] = {}
         """The steps that are due and that their clients haven't got yet, by position."""
         self.seats: Final[dict[int, Seat]] = {}
+        self.seated_us: Final[dict[int | None, int]] = {}
         self.dropped: Final[dict[int, Dropped]] = {}
         """The steps of the verbs that have ended without them, by position."""
         self.deferred: Final[dict[int, NodeId]] = {}
@@ -211,6 +214,7 @@ class RequestLog:
     def _on_seat(self, record: SeatDecided) -> None:
         if record.step is not msgspec.UNSET:
             self.seats[record.step] = record.seat
+            self.seated_us[record.step] = record.at_us
 
     def _on_dropped(self, record: Dropped) -> None:
         if record.step is not msgspec.UNSET:

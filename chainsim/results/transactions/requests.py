@@ -1,7 +1,8 @@
 """The table of requests: a row for each planned transaction, with its waiting time by cause.
 
 A wait runs from the planned time, so that a step that is sent late can't hide its delay
-(coordinated omission), and to the end of the run if there is no result.
+(coordinated omission), and to the end of the run if there is no result. The figures leave out
+the time before the turn of a verb without ``at`` (``sequence``).
 """
 
 from __future__ import annotations
@@ -26,6 +27,7 @@ from chainsim.results.transactions.request_log import (
     Ticket,
     waited_for,
 )
+from chainsim.results.transactions.sequence import set_turns
 from consensus.lazy import lazy
 from consensus.types import Digest, NodeId
 from nodes.ledger.values.receipts import Receipt
@@ -74,6 +76,8 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """Like ``deferred``, but also with the steps that the plan did not skip."""
     stops: Mapping[int, str] = {}
     """The steps at which verbs ended without a refusal by the ledger, each with the code."""
+    stopped_us: Mapping[int | None, int] = {}
+    """When each of those verbs ended."""
     seats: Mapping[int, Seat] = {}
     """By last step: what each verb that has taken effect did to its subject's seat."""
     probes: frozenset[Digest] = frozenset()
@@ -94,20 +98,28 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         ended_us = row.refused_us if row.final_us is None else row.final_us
         return (self.end_us if ended_us is None else ended_us) - row.due_us
 
+    def own_wait_us(self, row: RequestRow) -> int:
+        """A request's wait without the time before its turn in a list of verbs."""
+        return max(0, self.wait_us(row) - max(0, row.turn_us - row.due_us))
+
     def client_down_us(self, row: RequestRow) -> int:
         """The part of a request's wait in which its client was down or paused."""
         return self._during(self.downtime.get(row.client), row)
 
     def uncounted_us(self, row: RequestRow) -> int:
         """The part of a request's wait in which the network served, but a user's machine was down:
-        its own client, or one that it was held for. Time in which that was also cut off counts."""
+        its own client, or one that it was held for. Time in which that was also cut off counts.
+        The time before the request's turn is uncounted too."""
         down = self._machines.of(row) if self.downtime else ()
         if self.downtime and row.plan and row.plan.ordering == "day-end":
             # A repayment of credit is held for all absent parties, not for one step of theirs.
             held = Spans.merged([(row.due_us, row.offered_us or self.end_us)])
             for spans in self._only_down.values():
                 down = Spans.merged((*down, *(held & spans)))
-        return sum(self._serving.within(*span) for span in down)
+        before_turn_us = self.wait_us(row) - self.own_wait_us(row)
+        if before_turn_us and down:
+            down = Spans.merged(down).between(row.turn_us, NEVER_US)
+        return before_turn_us + sum(self._serving.within(*span) for span in down)
 
     def outage_us(self, row: RequestRow) -> int:
         """The part of a request's wait in which the network gave no service."""
@@ -147,14 +159,14 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """The sorted times to finality of the final requests."""
         final = (row for row in self.rows if row.final_us is not None)
         if not self.downtime:
-            return sorted(map(self.wait_us, final))
+            return sorted(map(self.own_wait_us, final))
         return sorted(self.wait_us(row) - self.uncounted_us(row) for row in final)
 
     @lazy
     def waits_us(self) -> list[int]:
         """The sorted waits of the requests that are final, except those of credit."""
         rows = (row for row in self.rows if not row.is_credit)
-        return sorted(row.final_us - row.due_us for row in rows if row.final_us is not None)
+        return sorted(self.own_wait_us(row) for row in rows if row.final_us is not None)
 
     def later_us(self, row: RequestRow) -> int:
         """The time from the run's end to an open request's result; ``NEVER_US`` without one."""
@@ -274,6 +286,7 @@ def read_requests(
         if row.is_superseded and row.step is not None:
             row.plan = rows[log.steps[row.step]].plan
     due.sort(key=attrgetter("due_us"))
+    set_turns(planned, due, log.seated_us, service.spans(*OUTAGE_STATES))
     clients = dict.fromkeys((*log.tickets, *(row.client for row in held.values())))
     downtime = {client: log.history.downtime(client) for client in clients}
     return Requests(
@@ -286,6 +299,7 @@ def read_requests(
         deferred=dict(log.deferred),
         absent=dict(log.absent),
         stops={n: it.code for n, it in log.dropped.items() if it.is_cause},
+        stopped_us={n: it.at_us for n, it in log.dropped.items() if it.is_cause},
         seats=dict(log.seats),
         probes=frozenset(row.digest for row in log.probes if row.digest),
         later=later,

@@ -29,7 +29,7 @@ def unserved_parties(requests: Requests) -> tuple[Unserved, ...]:
         Unserved(
             party=party,
             absent_us=absent[client].within(0, requests.service.length_us),
-            longest_wait_us=max(map(requests.wait_us, rows)),
+            longest_wait_us=max(map(requests.own_wait_us, rows)),
             still_waits=any(row.open for row in rows),
         )
         for (client, party), rows in waiting.items()
