@@ -53,6 +53,8 @@ from scenarios.schema import Scenario, seats
 from scenarios.validation.fault_budget import clocks_apart
 from scenarios.verbs.register import Register
 from scenarios.workload.base import Submission
+from scenarios.workload.dvp import Dvp
+from scenarios.workload.trades import Trades
 
 SETTLING_MESSAGES: Final = 500_000
 SETTLING_ROUNDS: Final = 200
@@ -177,8 +179,19 @@ class Simulation(Setup):
     def new_steps(self) -> Iterator[DispatchStep]:
         """Yield a step for each planned transaction, in their order."""
         client_of = cache(self.nodes.client_of)  # so that a client's steps share one string
+        workloads = enumerate(self.scenario.workload)
+        random = {index for index, workload in workloads if isinstance(workload, Dvp | Trades)}
+        if self.legacy.continues_refused_trades:
+            random.clear()
+        proposals: dict[str, DispatchStep] = {}
         for index, (item, place) in enumerate(zip(self.plan, self.places, strict=True)):
-            yield DispatchStep(client_of(item.party), item, index, place)
+            step = DispatchStep(client_of(item.party), item, index, place)
+            if item.workload in random and place and place.subjects:
+                if item.type == "DVP_PROPOSE":
+                    proposals[place.subjects.deal] = step
+                else:
+                    step.proposal = proposals.get(place.subjects.deal)
+            yield step
 
     def new_dispatcher(self, *, has_nodes: bool = True) -> Dispatcher:
         """A dispatcher that keeps the order of ``new_steps``; see ``Permissions.has_nodes``."""

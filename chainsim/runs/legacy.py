@@ -33,11 +33,15 @@ class Legacy(msgspec.Struct, frozen=True, kw_only=True):
     honest_until_turned: bool = True
     """False if a validator that ever turned was Byzantine from the start, so that the stored chain
     has none of its certificates."""
+    continues_refused_trades: bool = False
+    """Whether a random workload sent the later steps of a trade whose proposal was refused."""
 
 
 CURRENT: Final = Legacy()
 _LAPSING_QBFT: Final = {"qbft": "consensus.qbft.replica:LapsingReplica"}
-_RELEASED: Final = Legacy(
+_UP_TO_0_13: Final = Legacy(continues_refused_trades=True)
+_RELEASED: Final = replace(
+    _UP_TO_0_13,
     honest_until_turned=False,
     stores_longest_branch=False,
     work_stays_slow=True,
@@ -52,5 +56,6 @@ RELEASES: Final = {
     ),
     "0.4.0": replace(_RELEASED, skips_less=True, replicas=_LAPSING_QBFT),
     **dict.fromkeys(("0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"), _RELEASED),
-    **dict.fromkeys(("0.11.0", "0.12.0"), Legacy(honest_until_turned=False)),
+    **dict.fromkeys(("0.11.0", "0.12.0"), replace(_UP_TO_0_13, honest_until_turned=False)),
+    "0.13.0": _UP_TO_0_13,
 }

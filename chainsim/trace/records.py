@@ -182,7 +182,8 @@ class Deferred(Record, frozen=True, tag="deferred"):
 
 
 class Dropped(Record, frozen=True, tag="dropped"):
-    """A verb has ended, so the client ``node`` will not get this step, or its result is ignored."""
+    """A verb or a random trade has ended, so the client ``node`` will not get this step, or its
+    result is ignored."""
 
     step: int | msgspec.UnsetType
     """The step's position in the plan; unset for a verb that a test has added."""

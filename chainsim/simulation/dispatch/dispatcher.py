@@ -265,10 +265,12 @@ class Dispatcher:
                 self._waiting.defer(now_us, step, awaited.absent or absent)
                 return None
             if self._verbs.drops(now_us, step):
-                self._attempts.unfunded.discard(step)
-                self._waiting.release(step)
-                self._attempts.finish(now_us, step)
+                self._finish_unsent(now_us, step)
                 return None
+        elif code := step.refusal_of_proposal():
+            self._effects.append(records.Dropped(now_us, step.client, step.index, code))
+            self._finish_unsent(now_us, step)
+            return None
         earlier = step.wait_in_deal()
         self._waiting.defer(now_us, step, (earlier and earlier.absent) or absent)
         if earlier or absent:
@@ -300,6 +302,11 @@ class Dispatcher:
                 return closing.probe
             is_free = move == "close"
         return step if is_free and not sender.wait_for_room(step) else None
+
+    def _finish_unsent(self, now_us: int, step: DispatchStep) -> None:
+        self._attempts.unfunded.discard(step)
+        self._waiting.release(step)
+        self._attempts.finish(now_us, step)
 
     def _may_overlap(self, step: DispatchStep) -> bool:
         """Whether a step can do without the money that recent steps may bring."""

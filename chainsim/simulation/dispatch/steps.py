@@ -36,6 +36,7 @@ class DispatchStep:
         "operation",
         "place",
         "plan",
+        "proposal",
         "queues",
         "receipt",
         "resumes_us",
@@ -60,13 +61,16 @@ class DispatchStep:
         """The latest value of ``absent`` that was not empty."""
         self.deal: tuple[Queue, int] | None = None
         """The queue of the step's trade, payment or bid, and the step's rank there."""
+        self.proposal: DispatchStep | None = None
+        """For a later step of a random trade: the proposal without which it is not sent."""
         self.queues: tuple[tuple[Queue, int, int], ...] = ()
         """The queues in which the step waits, each as (queue, own rank, rank to wait below)."""
         self.joined: tuple[tuple[Queue, int, int], ...] = ()
         """Likewise, the queues in which others wait for it."""
         self.waits_in: Queue | None = None
         self.followers: dict[DispatchStep, None] | None = None
-        """The steps of verbs that wait for this one even while it is deferred."""
+        """The steps of verbs that wait for this one even while it is deferred, and those of a
+        random trade that wait for its next attempt."""
         self.sent_us = self.executed_us = self.ended_us = 0
         """When the step was last handed to its client, executed, and done; 0 if it wasn't."""
         self.resumes_us = 0
@@ -92,8 +96,17 @@ class DispatchStep:
         is_meant = self.place is not None and self.plan.expect_code in ("", OK)
         return body_of(self.plan) if is_meant else None
 
+    def refusal_of_proposal(self) -> str:
+        """The code with which the ledger has refused ``proposal`` for good; else empty."""
+        if self.proposal and self.proposal.state == "done" and self.proposal.code != OK:
+            return self.proposal.code
+        return ""
+
     def wait_in_deal(self) -> DispatchStep | None:
         """Wait for an earlier step of the same trade, payment or bid; return that step, if any."""
+        if self.proposal and self.proposal.state == "parked":  # It may be sent again.
+            self.proposal.followers = (self.proposal.followers or {}) | {self: None}
+            return self.proposal
         return self.deal and self.deal[0].wait(self, self.deal[1])
 
     def wait_in_queues(self, *, may_overlap: bool) -> bool:
