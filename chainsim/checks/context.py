@@ -220,6 +220,8 @@ class RunEnd(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the run was cut short. A check then reports nothing that more time could repair."""
     proven: tuple[NodeId, ...] = ()
     """The validators against which the run has proof, even if no validator saw all of it."""
+    has_plan_ahead: bool = False
+    """Whether the run is judged before all its planned steps and faults were due."""
 
     def without_ledgers_of(self, nodes: Collection[NodeId]) -> RunEnd:
         return msgspec.structs.replace(

@@ -103,7 +103,8 @@ class Sometimes(Check):
         self._seen: list[str] = []
         self._unseen: tuple[str, ...] = ()
         self._awaited: list[str] = []
-        """The events that an interrupted run had not shown yet."""
+        """The events that an unfinished run had not shown yet."""
+        self._stopped = ""
         if not names:
             self.subscribes = ()
 
@@ -124,8 +125,10 @@ class Sometimes(Check):
 
     def at_end(self, end: RunEnd) -> None:
         missing = self._missing | self._missing_names
-        if end.interrupted:
+        self._awaited, self._unseen = [], ()  # The test kit judges a run more than once.
+        if end.interrupted or end.has_plan_ahead:
             self._awaited = sorted(missing)
+            self._stopped = "was interrupted" if end.interrupted else "is judged"
             return
         self._unseen = tuple(name for name in self.context.sometimes if name in missing)
         for name in self._unseen:
@@ -140,7 +143,7 @@ class Sometimes(Check):
         if not self._is_applicable:
             return f"the protocol shows no {', '.join(self._hidden)}"
         if self._awaited:
-            return f"the run was interrupted before any {', '.join(self._awaited)}"
+            return f"the run {self._stopped} before any {', '.join(self._awaited)}"
         return "" if self.context.sometimes else "the scenario names no event that must happen"
 
     def held(self) -> str:

@@ -23,11 +23,13 @@ from chainsim.results.changes.overtaking import Overtaking, swapped_by_leader, s
 from chainsim.results.changes.pairs import Pair, pairs
 from chainsim.results.changes.relations import Needs
 from chainsim.results.changes.values import MAX_CAUSES, Cause, Kind, joint
+from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.transactions.roots import Roots
 from nodes.ledger.issuance.auction_book import is_competitive
 from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.transactions import AuctionClose, Bid, BidCommit, BidReveal, LicenceSet
 from nodes.ledger.values import details
-from nodes.ledger.values.codes import E_DEADLINE, E_LATE, E_LICENCE
+from nodes.ledger.values.codes import E_DEADLINE, E_LATE, E_LICENCE, E_UNVERIFIED
 from nodes.ledger.values.receipts import Posting
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE, Key
@@ -47,6 +49,7 @@ class Causes:
         self.pairs: Final = pairs(undisturbed, disturbed, context.places, late_us)
         self._run: Final = disturbed
         self._faults: Final = context.faults
+        self._roots: Final = Roots(disturbed.requests)
         self._funds: Final = Overtaking(self.pairs, relations.funds_moved)
         self._related: Final = Overtaking(self.pairs, relations.affected)
         self._delays: Final = Delays(self.pairs, disturbed.requests, context, late_us)
@@ -220,6 +223,8 @@ class Causes:
             return _cause("fault", pair)
         if found := self._inherited([pair.deal]) or self._wrong_clock(pair):
             return found
+        if found := self._missing_registration(pair.row):
+            return found
         if not code and (overdue := self._overdue_before(pair)):
             return _cause("deadline", overdue, self._delays.root(overdue))
         if code == E_LICENCE:  # only the refusal names the custodian of an investor
@@ -242,6 +247,17 @@ class Causes:
         if cause == Cause("unfinished", pair.step.party, pair.step.type) and pair.row.is_faked:
             return Cause(cause.kind, cause.party, cause.type, is_faked=True)
         return cause
+
+    def _missing_registration(self, row: RequestRow) -> Cause | None:
+        """The cause of a step that was never sent, since a party had not been registered."""
+        root = self._roots.of(row)
+        if row.offered_us is not None or root.step == row.step:
+            return None
+        if root.type != "PARTY_REGISTER" and row.reason != E_UNVERIFIED:
+            return None
+        first = self._steps[root.step]
+        # A registration that succeeded after its verb had ended is only late, and no difference.
+        return self._delays.known.get(first.key) or self._delays.root(first)
 
     def _overdue_before(self, pair: Pair) -> Pair | None:
         """The earlier step at which a verb reached its deadline. It may have succeeded afterwards,

@@ -31,7 +31,10 @@ def min_height(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     if (bound := scenario.expect.min_height) is not None:
         height, covered = facts.count("height"), of_figure("height", scenario, facts)
         readable = Shown(f"at least {bound:,}", _readable(facts.figures["height"], ">=", bound))
-        yield line("min_height", height >= bound, f"at least {bound}", height, covered, readable)
+        verdict = line(
+            "min_height", height >= bound, f"at least {bound}", height, covered, readable
+        )
+        yield facts.unless_early(verdict)
 
 
 def max_view_changes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -52,7 +55,9 @@ def finality_p99(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         )
         covered = of_figure("finality_p99", scenario, facts)
         wanted = f"at most {show_duration(bound)}"
-        yield line("finality_p99", ok, wanted, got, covered, Shown(wanted, words))
+        verdict = line("finality_p99", ok, wanted, got, covered, Shown(wanted, words))
+        is_exceeded = _is_exceeded(facts.figures.get("finality_p99"), "<=", bound)
+        yield verdict if is_exceeded else facts.unless_early(verdict)
 
 
 def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -65,9 +70,18 @@ def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             covered = of_asset(figure.asset, facts)
         else:
             covered = of_figure(metric.name, scenario, facts)
-        yield line(
+        verdict = line(
             f"metric {metric.name}", ok, f"{metric.op} {metric.value}", got, covered, readable
         )
+        yield verdict if _is_exceeded(figure, metric.op, bound) else facts.unless_early(verdict)
+
+
+def _is_exceeded(figure: Measured | None, sign: str, bound: int) -> bool:
+    """Whether what has happened so far breaks an upper limit. Rates and shares don't accumulate,
+    so they say nothing before the end."""
+    if figure is None or figure.metric.unit in ("rate", "share") or sign.startswith(">"):
+        return False
+    return figure.value >= bound if sign == "<" else figure.value > bound
 
 
 def _figure_and_bound(

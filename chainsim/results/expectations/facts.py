@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from typing import Final
 
 import msgspec
 
@@ -16,12 +17,17 @@ from chainsim.results.money.summary.obligations import Obligations, ValueDate
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.summary import ExpectationLine, Shown
 from chainsim.results.transactions.requests import Requests
+from chainsim.results.transactions.roots import Roots
+from consensus.lazy import lazy
 from consensus.types import Committee
 from nodes.ledger.values.receipts import Receipt
+from scenarios.schema import Scenario, last_planned_us
 from scenarios.workload import Submission
 
+NOT_DUE: Final = "not due yet"
 
-class Facts(msgspec.Struct, frozen=True, kw_only=True):
+
+class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The results of a run that its expectations are compared with; times in microseconds."""
 
     checks: tuple[CheckResult, ...]
@@ -49,6 +55,18 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True):
     interrupted: bool = False
     money: Settlements = Settlements()
     """The figures of money in every asset; ``figures`` has those in the home currency."""
+    ahead: frozenset[str] = frozenset()
+    """What the scenario plans after the time of judging; see ``planned_ahead``."""
+
+    @lazy
+    def roots(self) -> Roots:
+        """The root causes of the steps that did not succeed."""
+        assert self.requests is not None
+        return Roots(self.requests)
+
+    def unless_early(self, expectation: ExpectationLine) -> ExpectationLine:
+        """The line, but without a verdict if it is unmet and the rest of the plan may meet it."""
+        return unjudged(expectation, NOT_DUE) if self.ahead and not expectation.ok else expectation
 
     def results(self) -> Iterator[Receipt]:
         """The receipts, with only one for a request that was decided more than once."""
@@ -67,6 +85,21 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True):
     def stalled(self) -> bool:
         """Whether a liveness property is broken."""
         return any(not check.ok for check in self.checks if check.kind == "liveness")
+
+
+def planned_ahead(scenario: Scenario, plan: Sequence[Submission], now_us: int) -> frozenset[str]:
+    """The types of the steps, and the kinds of the faults, that are still to come at ``now_us``.
+    There are some only if a test judges its run half-way, or has saved it then."""
+    last_us = last_planned_us(scenario)
+    if now_us >= last_us:
+        return frozenset()
+    ahead = {step.type for step in plan if now_us < step.at_us <= last_us}
+    for fault in scenario.faults:
+        begins_us = fault.begins_us() or 0
+        changes_us = begins_us, begins_us + (fault.length_us() or 0), fault.until or 0
+        if any(now_us < at_us <= last_us for at_us in changes_us):
+            ahead.add(fault.kind)
+    return frozenset(ahead)
 
 
 def line(

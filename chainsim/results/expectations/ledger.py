@@ -17,9 +17,11 @@ from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.receipts import Refusals
 from consensus.protocol import is_external
-from nodes.ledger.values.codes import E_CALENDAR
+from nodes.ledger.transactions import TYPES
+from nodes.ledger.values.codes import E_CALENDAR, OK
 from scenarios.errors import did_you_mean
 from scenarios.expect_spec import ExpectReceipts
+from scenarios.plan.censoring import ROUTINE
 from scenarios.schema import Scenario
 from scenarios.units import parse_amount, show_amount
 from scenarios.workload import Submission
@@ -67,7 +69,7 @@ def receipts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         elif any(it.type == wanted.tx and wanted.sender in (None, it.party) for it in held):
             why = f" (such a step {_HELD})"
         of_sender = f" of {wanted.sender}" if wanted.sender is not None else ""
-        yield line(
+        verdict = line(
             f"receipts {wanted.tx} {wanted.code}{of_sender}",
             ok,
             receipts_wanted(wanted, separator=""),
@@ -75,6 +77,10 @@ def receipts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             plural(by_code.total(), f"{wanted.tx} receipt") + of_sender,
             Shown(receipts_wanted(wanted), f"{count:,}{why}"),
         )
+        # A fault may send transactions of any type.
+        may_follow = any(name == wanted.tx or name not in TYPES.values() for name in facts.ahead)
+        is_short = count < (wanted.count or wanted.min or 0)
+        yield facts.unless_early(verdict) if is_short and may_follow else verdict
 
 
 def _held_steps(scenario: Scenario, facts: Facts) -> Iterator[Submission]:
@@ -113,7 +119,8 @@ def balances(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         readable = Shown(*(units.text(it, wanted.asset) for it in (wanted.minor, held)))
         name = f"balance {row.account}{where}"
         covered = f"the {row.partition} part, at height {facts.count('height'):,}"
-        yield line(name, held == wanted.minor, text, got, covered, readable)
+        verdict = line(name, held == wanted.minor, text, got, covered, readable)
+        yield facts.unless_early(verdict) if facts.ahead.difference(ROUTINE) else verdict
 
 
 def steps(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -130,6 +137,8 @@ def steps(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     }
     details = Refusals(scenario, ())
     held = {step.path for step in _held_steps(scenario, facts)}
+    planned = facts.requests.planned if facts.requests else ()
+    rows = {(row.plan.party, row.number or -row.ticket): row for row in planned if row.plan}
     for key, submission in asked.items():
         receipt = receipt_of.get(key)
         got = receipt.code if receipt else "no receipt"
@@ -142,7 +151,12 @@ def steps(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         if got != submission.expect_code and submission.path in held:
             got += f" (the step {_HELD})"
         name = f"{submission.path} {submission.type} of {submission.party}"
-        yield line(name, got == submission.expect_code, submission.expect_code, got, "")
+        verdict = line(name, got == submission.expect_code, submission.expect_code, got, "")
+        if key in rows and facts.requests and facts.requests.outcome(rows[key]) == "not-due":
+            verdict = facts.unless_early(verdict)
+        elif key in rows and not verdict.ok and got != OK:
+            verdict = msgspec.structs.replace(verdict, root_cause=facts.roots.of(rows[key]))
+        yield verdict
 
 
 def refusals(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:

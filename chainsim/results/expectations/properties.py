@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 
 from chainsim.checks.sometimes import NOT_APPLICABLE, hidden_events
-from chainsim.results.expectations.facts import Facts, line, unjudged
+from chainsim.results.expectations.facts import NOT_DUE, Facts, line, unjudged
 from chainsim.results.judging.outcome import SAFETY_KINDS
 from chainsim.results.summary import IGNORED, ExpectationLine
 from chainsim.support.text.quantities import plural
@@ -20,7 +20,8 @@ def safety(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     wanted = scenario.expect.safety
     if wanted == "holds" and not judged and facts.count("height") == 0:
         return  # there was nothing to check
-    yield line("safety", wanted in (got, IGNORED), wanted, got, _checks(facts, SAFETY_KINDS))
+    verdict = line("safety", wanted in (got, IGNORED), wanted, got, _checks(facts, SAFETY_KINDS))
+    yield verdict if facts.violated else facts.unless_early(verdict)
 
 
 def liveness(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -40,7 +41,7 @@ def liveness(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         covered += "; waits count from the last start or end of a fault" if scenario.faults else ""
     verdict = line("liveness", expect.liveness in (got, IGNORED), wanted, got, covered)
     if judged or expect.liveness != "recovers":
-        yield verdict
+        yield verdict if facts.stalled else facts.unless_early(verdict)
     elif expect.within is not None:
         yield unjudged(verdict, got)
 
@@ -69,7 +70,8 @@ def culprits(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         covered = "only misbehaviour that signed messages prove"
         if declared(scenario).opaque:
             covered = "the protocol shows no votes that could prove misbehaviour"
-        yield line("culprits", got == wanted, _names(wanted), _names(got), covered)
+        verdict = line("culprits", got == wanted, _names(wanted), _names(got), covered)
+        yield facts.unless_early(verdict) if set(got) < set(wanted) else verdict
 
 
 def _names(names: Sequence[str]) -> str:
@@ -84,7 +86,9 @@ def sometimes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         got = ", ".join(f"no {name}" for check in coverage for name in check.unseen)
         ok = all(check.ok for check in coverage)
         covered = "at least once, at any node"
-        yield line("sometimes", ok, _names(names), got or _names(names), covered)
+        verdict = line("sometimes", ok, _names(names), got or _names(names), covered)
+        is_awaited = any(check.name == "sometimes" and not check.judged for check in coverage)
+        yield unjudged(verdict, NOT_DUE) if facts.ahead and is_awaited else verdict
     if hidden:
         yield ExpectationLine(
             name="sometimes", ok=True, wanted=_names(hidden), got=NOT_APPLICABLE, applicable=False

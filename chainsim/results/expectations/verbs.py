@@ -65,7 +65,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         return
     receipts = {(receipt.client, receipt.number): receipt for receipt in facts.results()}
     details = Refusals(scenario, (step for step, _ in facts.submissions if step.verb))
-    units = scenario_units(scenario)
+    units, now_us = scenario_units(scenario), facts.requests.end_us
     for verb, rows in verbs.steps.items():
         judged = verb.first if verb.first and not verb.is_conflict else verb
         outcome = verbs.outcome(judged, receipts)
@@ -83,14 +83,20 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         text, place = with_unit(verb.spec, units), verb.spec.origin or _plans(rows)[0].path
         result = line(f"{text} ({place})", wanted in (outcome.code, IGNORED), wanted, got, covered)
         # A user may save at any moment, but a test must wait for the steps that are due.
+        is_open = not outcome.code and outcome.receipt is None
         may_be_open = step.at_us > scenario.duration or scenario.expect.set_aside is not None
-        if is_cut(scenario) and may_be_open and not outcome.code and outcome.receipt is None:
+        if is_cut(scenario) and may_be_open and is_open:
             result = unjudged(result, "the run ends before its result")
+        elif rows[0].due_us > now_us or (is_open and step.at_us > now_us):
+            result = facts.unless_early(result)
         if not result.ok:
             clause = f'the step "{text}" {_fate(outcome, wanted, why)} ({code}; {place})'
             if facts.fork:
                 clause = f"{scope(facts.fork)}, {clause}"
             result = replace(result, clause=clause)
+            if not outcome.ok:
+                root = facts.roots.of(verbs.steps[judged][outcome.position])
+                result = replace(result, root_cause=root)
         yield result
 
 

@@ -26,6 +26,11 @@ def has_real_days(scenario: Scenario) -> bool:
     return scenario.calendar.day == CLOCK_DAY_US
 
 
+def ends_with_duration(scenario: Scenario) -> bool:
+    """Whether ``duration`` is the end of the window, and not only a limit."""
+    return has_real_days(scenario) or scenario.meanings.one_end
+
+
 def hours_by_day(
     scenario: Scenario, openings: Iterable[tuple[int, date]]
 ) -> dict[date, tuple[int, int]]:
@@ -46,7 +51,7 @@ def window_end_us(scenario: Scenario, hours: OpeningHours | None, stopped_us: in
     the duration.
     """
     end_us = scenario.duration
-    if not (has_real_days(scenario) or scenario.meanings.one_end):
+    if not ends_with_duration(scenario):
         end_us = max((getattr(it, "stop", None) or 0 for it in scenario.workload), default=0)
         if hours:
             end_us = max(end_us, hours.of_day_at(max(stopped_us, end_us - 1))[1])

@@ -34,6 +34,9 @@ class Deadlines(NamedTuple):
     is_cut: bool = False
     """Whether the plan goes on after that end, as in a run that was saved half-way."""
     first_fault_us: int | None = None
+    foresees_us: int = 0
+    """The end of an idle run's last day. A row that is due by then has failed already if the ledger
+    refused it, because no further attempt is planned."""
 
     def judge(self, row: Movement) -> Movement:
         """The row with its due time, outcome and lateness."""
@@ -66,6 +69,8 @@ class Deadlines(NamedTuple):
         ending, is_auction = row.ending, row.kind == "auction"
         if ending is None:
             until_us = self.until_us
+            if row.plan.agreement_refusal or (row.plan.attempt and row.plan.attempt.code):
+                until_us = max(until_us, self.foresees_us)
             if self.is_cut and (row.plan.at_us or 0) > self.duration_us:
                 until_us = min(until_us, self.duration_us)  # an unplayed step would settle it
             if due.at_us is None or due.at_us > until_us:

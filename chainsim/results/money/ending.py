@@ -12,6 +12,7 @@ from nodes.ledger.request_checks.references import REPEAT
 Failure = Literal[
     "refused",
     "given-up",
+    "not-sent",
     "expired",
     "expired-unagreed",
     "lapsed",
@@ -39,6 +40,7 @@ Excuse = Literal[
 
 _EXCUSES: Final = frozenset(get_args(Excuse))
 _PHRASES: Final[dict[Failure | Excuse, str]] = {
+    "not-sent": "never sent",
     "expired": "expired",
     "expired-unagreed": "expired before it was agreed",
     "lapsed": "lapsed",

@@ -40,6 +40,8 @@ def extension_of(table: SettlementTable) -> Extension | None:
         overtime = row.due.overtime
         if overtime is None or overtime.close_us > table.until_us or row.outcome not in COLUMN_OF:
             continue
+        if row.outcome == "open" and overtime.close_us > table.end_us:  # The run ends before it.
+            continue
         if _is_no_better_without_faults(row, overtime.limit_us, table.tolerance_us):
             continue
         close_us, limit_us = overtime

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from chainsim.checks.money.settlements import Reconciliation
 from chainsim.checks.suite import CheckSuite
 from chainsim.results.measuring.spans import NEVER_US
+from chainsim.results.measuring.window import ends_with_duration
 from chainsim.results.money.clock import BusinessClock, RealCalendar, planned_openings, starts_of
 from chainsim.results.money.credit import CreditMeter
 from chainsim.results.money.deadlines import Deadlines
@@ -231,7 +232,7 @@ class SettlementLog:
             ],
             clock=clock,
             tolerance_us=self._tolerance_us,
-            until_us=deadlines.until_us,
+            until_us=max(deadlines.until_us, deadlines.foresees_us),
             end_us=max(requests.end_us, self._scenario.duration if is_idle else 0),
             sales_us=planned_sales(steps),
             accounts=books.accounts,
@@ -252,7 +253,7 @@ class SettlementLog:
 
     def _deadlines(self, requests: Requests, is_idle: bool) -> Deadlines:
         """The judge of the rows. What is unpaid stays so until the end of the window. In an idle
-        run, it also counts as unpaid if it is due by the duration or by the end of today."""
+        run, it also counts as unpaid if it is due by the duration; see also ``foresees_us``."""
         books, scenario, now_us = self._books, self._scenario, requests.end_us
         first, has_plan = books.genesis.first_business_day, self._openings is not None
         starts = starts_of(self._openings or (), self.register.opened, first, books.closed)
@@ -265,8 +266,11 @@ class SettlementLog:
             extension_us=scenario.calendar.extension or 0,
         )
         end_us, until_us = max(now_us, requests.service.length_us), now_us
+        day_end_us = 0
         if is_idle and has_plan:
-            until_us = max(now_us, scenario.duration, day_end_us := clock.end_of_day_at(now_us))
+            until_us, day_end_us = max(now_us, scenario.duration), clock.end_of_day_at(now_us)
+            if not ends_with_duration(scenario):  # Its duration is only a limit, so its day counts.
+                until_us = max(until_us, day_end_us)
             end_us = end_us if clock.hours else max(end_us, min(scenario.duration, day_end_us))
         return Deadlines(
             clock,
@@ -278,6 +282,7 @@ class SettlementLog:
             scenario.duration,
             is_cut=is_cut(scenario),
             first_fault_us=min((it.from_us for it in requests.history.faults), default=None),
+            foresees_us=day_end_us,
         )
 
     def real_calendar(self) -> RealCalendar | None:

@@ -13,7 +13,8 @@ from chainsim.checks.suite import RANKS
 from chainsim.results.judging.outcome import Outcome, idle_faults
 from chainsim.results.judging.verdict import concerns, recorded_losses
 from chainsim.results.money.summary.wording import SOURCES, queue_overflow
-from chainsim.results.summary import CheckLine, RunSummary, Subject
+from chainsim.results.story.names import Names
+from chainsim.results.summary import CheckLine, ExpectationLine, RunSummary, Subject
 from chainsim.results.validators.quorum_wording import quorum_alarm
 from chainsim.support.text.prose import MAX_NAMED, first_few, listed
 from chainsim.support.text.quantities import plural
@@ -75,7 +76,7 @@ MISSED: Final[dict[Subject | None, str]] = {
 _LABELS: Final = {f"metric {name}": it.label for name, it in METRICS.items() if it.label}
 
 
-def alarms(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
+def alarms(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
     """Yield the clauses that a reader must see before any figure."""
     if summary.ended == "interrupted":
         yield "the run was interrupted, so this covers only the part that ran"
@@ -93,7 +94,7 @@ def alarms(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
     if not outcome.judged:
         yield "nothing could be judged, so the run proves nothing"
     if summary.ended != "interrupted":
-        yield from _expected(summary, outcome)
+        yield from _expected(summary, outcome, names)
 
 
 def caveats(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
@@ -210,7 +211,15 @@ def _stall(summary: RunSummary, failed: Collection[CheckLine]) -> str:
     return grave[0] if grave else "the network did not serve all users in time"
 
 
-def _expected(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
+def _step_clause(line: ExpectationLine, names: Names) -> str:
+    """The clause on a verb with an unexpected outcome, and on the absent party behind that."""
+    root = line.root_cause
+    if root and root.kind == "absent":
+        return f"{line.clause}, after {names.party(root.party)} had become absent"
+    return str(line.clause)
+
+
+def _expected(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
     """Says whether the scenario expects a failure, and lists the unmet expectations."""
     if outcome.violated and outcome.tone != "bad":
         yield (
@@ -218,7 +227,7 @@ def _expected(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
             if outcome.violated == outcome.ignored
             else "the scenario is designed to show this failure"
         )
-    verbs = [line.clause for line in summary.expectations if line.clause and not line.ok]
+    verbs = [_step_clause(it, names) for it in summary.expectations if it.clause and not it.ok]
     yield from verbs[:MAX_NAMED]
     if rest := verbs[MAX_NAMED:]:
         yield f"{plural(len(rest), 'more step')} did not end as expected"

@@ -438,6 +438,8 @@ def held_up(story: Story) -> Iterator[str]:
             yield f"it waited {length}"
         elif held.never_settled == held.value_held_up == _refused(story, held.asset):
             yield "the ledger refused all of it, so it never settled"
+        elif held.never_settled == held.value_held_up == _unsent(story, held.asset):
+            yield "it was never sent"
         elif held.never_settled == held.value_held_up:
             yield "none of it had settled when the run ended"
         else:
@@ -457,6 +459,12 @@ def _refused(story: Story, asset: str) -> int:
     """The value that failed only with the faults, by a refusal of the ledger."""
     failed = (it for it in story.money.setbacks or () if it.result == "failed" and it.code)
     return sum(it.value for it in failed if it.origin == "faults" and it.asset == asset)
+
+
+def _unsent(story: Story, asset: str) -> int:
+    """The value that failed only with the faults, because its steps were never sent."""
+    unsent = (it for it in story.money.setbacks or () if it.ground == "not-sent")
+    return sum(it.value for it in unsent if it.origin == "faults" and it.asset == asset)
 
 
 def balances(story: Story) -> Iterator[str]:

@@ -151,7 +151,7 @@ def story_of(
     return Story(
         outcome=outcome,
         clock=summary.clock,
-        alarms=tuple(alarms(summary, outcome)),
+        alarms=tuple(alarms(summary, outcome, names)),
         is_cut_short=summary.is_cut_short,
         business=tuple(settled(summary, outcome)),
         rulings=(*permissions(summary, names), *rulings(summary)),

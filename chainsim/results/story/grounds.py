@@ -16,6 +16,7 @@ GROUNDS: Final[dict[Ground, str]] = {
     "no-step": "the scenario has no step that pays this",
     "planned-late": "the scenario plans this only after the deadline",
     "not-received": "the ledger had not executed the instructions by the deadline",
+    "not-sent": "it was never sent, because an earlier step had failed",
     "given-up": "the sender gave up the request",
     "expired": "the deadline passed before settlement",
     "expired-unagreed": "the deadline passed before both sides had agreed",

@@ -80,6 +80,19 @@ class Shown(msgspec.Struct, frozen=True):
     got: str
 
 
+class RootCause(msgspec.Struct, frozen=True):
+    """Why a step failed or has no result: an absent party, or the first step that went wrong."""
+
+    kind: Literal["absent", "failed", "unfinished"]
+    party: str
+    """The id of the absent party, or else of that step's sender."""
+    step: int
+    """That step's position in the plan."""
+    type: str
+    source: str
+    """That step's place in the scenario."""
+
+
 class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     """One expectation of the scenario and whether it was met."""
 
@@ -98,6 +111,8 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     """A warning that the run's closing line shows, although the expectation is met."""
     clause: str | msgspec.UnsetType = msgspec.UNSET
     """For a verb with an unexpected outcome: what the story says. Unset up to release 0.12.0."""
+    root_cause: RootCause | msgspec.UnsetType = msgspec.UNSET
+    """For a verb or scripted step that unexpectedly did not succeed. Unset up to release 0.13.0."""
 
     @property
     def shown(self) -> Shown:

@@ -128,7 +128,8 @@ def test_setbacks_of_two_days_with_equal_totals_are_no_share_of_one_day():
 def test_a_deadline_after_the_end_of_the_run_is_not_told_as_missed():
     base = MARKET.replace("03T20:00", "01T12:00")
     story = told(run(pay("1T10:00", "elm", "oak", 25), base=base, is_compared=False))
-    assert "stayed unpaid until the run ended, and so would miss its deadline" in story
+    assert "25.00 EUR remained open" in story
+    assert "extension" not in story
 
 
 def test_a_far_longer_wait_outside_the_peak_is_told():
