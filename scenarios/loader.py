@@ -65,11 +65,7 @@ from scenarios.syntax import shorthands
 from scenarios.syntax.conversion import Converter, Families, struct_type
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.field_remedies import Homes, homes_of
-from scenarios.syntax.minor_units import (
-    from_minor,
-    minor_codes,
-    to_minor,
-)
+from scenarios.syntax.minor_units import from_minor, minor_codes, to_minor
 from scenarios.syntax.toml_writer import to_toml
 from scenarios.units import show_duration
 from scenarios.validation.backlog import backlog_warnings

@@ -7,14 +7,7 @@ from __future__ import annotations
 
 from typing import Final, Literal, NamedTuple
 
-from scenarios.units import (
-    UNITS,
-    UnitError,
-    parse_duration,
-    parse_rate,
-    show_duration,
-    show_rate,
-)
+from scenarios.units import UNITS, UnitError, parse_duration, parse_rate, show_duration, show_rate
 
 Unit = Literal["count", "duration", "rate", "share", "money"]
 """Values are integers: durations in microseconds, rates per hour, shares in millionths, and money

@@ -7,10 +7,7 @@ from collections.abc import Iterable, Mapping
 from typing import Final
 
 from chainsim.trace import records as trace
-from chainsim.trace.records import (
-    MessageMoved,
-    Worked,
-)
+from chainsim.trace.records import MessageMoved, Worked
 
 BINS: Final = 240
 """Number of time bins per run."""

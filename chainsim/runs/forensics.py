@@ -20,14 +20,7 @@ from chainsim.runs.build import build
 from chainsim.runs.chain_forks import stored_forks
 from chainsim.runs.investigation import archive_of
 from chainsim.runs.recorded import play
-from chainsim.runs.replay import (
-    CHANGED,
-    REAL,
-    comparison_with,
-    legacy_of,
-    milestones,
-    recorded_of,
-)
+from chainsim.runs.replay import CHANGED, REAL, comparison_with, legacy_of, milestones, recorded_of
 from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached

@@ -20,14 +20,7 @@ from consensus.common.leases import Leases, asker_of
 from consensus.effects import Broadcast, TimerKey
 from consensus.idle import Skip
 from consensus.limits import MAX_MASK_BYTES, MAX_VIEW
-from consensus.messages import (
-    Batch,
-    CertifiedBatch,
-    Message,
-    Request,
-    SlotStatus,
-    Status,
-)
+from consensus.messages import Batch, CertifiedBatch, Message, Request, SlotStatus, Status
 from consensus.messages.common import C
 from consensus.parameters import DEFAULT_LIMITS
 from consensus.types import NodeId, Sequence

@@ -10,12 +10,7 @@ from consensus.common.core import Core
 from consensus.effects import Compact, Milestone, Settle
 from consensus.events import Executed
 from consensus.messages import CertifiedState, Checkpoint
-from consensus.records import (
-    CheckpointRecord,
-    EpochRecord,
-    MutedRecord,
-    StableRecord,
-)
+from consensus.records import CheckpointRecord, EpochRecord, MutedRecord, StableRecord
 from consensus.types import NodeId, Sequence
 
 

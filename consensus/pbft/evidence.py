@@ -19,11 +19,7 @@ from consensus.evidence import (
 )
 from consensus.messages import Commit, NewView, Prepare, PrePrepare, ViewChange
 from consensus.misbehaviour import Misbehaviour
-from consensus.pbft.new_view import (
-    new_view_is_well_formed,
-    select,
-    view_change_is_valid,
-)
+from consensus.pbft.new_view import new_view_is_well_formed, select, view_change_is_valid
 
 
 def _bogus_new_view(what: Misbehaviour, rules: Rules) -> Verdict:

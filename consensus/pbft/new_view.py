@@ -9,13 +9,7 @@ import msgspec
 
 from consensus.certificates import Authentic, prepared_certificate_is_valid
 from consensus.limits import MAX_VIEW
-from consensus.messages import (
-    NULL_DIGEST,
-    Checkpoint,
-    NewView,
-    PrePrepare,
-    ViewChange,
-)
+from consensus.messages import NULL_DIGEST, Checkpoint, NewView, PrePrepare, ViewChange
 from consensus.types import Committee, Digest, NodeId, Sequence, View
 
 

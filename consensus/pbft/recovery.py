@@ -9,12 +9,7 @@ from consensus.events import Boot
 from consensus.messages import NULL_BATCH, NULL_DIGEST, Batch, CommitCertificate, PrePrepare
 from consensus.pbft.core import Core
 from consensus.pbft.slot import Phase
-from consensus.records import (
-    AcceptedRecord,
-    NewViewRecord,
-    PreparedRecord,
-    ViewChangeRecord,
-)
+from consensus.records import AcceptedRecord, NewViewRecord, PreparedRecord, ViewChangeRecord
 from consensus.types import Digest, Sequence
 
 

@@ -5,17 +5,10 @@ from __future__ import annotations
 from typing import Final
 
 from consensus.causes import Cause
-from consensus.messages import (
-    NewView,
-    PrePrepare,
-    ViewChange,
-)
+from consensus.messages import NewView, PrePrepare, ViewChange
 from consensus.pbft.core import Core
 from consensus.pbft.equivocation import compare_prepared
-from consensus.pbft.new_view import (
-    select,
-    view_change_is_valid,
-)
+from consensus.pbft.new_view import select, view_change_is_valid
 from consensus.records import NewViewRecord, ViewChangeRecord
 from consensus.types import NodeId, View
 

@@ -14,14 +14,7 @@ from scenarios.files.options import Reading
 from scenarios.files.records import Record, Table
 from scenarios.files.remedies import abridged
 from scenarios.files.sheets import words
-from scenarios.files.sums import (
-    Sums,
-    agrees,
-    amount_of,
-    is_declared,
-    ledgers_of,
-    mismatch,
-)
+from scenarios.files.sums import Sums, agrees, amount_of, is_declared, ledgers_of, mismatch
 from scenarios.files.totals import ANSWERS, STATISTIC
 from scenarios.short_lists import listed
 

@@ -19,10 +19,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import PKR, amount
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4
 from nodes.ledger.instruments.registry import auction_rules
-from nodes.ledger.issuance.allotment import (
-    Offer,
-    non_competitive_ceiling,
-)
+from nodes.ledger.issuance.allotment import Offer, non_competitive_ceiling
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.bodies import MIN_YIELD_E4
 from scenarios.data_files import data_names, data_text

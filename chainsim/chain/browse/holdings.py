@@ -18,14 +18,7 @@ from chainsim.chain import lookup
 from chainsim.chain.browse.entries import Entries
 from chainsim.chain.browse.restrictions import Restrictions
 from chainsim.chain.browse.statements import Statements
-from chainsim.chain.browse.values import (
-    Account,
-    Amount,
-    Asset,
-    Balances,
-    Holding,
-    Statement,
-)
+from chainsim.chain.browse.values import Account, Amount, Asset, Balances, Holding, Statement
 from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.store import kinds
 from nodes.ledger.succession import opening_balances

@@ -23,14 +23,7 @@ from chainsim.checks.liveness.profiles import profile_of
 from chainsim.support.text.names import names, shown_node
 from chainsim.support.text.quantities import long_duration, plural, seconds
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import (
-    Executed,
-    Final,
-    Installed,
-    Record,
-    Refused,
-    TimerExpired,
-)
+from chainsim.trace.records import Executed, Final, Installed, Record, Refused, TimerExpired
 from consensus.types import NodeId, Sequence
 
 TO_THE_END = "until the end of the run"

@@ -9,9 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.dashboard import panels
 from chainsim.dashboard.actions import commands
-from chainsim.dashboard.actions.live_faults import (
-    LiveFault,
-)
+from chainsim.dashboard.actions.live_faults import LiveFault
 from chainsim.dashboard.actions.prompt import Prompt
 from chainsim.dashboard.drawing import layout
 from chainsim.dashboard.drawing.rows import Row, cells, row, span

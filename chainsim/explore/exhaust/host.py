@@ -9,15 +9,7 @@ import msgspec
 import nodes.host
 from chainsim.explore.exhaust.bound import Bound, Setting
 from consensus.checkpoint_state import CheckpointState
-from consensus.effects import (
-    Broadcast,
-    Deliver,
-    Effect,
-    Milestone,
-    Report,
-    Send,
-    TimerKey,
-)
+from consensus.effects import Broadcast, Deliver, Effect, Milestone, Report, Send, TimerKey
 from consensus.encoding import digest_of
 from consensus.events import Boot, Event, Executed, Receive, TimerFired
 from consensus.messages import BatchReply, Checkpoint, FetchBatch, Message

@@ -11,11 +11,7 @@ from typing import Final
 from chainsim.simulation.dispatch.arrears import Arrears
 from chainsim.simulation.dispatch.auctions import BIDS, Auctions
 from chainsim.simulation.dispatch.funds import Funds
-from chainsim.simulation.dispatch.interface import (
-    Alarm,
-    Effect,
-    Netted,
-)
+from chainsim.simulation.dispatch.interface import Alarm, Effect, Netted
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Queues, Sender
 from chainsim.simulation.dispatch.waiting import Waiting

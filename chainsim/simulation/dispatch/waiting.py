@@ -7,9 +7,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from chainsim.simulation.dispatch.closing import CLOSES, Closing
-from chainsim.simulation.dispatch.interface import (
-    Effect,
-)
+from chainsim.simulation.dispatch.interface import Effect
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.steps import DispatchStep, Sender
 from chainsim.trace.records import Awaited, Deferred

@@ -7,13 +7,7 @@ from typing import Final
 from consensus.checkpoint_state import CheckpointState
 from consensus.effects import Broadcast, Effect
 from consensus.encoding import digest_of
-from consensus.messages import (
-    CertifiedState,
-    Checkpoint,
-    Message,
-    StateProof,
-    Status,
-)
+from consensus.messages import CertifiedState, Checkpoint, Message, StateProof, Status
 from consensus.types import NodeId, Sequence
 from nodes.byzantine.base import Rewriter, sent
 

@@ -5,13 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from consensus.encoding import digest_of
-from consensus.messages import (
-    BatchReply,
-    CertifiedBatch,
-    Message,
-    Proposal,
-    Vote,
-)
+from consensus.messages import BatchReply, CertifiedBatch, Message, Proposal, Vote
 from consensus.types import NodeId
 from nodes.byzantine.base import Rewriter
 from nodes.byzantine.behaviours.equivocate import another

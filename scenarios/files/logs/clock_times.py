@@ -25,13 +25,7 @@ from scenarios.files.logs.time_settings import (
     shift_of,
     with_colon,
 )
-from scenarios.files.logs.zones import (
-    abbreviated,
-    is_out_of_season,
-    offsets_on,
-    region_of,
-    zone_of,
-)
+from scenarios.files.logs.zones import abbreviated, is_out_of_season, offsets_on, region_of, zone_of
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import CellEntry, Table
 from scenarios.files.sheets import MAX_TEXT, FileError, Remedy

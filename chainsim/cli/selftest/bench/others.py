@@ -14,11 +14,7 @@ import msgspec
 from chainsim.checks.suite import ON_REQUEST
 from chainsim.cli.selftest import ROOT
 from chainsim.cli.selftest.bench.ledger import TRANSFERS, Alone
-from chainsim.cli.selftest.bench.measure import (
-    BenchmarkFailed,
-    Stopwatch,
-    Work,
-)
+from chainsim.cli.selftest.bench.measure import BenchmarkFailed, Stopwatch, Work
 from chainsim.explore.generate.market.ledger import LEDGER
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.chunks import run_chunk

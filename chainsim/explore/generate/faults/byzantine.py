@@ -9,13 +9,7 @@ import msgspec
 
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import drawn_kinds, message_types
-from chainsim.explore.generate.model import (
-    FaultModel,
-    behaviours_of,
-    cast_of,
-    drawn_as,
-    possible,
-)
+from chainsim.explore.generate.model import FaultModel, behaviours_of, cast_of, drawn_as, possible
 from consensus.messages import FetchProof, Request
 from consensus.messages.proofs import (
     BalanceProof,

@@ -31,13 +31,7 @@ from chainsim.explore.generate.faults.rare_faults import (
 from chainsim.explore.generate.faults.reconfiguration import with_joiner, with_licences
 from chainsim.explore.generate.faults.recovery import draw_recovery
 from chainsim.explore.generate.limits import slows_transfers
-from chainsim.explore.generate.model import (
-    BYZANTINE,
-    FaultModel,
-    behaviours_of,
-    cast_of,
-    drawn_as,
-)
+from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, cast_of, drawn_as
 from chainsim.explore.generate.options import with_drawn_rules
 from chainsim.explore.generate.strategies.bare_quorum import draw_bare_quorum
 from nodes.byzantine.sampling import Drawn
