@@ -24,6 +24,7 @@ from chainsim.support.exit_codes import Refused, require_real_nodes
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.units import UnitError, parse_duration
 from scenarios.verbs.names import Names
+from scenarios.verbs.parts import travel_hash
 from scenarios.verbs.spec import FIELDS, VerbError
 from scenarios.verbs.typed import amounts_of, plain_amount
 
@@ -58,7 +59,7 @@ class _DeployedParty:
     def _names(self) -> Names:
         return Names(self._folder.spec.genesis)
 
-    def _payment(self, amount: object, to: object) -> dict[str, Any]:
+    def _payment(self, amount: object, to: object, travel_data: object) -> dict[str, Any]:
         """The body of the TRANSFER that pays ``amount``."""
         if not (isinstance(amount, str) and isinstance(to, str)):
             raise Refused('pay: expected two texts, like pay("10.00 USD", to="alice")')
@@ -78,7 +79,12 @@ class _DeployedParty:
         asset = money.asset
         if asset in LATER_CODES and not self._folder.spec.genesis.rules.currency_decimals:
             raise Refused(f"pay: rules version 1 counts {asset} in minor units; {otherwise}")
-        return {"source": source, "target": target, "amount": money}
+        body = {"source": source, "target": target, "amount": money}
+        if travel_data is None:
+            return body
+        if not (isinstance(travel_data, str) and travel_data):
+            raise Refused("travel_data: expected a text with the payer's and payee's details")
+        return body | {"travel_hash": travel_hash(travel_data).hex()}
 
     def statement(self, after: str | None = None, *, account: str | None = None) -> NoReturn:
         """Raises ``Refused``, because deployed validators don't answer this query."""
@@ -110,9 +116,12 @@ class Party(_DeployedParty):
     answer or for the next result. Threads may share a party; their calls take turns.
     """
 
-    def pay(self, amount: str, *, to: str, reference: str | None = None) -> Result:
-        """Transfers any asset to a party or an account, at most once for each ``reference``."""
-        return self.submit("TRANSFER", self._payment(amount, to), reference=reference)
+    def pay(
+        self, amount: str, *, to: str, reference: str | None = None, travel_data: str | None = None
+    ) -> Result:
+        """Transfers any asset to a party or an account, at most once for each ``reference``.
+        The hash of ``travel_data``, the payer's and payee's details, meets the travel rule."""
+        return self.submit("TRANSFER", self._payment(amount, to, travel_data), reference=reference)
 
     def submit(
         self,
@@ -207,9 +216,13 @@ class AsyncParty(_DeployedParty):
         self._client = None
         await self._connection.__aexit__(*error)
 
-    async def pay(self, amount: str, *, to: str, reference: str | None = None) -> Result:
+    async def pay(
+        self, amount: str, *, to: str, reference: str | None = None, travel_data: str | None = None
+    ) -> Result:
         """See ``Party.pay``."""
-        return await self.submit("TRANSFER", self._payment(amount, to), reference=reference)
+        return await self.submit(
+            "TRANSFER", self._payment(amount, to, travel_data), reference=reference
+        )
 
     async def submit(
         self,

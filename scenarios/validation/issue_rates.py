@@ -17,6 +17,7 @@ from scenarios.plan.submissions import context_of, workload_name
 from scenarios.schema import Scenario
 from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.planned_issues import issues
+from scenarios.validation.step_roles import role_warnings
 from scenarios.workload.auction import Auction
 from scenarios.workload.commodity import Commodity
 from scenarios.workload.market import Market
@@ -26,12 +27,18 @@ from scenarios.workload.verbs import Verbs, planner_after
 
 
 def verb_warnings(scenario: Scenario) -> Iterator[str]:
-    """Yield a warning for each price or time of an issue's business that its verb doesn't show."""
+    """Yield a warning for each price or time of an issue's business that its verb doesn't show,
+    and for each verb that its parties' roles forbid."""
     if Verbs in map(type, scenario.workload):
         keys = cheap_keys(scenario)
         context = context_of(scenario, make_genesis(scenario, keys), keys)
-        for verb, note in planner_after(context, len(context.workloads)).notes:
+        planner, plan = planner_after(context, 0), []
+        for workload in context.workloads:
+            if isinstance(workload, Verbs):
+                plan += workload.expand(planner)[0]
+        for verb, note in planner.notes:
             yield f'"{verb}" {note}'
+        yield from role_warnings(context, planner.names, plan)
 
 
 def rate_warnings(scenario: Scenario) -> Iterator[str]:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from hashlib import sha256
 from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.records import MAX_AMOUNT, Series
@@ -35,7 +37,15 @@ class Part(msgspec.Struct, frozen=True):
 
 def payment(names: Names, verb: Verb) -> list[Part]:
     """A transfer, which settles at once."""
-    return [Part(*names.transfer(verb.subject, str(verb.from_), str(verb.to)))]
+    sender, body = names.transfer(verb.subject, str(verb.from_), str(verb.to))
+    if verb.travel_data is not None:
+        body = replace(body, travel_hash=travel_hash(verb.travel_data))
+    return [Part(sender, body)]
+
+
+def travel_hash(travel_data: str) -> bytes:
+    """The hash that stands for a payment's ``travel_data`` on the ledger."""
+    return sha256(travel_data.encode(errors="surrogatepass")).digest()
 
 
 def sale(surroundings: Surroundings, names: Names, verb: Verb, id_: str, at_us: int) -> list[Part]:

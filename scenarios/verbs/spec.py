@@ -23,7 +23,7 @@ grow."""
 
 FIELDS: Final[dict[str, tuple[tuple[str, ...], tuple[str, ...]]]] = {
     "issue": (("to",), ("by", "price", "rate", "reference")),
-    "pay": (("from_", "to"), ("reference",)),
+    "pay": (("from_", "to"), ("reference", "travel_data")),
     "sell": (("from_", "to"), ("for_", "reference")),
     "redeem": (("from_",), ("by", "reference")),
     "freeze": ((), ("by", "reference")),
@@ -38,6 +38,7 @@ FIELDS: Final[dict[str, tuple[tuple[str, ...], tuple[str, ...]]]] = {
 """The required and the optional fields of each verb, apart from those that all verbs have."""
 OWN_FIELDS: Final = (
     "from_", "to", "for_", "price", "rate", "by", "reference", "as_", "country", "city",
+    "travel_data",
 )  # fmt: skip
 """The fields that only some verbs have."""
 GOVERNANCE: Final = ("onboard", "license", "suspend", "revoke", "admit", "expel")
@@ -124,6 +125,9 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     """The city of a new client or node."""
     reference: Reference | None = None
     """The idempotency key of the verb: a repetition has the first outcome, and does nothing."""
+    travel_data: Annotated[str, msgspec.Meta(min_length=1)] | None = None
+    """The payer's and payee's details, which the travel rule requires for a large payment between
+    exchanges. Only their SHA-256 hash goes on the ledger, so include a salt."""
     expect_code: str | None = None
     """The code with which the verb must fail. ``any`` accepts every result, even success. Left
     out: it must succeed."""

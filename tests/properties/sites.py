@@ -118,7 +118,7 @@ def _add_verbs(draw: Stream, market: Table) -> None:
         amount = draw.pick((f"{size}000 EUR BILL", f"{size} oz GOLD"))
         choices = (
             [{"issue": amount, "to": taker}],
-            [{"pay": amount, "from": giver, "to": taker}],
+            [{"pay": amount, "from": giver, "to": taker, "travel_data": f"{giver} to {taker}"}],
             [{"sell": amount, "from": giver, "to": taker, "for": f"{size}100 EUR"}],
             [{"redeem": f"{size} oz GOLD", "from": giver}],
             [{"freeze": giver}, {"unfreeze": giver}],

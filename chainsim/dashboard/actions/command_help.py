@@ -27,7 +27,7 @@ _PLACEHOLDERS: Final = {
     "onboard": "NAME",
     "admit": "CANDIDATE",
     "expel": "VALIDATOR",
-    "reference": "TEXT",
+    **dict.fromkeys(("reference", "travel_data"), "TEXT"),
 }
 """The word that stands for a field's value in the form of a verb, unless it is the field's name."""
 

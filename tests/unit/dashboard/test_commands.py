@@ -6,12 +6,16 @@ import pytest
 from msgspec import to_builtins
 from msgspec.structs import replace
 
+from chainsim import load as loaded
 from chainsim.dashboard.actions.prompt import PASTE
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.scene import Statement
 from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load, load_text
+from tests.simulation.steps.offer_market import market as offers_market
+from tests.simulation.steps.offer_market import order
+from tests.simulation.steps.role_market import travelling
 from tests.unit.dashboard.support import (
     EVENING,
     HOUR_US,
@@ -240,3 +244,17 @@ def test_stranger_replaces_a_validator_at_the_prompt() -> None:
     command(app, "crash exchange-a")
     assert "✓ final" in command(app, PAY, 1_000_000).rpartition("pay 10")[2]
     assert_repeats(app)
+
+
+def test_a_typed_payment_meets_the_travel_rule_with_its_data() -> None:
+    app = App(live(loaded(travelling([{"at": "9s", "freeze": "ida"}]))), 1_000)
+    pay = "pay 100 USD from bourse to other"
+    assert "hash is needed" in command(app, pay, 2_000_000)
+    assert "✓ final in block" in command(app, f'{pay} travel_data "Ann to Bob"', 2_000_000)
+    assert_repeats(app)
+
+
+def test_a_typed_issue_that_shares_its_offer_says_what_arrived() -> None:
+    app = App(live(loaded(offers_market([order(5050, "ivo", "ivo/cash")]))), 1_000)
+    until(app.run, 5_000_000)
+    assert "✗ only 500.00 USD of B0 arrived" in command(app, "issue 1000 USD B0 to ida", 2_000_000)

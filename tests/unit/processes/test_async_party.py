@@ -109,6 +109,17 @@ async def test_concurrent_payments_share_blocks_and_leave_a_sound_trace(
     assert broken(judged(network.root)) == []
 
 
+async def test_travel_data_is_part_of_a_payment(network, autojump_clock) -> None:
+    await network.start()
+    async with dealer(network) as party:
+        pay = partial(party.pay, "1 PKR", to="dealer-d", reference="r")
+        assert (await pay(travel_data="Ann to Bob")).ok
+        assert (await pay(travel_data="Ann to Bob")).repeated
+        assert (await pay(travel_data="Ann to Eve")).code == "E_DUP"
+        with pytest.raises(Refused, match="travel_data: expected a text"):
+            await pay(travel_data=5)
+
+
 @pytest.mark.parametrize("loses_record", [False, True])
 async def test_a_new_program_resumes_payments_that_timed_out(
     network, autojump_clock, loses_record
