@@ -19,6 +19,7 @@ from chainsim.trace import records
 from nodes.ledger.store.kinds import REFERENCE
 from nodes.ledger.transactions import decode
 from nodes.ledger.values.receipts import Receipt
+from scenarios.client_ids import party_of
 from scenarios.verbs.spec import CATCH_UP_US
 from scenarios.workload import Submission
 
@@ -104,7 +105,7 @@ class PendingTransaction(Pending):
         row = self._stepper.request(self._ticket)
         unanswered = Result(number=row.number or None, detail=row.reason)
         result = _result(self._stepper, self._sent, self._answer() or unanswered)
-        sent = Submission(0, row.client.removesuffix(".desk"), result.type, self._sent.operation)
+        sent = Submission(0, party_of(row.client), result.type, self._sent.operation)
         return readable(self._stepper, result, sent)
 
     def _answer(self) -> records.Final | None:
