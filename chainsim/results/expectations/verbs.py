@@ -20,6 +20,7 @@ from chainsim.support.text.verbs import remark, shortfall, stop_reason, unfinish
 from nodes.ledger.conventions.currencies import Units
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Receipt
+from scenarios.client_ids import party_of
 from scenarios.schema import Scenario, is_cut
 from scenarios.verbs.outcome import Stop, VerbOutcome, judge, with_seat
 from scenarios.verbs.spec import ANY_CODE, NEEDLESS, PlannedVerb
@@ -45,7 +46,7 @@ class _Verbs:
         """The outcome of a verb, given the receipts by sender and request number."""
 
         def receipt_of(row: RequestRow) -> Receipt | None:
-            return receipts.get((row.client.removesuffix(".desk"), row.number))
+            return receipts.get((party_of(row.client), row.number))
 
         rows, stop = self.steps[verb], None
         clean_up: list[Receipt] = []
