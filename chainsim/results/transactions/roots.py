@@ -14,6 +14,7 @@ from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
 from nodes.ledger.transactions import PartyRegister
 from nodes.ledger.values.codes import E_DEADLINE
+from scenarios.client_ids import party_of
 from scenarios.plan.order import body_of
 from scenarios.verbs.outcome import is_harmless
 from scenarios.verbs.spec import NEEDLESS
@@ -72,7 +73,7 @@ class Roots:
         held_for = requests.absent.get(row.step, "") if is_unsent and row.step is not None else ""
         for client in (row.client, held_for):
             if until_us - 1 in requests.away.get(client, ()):
-                return _at(row, "absent", client.removesuffix(".desk"))
+                return _at(row, "absent", party_of(client))
         return _at(row, "failed" if is_overdue else "unfinished")
 
     def _awaited(self, row: RequestRow) -> RootCause | None:
