@@ -73,7 +73,8 @@ class Deadlines(NamedTuple):
                 until_us = max(until_us, self.foresees_us)
             if self.is_cut and (row.plan.at_us or 0) > self.duration_us:
                 until_us = min(until_us, self.duration_us)  # an unplayed step would settle it
-            if due.at_us is None or due.at_us > until_us:
+            is_overdue = due.at_us is not None and due.at_us <= until_us
+            if not (is_overdue or self._is_refused_for_good(row)):
                 return "open"
             return "unsold" if is_auction else "unpaid"
         if ending.kind != "settled":
@@ -83,6 +84,16 @@ class Deadlines(NamedTuple):
         if due.date and ending.day and ending.day > self.clock.business_date(due.date):
             return "late"
         return "late" if due.at_us is not None and (ending.at_us or 0) > due.at_us else "on-time"
+
+    def _is_refused_for_good(self, row: Movement) -> bool:
+        """Whether the ledger refused to pay a coupon or redemption on its day, and the plan has
+        ended. The day may still be open, but no step is left that could pay."""
+        attempt, day = row.plan.attempt, row.due.date
+        if row.kind not in ("coupon", "redemption") or attempt is None or day is None:
+            return False
+        is_over = self.until_us >= self.duration_us and not self.is_cut
+        was_due = attempt.due_us >= (self.clock.start_of(day) or 0)
+        return is_over and was_due and attempt.code.startswith("E_")
 
     def _due(self, row: Movement) -> Due:
         clock, due = self.clock, row.due

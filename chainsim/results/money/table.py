@@ -20,7 +20,7 @@ from chainsim.results.money.deadlines import Deadlines
 from chainsim.results.money.ending import Ending
 from chainsim.results.money.liquidity import LiquidityMeter, Peaks
 from chainsim.results.money.movement import Movement
-from chainsim.results.money.rows.attempts import Attempts, planned_sales
+from chainsim.results.money.rows.attempts import Attempts, payouts_without_day, planned_sales
 from chainsim.results.money.rows.intentions import Intentions, refusal_of
 from chainsim.results.money.rows.planned import Trades, linked, missing_rows
 from chainsim.results.money.rows.register import Register
@@ -210,9 +210,12 @@ class SettlementLog:
         accepted = self._accepted(requests.end_us, deadlines, ended)
         known = {row.opened_by for row in accepted if row.opened_by}
         others = [step for step in steps if step.digest not in known]
+        payouts = (step for step in steps if step.type in ("COUPON_PAY", "REDEEM") and step.code)
+        refused = (step for step in payouts if not (step.succeeded or intentions.excuse(step)))
         rows = [
             *(linked(row, origins.pop(row.opened_by, None)) for row in accepted),
             *missing_rows(others, books, intentions),
+            *payouts_without_day(refused, books, self._scenario, clock, requests.end_us),
             *sales.unallotted(clock),
             *sales.bids(others),
             *sales.orders(accepted),

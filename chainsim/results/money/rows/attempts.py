@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from datetime import date
 from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.checks.money.books import Books
+from chainsim.results.money.clock import BusinessClock
 from chainsim.results.money.movement import Movement
+from chainsim.results.money.rows import issuer
 from chainsim.results.transactions.request_log import RequestRow
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_CAP, E_FUNDS
+from scenarios.plan.openings import planned_timetable
 from scenarios.plan.order import body_of
+from scenarios.schema import Scenario
 
 PAYING: Final = tx.types_with("meets obligations")
 QUEUEING: Final = tx.types_with("queues")
@@ -47,6 +53,26 @@ class Attempts:
         if attempt := self._failed.get(subject):
             plan = replace(plan, attempt=attempt)
         return row if plan is row.plan else replace(row, plan=plan)
+
+
+def payouts_without_day(
+    refused: Iterable[RequestRow],
+    books: Books,
+    scenario: Scenario,
+    clock: BusinessClock,
+    now_us: int,
+) -> Iterator[Movement]:
+    """Yield the coupons and redemptions that ``refused`` steps were to pay, and that are due on a
+    day which the plan never opened. The ledger's books don't know that this day has come."""
+    times_us = {_paid_by(step): step.due_us for step in refused}
+    if not times_us:
+        return
+    days, opened = planned_timetable(scenario), clock.today(now_us) or date.min
+    for row in issuer.outstanding(books, days.date_at(max(times_us.values()))):
+        day, tried_us = row.due.date, times_us.get(_subject(row))
+        if row.amounts and day and tried_us is not None and opened < day <= days.date_at(tried_us):
+            close_us = clock.cut_off(days.time_on(max(day, days.first)))
+            yield replace(row, due=replace(row.due, at_us=close_us))
 
 
 def planned_sales(steps: Iterable[RequestRow]) -> dict[str, int]:
