@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_DATE, E_FX_STALE, E_LATE, E_STALE_ATTEST, OK
+from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.market.raw_genesis import Raw, RawGenesis, tables
@@ -24,7 +25,6 @@ from scenarios.plan.order import body_of
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
 from scenarios.units import CLOCK_DAY_US, show_duration
-from scenarios.validation.genesis import cheap_keys
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.commodity import Commodity
 from scenarios.workload.coupons import Coupons
@@ -88,7 +88,7 @@ def _expects_no_day(document: Raw) -> bool:
 
 def _dated_steps(scenario: Scenario) -> Iterator[str]:
     """Yield the paths of the planned steps that need a business day."""
-    keys = cheap_keys(scenario)
+    keys = Keys(scenario.seed, "fast")
     context = context_of(scenario, make_genesis(scenario, keys), keys)
     last_day = planned_timetable(scenario).date_at(scenario.duration - 1)
     owners = {account.id: account.owner for account in context.genesis.accounts}
