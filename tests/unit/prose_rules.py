@@ -9,6 +9,8 @@ PACKAGES = (
     *("results", "report", "checks", "dashboard"),
     *("studies/planning", "studies/stress", "chain/proofs"),
 )
+TERMINAL = SOURCE / "report/terminal"
+"""Not under the rule: it fits finished text to the screen, and decides nothing."""
 PARSERS = {
     "checks/conformance/specification.py:_rule": "the rule that heads the specification's answer",
     "checks/liveness/facts/claims.py:last_claims": "the key of a protocol's claim",

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.unit.prose_rules import PACKAGES, PARSERS, SOURCE
+from tests.unit.prose_rules import PACKAGES, PARSERS, SOURCE, TERMINAL
 
 FIELDS = {
     "activity", "cause", "clause", "detail", "doubt", "explanation", "got", "label", "meaning",
@@ -101,6 +101,7 @@ def readers(tree: ast.Module, constants: set[str]) -> list[tuple[str, ast.expr]]
 
 def test_only_the_parsers_of_hashed_and_stored_texts_read_prose() -> None:
     files = sorted(file for package in PACKAGES for file in (SOURCE / package).rglob("*.py"))
+    files = [file for file in files if not file.is_relative_to(TERMINAL)]
     trees = {file.relative_to(SOURCE).as_posix(): ast.parse(file.read_bytes()) for file in files}
     constants = {name for tree in trees.values() for name in prose_constants(tree)}
     found = [
