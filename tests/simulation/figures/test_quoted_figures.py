@@ -97,7 +97,7 @@ def test_closing_line_counts_trades_that_expired_unaccepted_during_an_outage():
     reasons = sorted(it.reason for it in summary.money.details.worst if it.kind == "trade")
     assert reasons == ["E_DEADLINE"] * 2 + ["expired before it was agreed"] * 2
     assert "failed to settle" in verdict(summary)
-    assert "; the ledger refused 10 transactions" in verdict(summary)
+    assert "; the ledger refused 6 transactions" in verdict(summary)
 
 
 def test_finality_expectation_passes_if_requests_open_at_the_end_are_served_promptly():

@@ -209,7 +209,7 @@ def test_payment_to_a_party_that_an_absent_firm_did_not_onboard_blames_that_firm
 
 def test_scripted_registration_is_the_root_of_its_partys_steps():
     run = ghana("""
-        steps = []
+        steps = [{ at = "11:00", pay = "1m USD", from = "accra", to = "ama" }]
         [[workload]]
         kind = "script"
         [[workload.steps]]
@@ -218,13 +218,19 @@ def test_scripted_registration_is_the_root_of_its_partys_steps():
         tx = "PARTY_REGISTER"
         body = { id = "ama", role = "investor" }
         [[workload.steps]]
+        at = "10:10"
+        from = "lionx"
+        tx = "ACCOUNT_OPEN"
+        body = { id = "ama/cash", owner = "ama" }
+        [[workload.steps]]
         at = "10:30"
         from = "ama"
         tx = "NOOP"
         body = {}
         expect_code = "OK"
     """)
-    assert roots(run) == [("absent", "lionx", "PARTY_REGISTER")]
+    assert roots(run) == [("absent", "lionx", "PARTY_REGISTER")] * 2
+    assert [setback.cause.party for setback in run.summary.money.setbacks] == ["lionx"]
 
 
 def test_refusal_is_its_own_root_even_after_an_earlier_failure():

@@ -125,8 +125,8 @@ def test_validators_that_a_fork_halts_are_not_told_as_back(forked):
 @pytest.mark.parametrize(
     ("others", "words"),
     [
-        ([], "301.00 USD was still unpaid at the end, before its deadline"),
-        ([pay(9000, "bob", "ann")], "9,301.00 USD failed to settle or was still unpaid"),
+        ([], "everything holds"),
+        ([pay(9000, "bob", "ann")], "9,000.00 USD failed to settle (1 transfer)"),
     ],
     ids=["alone", "beside-a-failure"],
 )
@@ -136,7 +136,9 @@ def test_a_trade_whose_deadline_has_not_come_is_not_told_as_failed(others, words
     body = f'id="t", counterparty="bob", delivery={delivery}, payment={payment}, deadline="20h"'
     propose = f'{{ at = "20s", from = "ann", tx = "DVP_PROPOSE", body = {{ {body} }} }}'
     accept = '{ at = "25s", from = "bob", tx = "DVP_ACCEPT", body = { id = "t" } }'
-    assert words in full_verdict(run(ISSUE, *others, propose, accept).summary)
+    summary = run(ISSUE, *others, propose, accept).summary
+    assert words in full_verdict(summary)
+    assert (summary.money.count("open"), summary.money.count("failed")) == (1, len(others))
 
 
 @pytest.mark.parametrize(("down", "is_tolerable"), [(["v3"], True), (["v2", "v3"], False)])
