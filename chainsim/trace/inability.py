@@ -21,6 +21,8 @@ class Inability(StrEnum):
     """It has noticed its miscalculation, and only follows the chain."""
     DISPUTING = "disputing"
     """It has not noticed its miscalculation, and the next block needs a checkpoint after that."""
+    CATCHING_UP = "catching-up"
+    """It has joined the validator set, and has not reached the epoch that the others are in."""
     CUT_OFF = "cut-off"
     SPLIT = "split"
     """The network is split, and no side is the largest. One side counts as the voters."""
@@ -40,6 +42,7 @@ _WORDS: Final = {
     Inability.KEY_LOST: "without a valid key",
     Inability.MUTED: "no longer voting after a miscalculation",
     Inability.DISPUTING: "at odds with the others' checkpoints",
+    Inability.CATCHING_UP: "not caught up",
     Inability.CUT_OFF: "cut off",
     Inability.SPLIT: "apart from the rest when the network was split",
     Inability.FEW_LINKS: "linked to too few others",

@@ -67,6 +67,13 @@ class Voting:
         self._elected: NodeId = ""
         self._epoch_of: Final[dict[NodeId, int]] = defaultdict(lambda: committee.epoch)
         """The epoch that each validator has last entered."""
+        self.tracks_newcomers = False
+        """Whether a new member is a voter only once it has caught up. Set it for a measurement.
+        What steers a run leaves it unset, since a change of this rule would change digests."""
+        self._newcomers: Final[dict[NodeId, int]] = {}
+        """The members that have not reached their first epoch, each with that epoch."""
+        self._entered = committee.epoch
+        """The latest epoch that an honest node has entered."""
         self._stopped: Final[dict[NodeId, Inability | None]] = defaultdict(lambda: Inability.DOWN)
         self._halted: Final[set[NodeId]] = set()
         self._diverged: Final[dict[NodeId, Inability | None]] = {}
@@ -170,7 +177,16 @@ class Voting:
             return why
         if node in self.committee and self.committee.public_key(node) in self._lost_keys:
             return Inability.KEY_LOST
+        if self._is_catching_up(node):
+            return Inability.CATCHING_UP
         return self._diverged.get(node)
+
+    def _is_catching_up(self, node: NodeId) -> bool:
+        # Until some node has entered the epoch, a newcomer is no later than the other members.
+        if node not in self._newcomers or self._newcomers[node] > self._entered:
+            return False
+        # If it is cut off, its links exclude it, and are the better reason.
+        return node not in outside(self.committee.ids, self.links.dead())
 
     def _disabled(self, node: NodeId) -> Inability | None:
         if node in self._halted:
@@ -230,6 +246,10 @@ class Voting:
         self._members_changed()
 
     def _on_height(self, record: Executed | Installed) -> bool:
+        # A real node that is killed may lose the record of entering its first epoch.
+        is_voter_now = record.node in self._newcomers and self._reaches(
+            record.node, self._epochs.at(record.sequence).epoch
+        )
         ends_round = self._rounds and record.node in self._changing and not record.replayed
         if ends_round:
             self._changing.remove(record.node)
@@ -239,13 +259,30 @@ class Voting:
             if record.block is not None and record.block.system_receipts:
                 self._epochs.learn(record.block)
             if (committee := self._epochs.at(record.sequence + 1)) is not self.committee:
+                self._note_newcomers(committee)
                 self.committee = committee
                 self._changing.clear()
                 self._left_us.clear()
                 self._view = self._opened = 0
                 self._members_changed()
                 return True
-        return ends_round
+        return ends_round or is_voter_now
+
+    def _note_newcomers(self, successor: Committee) -> None:
+        for node in self.committee.ids:
+            if node not in successor:
+                self._newcomers.pop(node, None)
+        for node in successor.ids:
+            if self.tracks_newcomers and node not in self.committee:
+                self._newcomers[node] = successor.epoch
+
+    def _reaches(self, node: NodeId, epoch: int) -> bool:
+        """Note that a node is in ``epoch``; return whether that makes a newcomer a voter."""
+        if node not in self._newcomers or epoch < self._newcomers[node]:
+            return False
+        del self._newcomers[node]
+        self._members_changed()
+        return True
 
     def _on_milestone(self, record: Reached) -> None:
         if record.event == "halted":
@@ -265,7 +302,12 @@ class Voting:
     def _on_view(self, record: Reached) -> None:
         node = record.node
         if record.event == "epoch-entered":
-            self._epoch_of[node] = self._epochs.at(record.sequence + 1).epoch
+            epoch = self._epoch_of[node] = self._epochs.at(record.sequence + 1).epoch
+            self._reaches(node, epoch)
+            if node in self.honest and epoch > self._entered:
+                self._entered = epoch
+                if self._newcomers:
+                    self._members_changed()
         elif self._epoch_of[node] == self.committee.epoch:
             signed_for = self._signed_for()
             if node in self.honest:

@@ -11,7 +11,9 @@ from chainsim.report.cause import cause
 from chainsim.report.observed import observe
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.story.network import aftermath, defences
+from chainsim.runs.build import build
 from chainsim.trace.inability import Inability
+from consensus.common.membership import Membership
 from scenarios.loader import load_text
 from tests.cases import sized
 from tests.properties.voter_relations import (
@@ -136,3 +138,47 @@ def test_cheats_are_compared_with_the_tolerance_of_their_own_set(removed, is_exc
     for version in (observed, as_older_run(observed)):
         assert ("this network tolerates 1" in told(defences, version)) is is_exceeded
         assert f"Two of {'six' if is_exceeded else 'seven'} validators cheated" in cause(version)
+
+
+ADDED = 'kind = "add-validator", node = "new", at = "1s"'
+V3_DOWN = 'kind = "crash", node = "v3", at = "500ms"'
+FAR = 'kind = "link", to = "new", latency = "1s", at = "500ms", until = "3s"'
+
+
+def newcomer_exclusions(summary):
+    return [each for each in summary.service.voters.exclusions if each.node == "new"]
+
+
+@pytest.mark.parametrize("protocol", sized([PBFT], [PBFT, QBFT]), ids=lambda it: it[12:16])
+def test_new_member_is_a_voter_only_once_it_has_caught_up(protocol, tmp_path):
+    text = text_of(protocol + "\nwindow = 4", 4, ADDED, V3_DOWN, FAR)
+    observed = run(tmp_path, text)
+    (late,) = newcomer_exclusions(observed.summary)
+    assert late.why is Inability.CATCHING_UP
+    assert list(observed.summary.service.spans("no-quorum")) == [(late.from_us, late.until_us)]
+    assert "Two of five validators were down or not caught up (v3 and new)" in cause(observed)
+    app = App(live(observed.scenario), 1_000)
+    until(app.run, (late.from_us + late.until_us) // 2)
+    assert "new (not caught up)" in label(screen(app, 140, 30), "QUORUM")
+
+
+def test_new_member_that_is_cut_off_is_excluded_by_its_links(tmp_path):
+    text = text_of(PBFT + "\nwindow = 4", 4, ADDED, 'kind = "isolate", node = "new", at = "500ms"')
+    summary = run(tmp_path, text).summary
+    assert [each.why for each in newcomer_exclusions(summary)] == [Inability.CUT_OFF]
+    assert summary.service.outages() == []
+
+
+def test_newcomer_that_a_bug_keeps_behind_still_fails_the_liveness_check(monkeypatch):
+    enter = Membership.ended
+
+    def ended(self, certified):
+        if self.core.id != "new":
+            enter(self, certified)
+
+    monkeypatch.setattr(Membership, "ended", ended)
+    monkeypatch.setattr(Membership, "jumped", lambda self, certified: None)
+    result = build(load_text(text_of(PBFT + "\nwindow = 4", 4, ADDED, V3_DOWN))).run()
+    (behind,) = newcomer_exclusions(result)
+    assert (behind.why, behind.until_us) == (Inability.CATCHING_UP, None)
+    assert "liveness" in outcome_of(result).violated
