@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import operator
 import sys
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Set
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import cache
@@ -165,8 +165,9 @@ class Environment(msgspec.Struct, frozen=True, kw_only=True):
     """Checkpoint states for state transfer. If None, lagging replicas fetch blocks only."""
     next_signer: Signer | None = None
     """The key to rotate to, used once the committee lists it (rule 27)."""
-    observers: frozenset[NodeId] = frozenset()
-    """Nodes outside the committee that may ask what was decided (rule 29)."""
+    observers: Set[NodeId] = frozenset()
+    """Nodes outside the committee that may ask what was decided (rule 29). It changes while a
+    replica runs, as candidates for a seat come and go, so don't copy it."""
     later_signers: tuple[Signer, ...] = ()
     """Keys added while ``next_signer`` was still pending. Any one rotation may be rejected."""
     directory: tuple[NodeId, ...] = ()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence, Set
 from functools import lru_cache
 from typing import Annotated, Any, Literal
 
@@ -67,7 +67,7 @@ class ChainSpec(msgspec.Struct, frozen=True, kw_only=True):
     protocol: str = DEFAULT
     tuning: Any = None
     """The protocol's own settings, of the type ``Declaration.tuning``."""
-    observers: frozenset[NodeId] = frozenset()
+    observers: Set[NodeId] = frozenset()
     """Nodes outside the committee that may ask what was decided (PBFT rule 29)."""
     directory: Sequence[NodeId] = ()
     """All nodes that keep the ledger, whether or not they are in the validator set. A

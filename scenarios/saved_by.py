@@ -1,4 +1,4 @@
-"""Recognises the scenario files that chainsim saved, and those whose steps have no order yet."""
+"""Recognises the scenario files that chainsim saved, and the older behaviours that they need."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Final
 
 _UNORDERED_RELEASES: Final = ("0.1.0", "0.2.0", "0.3.0", "0.4.0")
+_ADMIT: Final = re.compile(r"\badmit = ")
 _COMMENTS: Final = re.compile(r"(?:\s*+#.*+)*+")
 _HEADER: Final = re.compile(r"^# Violated \S+, version ([0-9.]+)\.\s*$", re.MULTILINE)
 """The comment with which ``explore --save-regressions`` begins a file."""
@@ -33,11 +34,17 @@ def states_defaults(text: str) -> bool:
     return "\ntags = " in text and "\nreorder = " in text
 
 
-def predates_order(text: str, path: Path) -> bool:
-    """Whether the file's generated header, or else its run folder, names a release before 0.5.0."""
+def implied_settings(text: str, path: Path) -> dict[str, bool]:
+    """The settings with which a file runs as it did in the release that saved it. Its generated
+    header names that release, or else its run folder does."""
     comments = _COMMENTS.match(text)
     header = comments and _HEADER.search(comments[0])
-    return (header[1] if header else _release_of_run(path)) in _UNORDERED_RELEASES
+    release = header[1] if header else _release_of_run(path)
+    if release in _UNORDERED_RELEASES:
+        return {"ordered": False}
+    if release == "0.13.0" and _ADMIT.search(text):  # No earlier release has the verb.
+        return {"admit_at_once": True}
+    return {}
 
 
 def _release_of_run(path: Path) -> object:

@@ -136,6 +136,7 @@ class Simulation(Setup):
         self._keep_order()
         users = self.measurement.service.absences.users
         self.world.dispatch.on_due = Joining(self, self.context, users.add).on_due
+        self.world.dispatch.on_access = self.nodes.set_access
         if self.world.faults.standbys.hosts:
             self.world.faults.standbys.availability = self.context.availability(
                 self.world.faults.fault
@@ -197,7 +198,12 @@ class Simulation(Setup):
         """A dispatcher that keeps the order of ``new_steps``; see ``Permissions.has_nodes``."""
         context = self.context
         quorum = self.scenario.consensus.quorum
-        permissions = Permissions(Register.of(self.genesis), has_nodes=has_nodes, quorum=quorum)
+        permissions = Permissions(
+            Register.of(self.genesis),
+            has_nodes=has_nodes,
+            quorum=quorum,
+            admits_at_once=bool(self.scenario.admit_at_once),
+        )
         if has_nodes and not any(self.places):
             return Dispatcher(self.world.settings, permissions=permissions)
         parties = {it.party for it, place in zip(self.plan, self.places, strict=True) if place}

@@ -18,6 +18,7 @@ from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.world import World
 from chainsim.support.exit_codes import Refused
 from chainsim.support.guard import Guard
+from chainsim.trace.records import AccessChanged
 from consensus.crypto import Signer
 from consensus.cycles import break_cycles
 from consensus.effects import Effect
@@ -107,7 +108,10 @@ class NodeFactories:
         self.directory: Final = list(spec.directory)
         """The published addresses. A client finds the validators there even if all that it knows
         have been replaced and switched off."""
-        self._spec: Final = replace(spec, directory=self.directory)
+        self._configured_observers: Final = spec.observers
+        self._observers: Final = set(spec.observers)
+        """The list in every validator's configuration, which ``set_access`` edits."""
+        self._spec: Final = replace(spec, directory=self.directory, observers=self._observers)
         self._machines: Final = world_settings(scenario)
         self._cities: Final = investor_cities(scenario) | client_cities(scenario)
         self._default_city: Final = default_city(scenario)
@@ -184,6 +188,13 @@ class NodeFactories:
         signers |= {party: self._keys.party(party) for party in submission.cosigners}
         if submission.type == "KEY_ROTATE":  # it also asks for proofs under the new key
             signers[submission.party] = self._keys.successor(submission.party)
+
+    def set_access(self, change: AccessChanged) -> None:
+        """Adds a candidate to the nodes that the validators give blocks to, or removes it."""
+        if change.granted:
+            self._observers.add(change.node)
+        elif change.node not in self._configured_observers:
+            self._observers.remove(change.node)
 
     def client_of(self, party: str) -> NodeId:
         return client_id(party, self._operators)

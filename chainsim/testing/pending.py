@@ -137,7 +137,7 @@ class PendingVerb(Pending):
         sent = recording.sent[-1]
         due_us = sent.submissions[-1].at_us
         if sent.verb.spec.admit:  # A time-out must not hide that the node has failed to catch up.
-            due_us += CATCH_UP_US
+            due_us += 2 * CATCH_UP_US  # before the vote, and after it
         super().__init__(stepper, str(recording.verbs[-1]), due_us)
         self._index: Final = len(recording.verbs) - 1
         self._ticket: Ticket | None = None
@@ -172,6 +172,8 @@ def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
         result = Result(code=outcome.code, detail=reason)
         if not run.verb.first:
             result = _result(stepper, intent, result)
+    elif outcome.position in run.skipped:  # The verb had nothing to send.
+        result = _result(stepper, intent, Result(code=outcome.code))
     elif isinstance(step.answer, records.Refused):
         lost = Result(number=step.answer.number or None, detail=step.answer.reason)
         result = _result(stepper, intent, lost)

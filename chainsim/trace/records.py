@@ -195,11 +195,19 @@ class Dropped(Record, frozen=True, tag="dropped"):
 
 
 class SeatDecided(Record, frozen=True, tag="seat"):
-    """An ``admit``, ``expel`` or ``revoke`` of the client ``node`` has taken effect."""
+    """An ``admit``, ``expel`` or ``revoke`` of the client ``node`` has taken effect, or an
+    ``admit`` has ended without a seat."""
 
     step: int | msgspec.UnsetType
     """The position of its last step in the plan; unset for a verb that a test has added."""
     seat: Seat
+
+
+class AccessChanged(Record, frozen=True, tag="access"):
+    """An ``admit`` lets ``node`` follow the chain as a candidate, or has ended. A node that has or
+    had a seat, or is an observer, may follow the chain in any case."""
+
+    granted: bool
 
 
 class Refused(Record, frozen=True, tag="refused"):
@@ -568,6 +576,7 @@ _Note = (
     | Deferred
     | Dropped
     | SeatDecided
+    | AccessChanged
     | Refused
     | Violation
     | Skipped

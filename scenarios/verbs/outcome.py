@@ -114,8 +114,8 @@ def judge(
 
 def with_seat(outcome: VerbOutcome, verb: Verb, seat: Seat | None) -> VerbOutcome:
     """Complete the outcome of a verb whose receipt only promises a change of seats."""
-    if not outcome.ok:
-        return outcome
+    if not outcome.ok:  # Only a candidate that has failed has a word on its seat.
+        return replace(outcome, seat=seat)
     if seat == "unused":
         return VerbOutcome(E_DEADLINE, outcome.position, seat=seat)
     if seat == "lost" and verb.admit:

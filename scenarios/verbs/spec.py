@@ -52,7 +52,8 @@ NEW_ROLES: Final[dict[str, Role]] = {
 """The kinds of party that ``onboard`` registers, with their ledger roles."""
 
 CATCH_UP_US: Final = 60_000_000
-"""The time that ``admit`` waits for a node to catch up, once its seat is in force."""
+"""The time that ``admit`` waits for a node to catch up: before the vote on its seat, and again
+once that seat is in force."""
 
 Seat = Literal["taken", "unused", "lost", "kept", "untouched", "none"]
 """What a verb has done to its subject's seat. A seat is ``unused`` if it is in force, but its node

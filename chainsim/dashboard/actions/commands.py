@@ -169,6 +169,8 @@ def _result(run: LiveRun, sent: SentVerb, *, is_paused: bool) -> tuple[str, str]
 def _ending(run: LiveRun, sent: SentVerb, outcome: VerbOutcome) -> str:
     step = sent.original.submissions[outcome.position]
     if outcome.receipt is None:
+        if outcome.ok:
+            return "✓ no transaction was needed"
         if not outcome.code:
             return "its sender got no receipt"
         return f"✗ {stop_reason(outcome, sent.original.verb, step)} ({outcome.code})"

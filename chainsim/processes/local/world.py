@@ -35,6 +35,7 @@ from scenarios.schema import Scenario
 LEAD_NS: Final = 100_000_000
 """Delay from the start command to time 0."""
 _PARENT_RECORDS: Final = (
+    records.AccessChanged,
     records.Awaited,
     records.Deferred,
     records.Dropped,

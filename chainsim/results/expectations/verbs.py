@@ -75,6 +75,8 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             wanted = OK if outcome.ok else IGNORED
         step = _plans(verbs.steps[judged])[outcome.position]
         code, why = _result(outcome, judged, step, details, units)
+        if not (outcome.code or outcome.receipt) and verb.spec.admit in facts.requests.candidates:
+            why = f"{verb.spec.admit} was still a candidate, whose seat had not been voted"
         # Another branch may have executed a step that the measured one lacks.
         got = f"{code} {scope(facts.fork)}" if facts.fork and not outcome.code else code
         got += f" ({why})" if why else ""

@@ -15,6 +15,7 @@ from chainsim.trace import records
 from chainsim.trace.branch import FollowedBranch
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
+    AccessChanged,
     Awaited,
     Deferred,
     Dropped,
@@ -128,6 +129,7 @@ class RequestLog:
         """The latest request of each step of the plan, by the step's position."""
         self.held: Final[dict[int, Held]] = {}
         """The steps that are due and that their clients haven't got yet, by position."""
+        self.candidates: Final[set[NodeId]] = set()
         self.seats: Final[dict[int, Seat]] = {}
         self.seated_us: Final[dict[int | None, int]] = {}
         self.dropped: Final[dict[int, Dropped]] = {}
@@ -157,6 +159,7 @@ class RequestLog:
         recorder.subscribe(Offered, self._on_offered)
         recorder.subscribe(Held, self._on_held)
         recorder.subscribe(SeatDecided, self._on_seat)
+        recorder.subscribe(AccessChanged, self._on_access)
         recorder.subscribe(Dropped, self._on_dropped)
         recorder.subscribe(Deferred, self._on_deferred)
         recorder.subscribe(Awaited, self._on_deferred)
@@ -215,6 +218,12 @@ class RequestLog:
         if record.step is not msgspec.UNSET:
             self.seats[record.step] = record.seat
             self.seated_us[record.step] = record.at_us
+
+    def _on_access(self, record: AccessChanged) -> None:
+        if record.granted:
+            self.candidates.add(record.node)
+        else:
+            self.candidates.discard(record.node)
 
     def _on_dropped(self, record: Dropped) -> None:
         if record.step is not msgspec.UNSET:

@@ -80,6 +80,8 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """When each of those verbs ended."""
     seats: Mapping[int, Seat] = {}
     """By last step: what each verb that has taken effect did to its subject's seat."""
+    candidates: frozenset[NodeId] = frozenset()
+    """The nodes whose ``admit`` has given them access, and has no outcome yet."""
     probes: frozenset[Digest] = frozenset()
     """The requests with which the central bank tested the network. They have no rows."""
     later: Mapping[Ticket, RequestRow] = {}
@@ -301,6 +303,7 @@ def read_requests(
         stops={n: it.code for n, it in log.dropped.items() if it.is_cause},
         stopped_us={n: it.at_us for n, it in log.dropped.items() if it.is_cause},
         seats=dict(log.seats),
+        candidates=frozenset(log.candidates),
         probes=frozenset(row.digest for row in log.probes if row.digest),
         later=later,
         window=window,

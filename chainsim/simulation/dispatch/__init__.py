@@ -27,6 +27,7 @@ shows that the steps planned before it have brought them.
 else cleans up, and ``verb_order`` keeps verbs in order while a party is absent.
 ``permissions`` follows the ledger's parties, licences and seats. ``governance_order`` makes verbs
 wait for changes of those, and ``seat_changes`` ends a verb once its change of seats is in force.
+``candidates`` holds the vote on a seat until its node follows the chain.
 ``censored`` finds the clients whose requests a coalition keeps out.
 ``newcomers`` keeps the steps whose signer is not registered yet.
 ``closing`` decides when an auction or offer closes, and ``auctions`` on what terms an auction does.

@@ -22,6 +22,7 @@ from chainsim.simulation.dispatch.interface import (
     Effect,
     EpochEntered,
     Event,
+    Followed,
     Netted,
     Submit,
     Withheld,
@@ -94,7 +95,7 @@ class Dispatcher:
             self._funds,
             self._effects,
             permissions=self._permissions,
-            patience_us=settings.patience_us,
+            settings=settings,
         )
         self._attempts: Final = Attempts(
             senders=self._senders,
@@ -127,6 +128,9 @@ class Dispatcher:
         elif isinstance(event, EpochEntered):
             self._verbs.seats.on_epoch(event.node, event.height)
             self._verbs.review_seats(now_us)
+        elif isinstance(event, Followed):
+            if self._verbs.candidates.on_followed(now_us, event.node, event.height):
+                self._verbs.review_seats(now_us)
         elif isinstance(event, (Appended, Netted)):
             self._on_block(now_us, event)
         elif not self._senders:
@@ -164,6 +168,7 @@ class Dispatcher:
             return
         if self._senders:
             self._attempts.on_block(now_us, event.block)
+        self._verbs.candidates.on_block(now_us, event.block.header.height)
         if self._permissions.on_block(now_us, event.block):
             self._waiting.unexamined.extend(self._newcomers.released())
             self._verbs.review_seats(now_us)

@@ -18,6 +18,7 @@ from chainsim.simulation.dispatch.interface import (
     Due,
     EpochEntered,
     Event,
+    Followed,
     Note,
     Submit,
     Withheld,
@@ -26,7 +27,7 @@ from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.trace.availability import Availability
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Executed, Offered, Reached, Record
+from chainsim.trace.records import AccessChanged, Executed, Installed, Offered, Reached, Record
 from consensus.messages import Batch
 from consensus.types import NodeId
 
@@ -79,8 +80,11 @@ class DispatchDriver:
         self._block_limit: Callable[[Batch], str] = lambda _batch: ""
         self._on_withheld: Callable[[int, NodeId], None] = lambda _now_us, _client: None
         self._planned = self._height = 0
+        self._candidates: Final[set[NodeId]] = set()
         self.on_due: Callable[[int, DispatchStep], None] = lambda _now_us, _step: None
         """Called before the dispatcher sees a step, to start the nodes that the step needs."""
+        self.on_access: Callable[[AccessChanged], None] = lambda _change: None
+        """Called to make the validators begin or cease to give blocks to a candidate."""
         self.on_verb: Callable[[VerbRun], None] = lambda _run: None
         """Called when a verb has begun or ended, or its clean-up has."""
 
@@ -97,6 +101,7 @@ class DispatchDriver:
         self._dispatcher = dispatcher
         self._honest = honest
         recorder.subscribe(Executed, self.on_executed)
+        recorder.subscribe(Installed, self.on_height)
         recorder.subscribe(Reached, self._on_epoch, ("epoch-entered",))
 
     def keep_order(
@@ -144,6 +149,12 @@ class DispatchDriver:
     def note(self, record: Note) -> None:
         if self._censored and isinstance(record, Offered):
             self._censored.on_offered(record)
+        elif isinstance(record, AccessChanged):
+            if record.granted:
+                self._candidates.add(record.node)
+            else:
+                self._candidates.remove(record.node)
+            self.on_access(record)
         self._world.recorder.note(record)
 
     def on_executed(self, record: Executed) -> None:
@@ -152,6 +163,12 @@ class DispatchDriver:
             self._height = record.sequence
             is_full = bool(self._block_limit(record.block.batch))
             self.handle(Appended(record.at_us, record.block, is_full))
+        self.on_height(record)
+
+    def on_height(self, record: Executed | Installed) -> None:
+        """Show the dispatcher the progress of a candidate."""
+        if record.node in self._candidates:
+            self.handle(Followed(record.at_us, record.node, record.sequence))
 
     def _on_epoch(self, record: Reached) -> None:
         self.handle(EpochEntered(record.at_us, record.node, record.sequence))

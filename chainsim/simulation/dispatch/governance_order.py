@@ -4,7 +4,8 @@
 - The changes of one licence keep their order.
 - A ``revoke`` follows its firm's admission if either is strict, until the new node is absent.
 - ``admit`` and ``expel`` keep their order, because each decides whether the next leaves a quorum.
-  But an expulsion that leaves enough validators passes an admission that an authority holds up.
+  But an expulsion that leaves enough validators passes an admission that an authority or a late
+  candidate holds up.
 
 Nothing else waits, so an absent licensor delays no expulsion, and a suspension comes unannounced.
 """
@@ -66,24 +67,27 @@ class GovernanceOrder:
 
     def unfinished_before(self, run: VerbRun, *, may_pass: bool = False) -> Iterator[DispatchStep]:
         """Yield the steps for whose end a verb's first step still waits. With ``may_pass``, it
-        doesn't wait for the admission of another party that lacks its registration or licence."""
+        doesn't wait for the admission of another party that lacks its registration or licence,
+        or whose candidate is late."""
         for step in run.registrations:
             if step in self._registrations[_party_served(step)]:
                 yield step
         for other in run.prerequisites:
-            if may_pass and other.verb.parties != run.verb.parties and _awaits_authority(other):
+            if may_pass and other.verb.parties != run.verb.parties and _is_held_up(other):
                 continue
+            if run.verb.spec.revoke and other.awaits_absent_node:
+                continue  # A firm must not put off its revocation by keeping its new node away.
             if other.taking_effect:
-                # A firm must not put off its revocation by keeping its new node away.
-                if not (run.verb.spec.revoke and other.taking_effect.absent):
-                    yield other.taking_effect
+                yield other.taking_effect
             elif not other.failure and other.unfinished:
                 yield other.steps[-1]
 
 
-def _awaits_authority(run: VerbRun) -> bool:
+def _is_held_up(run: VerbRun) -> bool:
     if not run.verb.spec.admit:
         return False
+    if run.candidacy:
+        return run.awaits_absent_node
     is_registering = run.succeeded < run.verb.length - 1
     unfinished = (other.verb.spec for other in run.prerequisites if other.unfinished)
     return is_registering or any(not (spec.admit or spec.expel) for spec in unfinished)

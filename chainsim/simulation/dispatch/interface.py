@@ -22,7 +22,7 @@ Timer = Literal[
 reviews the held closes, ``resume`` the steps that wait for others to come back, and ``reply`` the
 wait for the reply to a step that has succeeded. ``cut-off`` ends the wait for late payments.
 ``verb`` reviews a verb's step that has no order, and ``deadline`` ends the waits of verbs.
-``catch-up`` looks for admitted nodes that have not caught up, and ``probe`` has a step's client ask
+``catch-up`` looks for new nodes that have not caught up, and ``probe`` has a step's client ask
 for a block."""
 
 
@@ -60,6 +60,14 @@ class Appended(msgspec.Struct, frozen=True):
 
 class EpochEntered(msgspec.Struct, frozen=True):
     """A node has the state of block ``height``, and follows the validators that it names."""
+
+    at_us: int
+    node: NodeId
+    height: int
+
+
+class Followed(msgspec.Struct, frozen=True, gc=False):
+    """A node that has access as a candidate has the state of block ``height``."""
 
     at_us: int
     node: NodeId
@@ -109,9 +117,10 @@ Note = (
     | records.Awaited
     | records.Dropped
     | records.SeatDecided
+    | records.AccessChanged
 )
-"""A record to add to the trace."""
+"""A record to add to the trace. ``AccessChanged`` is also an order to the validators' operators."""
 
-Event = Due | Answer | Conditions | Appended | EpochEntered | Netted | Alarm
+Event = Due | Answer | Conditions | Appended | EpochEntered | Followed | Netted | Alarm
 Effect = Submit | Alarm | Withheld | VerbRun | Note
 """A ``VerbRun`` reports that a verb has begun or ended, or that its clean-up has."""

@@ -49,6 +49,8 @@ class VerbRun:
         """The positions of the steps that were needless. They count as succeeded."""
         self.had_seat = False
         """Whether the subject of a verb of governance was a validator at its last step."""
+        self.candidacy: DispatchStep | None = None
+        """Stands for the wait of an ``admit`` until its node is current; it is never sent."""
         self.taking_effect: DispatchStep | None = None
         """Stands for the wait until its change of seats is in force; it is never sent."""
         self.seat: Seat | None = None
@@ -65,6 +67,12 @@ class VerbRun:
         if self.failure:
             return self.cleaning is None and not self._may_have_settled()
         return self.succeeded == self.verb.length and not self.taking_effect
+
+    @property
+    def awaits_absent_node(self) -> bool:
+        """Whether an ``admit`` waits for a node that is late, before or after the vote."""
+        wait = self.candidacy or self.taking_effect
+        return bool(wait and wait.absent)
 
     def _may_have_settled(self) -> bool:
         """Whether a sale was given up at its last step, but the ledger had closed the trade. That

@@ -20,6 +20,7 @@ from typing import Final
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from chainsim.simulation.dispatch.candidates import Candidates
 from chainsim.simulation.dispatch.funds import Funds
 from chainsim.simulation.dispatch.governance_order import GovernanceOrder
 from chainsim.simulation.dispatch.interface import Alarm, Answer, Effect
@@ -30,6 +31,7 @@ from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Sender
 from chainsim.simulation.dispatch.verb_order import VerbOrder
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.simulation.dispatch.waiting import Waiting
+from chainsim.simulation.settings import WorldSettings
 from chainsim.trace import records
 from consensus.types import NodeId
 from nodes.ledger.request_checks.references import REPEAT
@@ -57,10 +59,13 @@ class Verbs:
         effects: list[Effect],
         *,
         permissions: Permissions,
-        patience_us: int,
+        settings: WorldSettings,
     ) -> None:
         self._permissions: Final = permissions
-        self.seats: Final = SeatChanges(permissions, patience_us, effects, self._on_seat_decided)
+        self.seats: Final = SeatChanges(
+            permissions, settings.patience_us, effects, self._on_seat_decided
+        )
+        self.candidates: Final = Candidates(permissions, settings, effects)
         self._governance: Final = GovernanceOrder()
         self._senders: Final = senders
         self._waiting: Final = waiting
@@ -129,6 +134,7 @@ class Verbs:
             return None if has_outcome else step
         awaited = list(self._unfinished_before(run, step))
         if step is run.steps[0] and not run.is_overdue:
+            awaited += self._admissions_before(now_us, run)
             may_pass = bool(run.verb.spec.expel) and self.seats.hasten(now_us, run)
             awaited += self._governance.unfinished_before(run, may_pass=may_pass)
         for earlier in awaited:
@@ -139,11 +145,41 @@ class Verbs:
             elif changes_seats(step) and self._permissions.is_changing:
                 self.seats.queue(now_us, step)
                 return step
+            elif changes_seats(step) and run.verb.spec.admit:
+                return self._awaited_candidate(now_us, run, step)
             return None
         earlier = next((it for it in awaited if it.absent), awaited[0])
         if 0 <= earlier.index < step.index:
             step.waited_for = earlier.index
         return earlier
+
+    def _awaited_candidate(
+        self, now_us: int, run: VerbRun, vote: DispatchStep
+    ) -> DispatchStep | None:
+        """Hold the vote on a seat until its node is current, and give up if that takes too long."""
+        wait = self.candidates.awaited(now_us, run)
+        if wait is None:
+            return None
+        if self.candidates.is_out_of_time(now_us, run):
+            self._fail_candidate(now_us, run)
+            return None
+        self.seats.queued[vote] = None
+        if wait.absent:
+            self._review(now_us, vote.followers or ())
+        return wait
+
+    def _admissions_before(self, now_us: int, run: VerbRun) -> Iterable[DispatchStep]:
+        """Yield the votes on a candidate that ``run`` expels. If it is late, it gets no seat."""
+        for admission in self.candidates.waiting_for(run.verb.spec.expel or ""):
+            if admission.awaits_absent_node:
+                self._fail_candidate(now_us, admission)
+            else:
+                yield admission.steps[-1]
+
+    def _fail_candidate(self, now_us: int, run: VerbRun) -> None:
+        self.candidates.failed.add(run.verb.spec.subject)
+        self._note_seat(now_us, run, "none")
+        self._give_up(now_us, run)
 
     def _unfinished_before(self, run: VerbRun, step: DispatchStep) -> Iterable[DispatchStep]:
         if step is not run.current:
@@ -155,7 +191,7 @@ class Verbs:
             for other, earlier in run.earlier[step]:
                 if other.cleaning:
                     yield other.cleaning
-                elif earlier.state != "done" and not other.failure:
+                elif earlier.state != "done" and not (other.failure or other.awaits_absent_node):
                     yield earlier
 
     def provider(self, step: DispatchStep) -> DispatchStep | None:
@@ -203,9 +239,17 @@ class Verbs:
             return False  # Earlier steps may still change the register; it is examined again.
         register = self._permissions.register
         run.had_seat = run.verb.spec.subject in register.members
+        if self._expels_failed_candidate(run, step):
+            self.candidates.failed.remove(run.verb.spec.subject)
+            return True
         is_last = run.succeeded == run.verb.length - 1
         is_begun = run.succeeded > len(run.skipped)
         return is_needless(register, body, is_last=is_last, is_begun=is_begun)
+
+    def _expels_failed_candidate(self, run: VerbRun, step: DispatchStep) -> bool:
+        """Whether a validator expels a node that never got its seat, which leaves nothing to do."""
+        is_failed = run.verb.spec.expel in self.candidates.failed and not run.had_seat
+        return is_failed and step.plan.party in self._permissions.seated
 
     def _note_dropped(
         self, now_us: int, step: DispatchStep, code: str, *, is_cause: bool = False
@@ -307,6 +351,7 @@ class Verbs:
         self._clean_up(now_us, run)
 
     def _conclude(self, now_us: int, run: VerbRun) -> None:
+        self.candidates.end(now_us, run)
         self._effects.append(run)
         if run.verb.spec.reference and run.has_outcome:
             self._concluded.add(run.verb.id)
@@ -334,12 +379,16 @@ class Verbs:
         wait = run.taking_effect
         assert wait is not None
         run.taking_effect = None
-        run.seat = seat
-        index = wait.index if wait.index >= 0 else UNSET
-        self._effects.append(records.SeatDecided(now_us, wait.client, index, seat))
+        self._note_seat(now_us, run, seat)
         self._conclude(now_us, run)
         self._review(now_us, wait.followers or ())
         self._forget_if_over(run)
+
+    def _note_seat(self, now_us: int, run: VerbRun, seat: Seat) -> None:
+        run.seat = seat
+        last = run.steps[-1]
+        index = last.index if last.index >= 0 else UNSET
+        self._effects.append(records.SeatDecided(now_us, last.client, index, seat))
 
     # Cleaning up
 

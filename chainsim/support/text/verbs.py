@@ -25,6 +25,7 @@ _SEATS: Final = {
     ("admit", "taken"): "{} has caught up, and votes",
     ("admit", "unused"): "such a validator counts as failed until it catches up or is expelled",
     ("expel", "lost"): "{} no longer votes",
+    ("expel", "none"): "{} had no seat",
     ("expel", "kept"): "{} has been admitted again",
     ("revoke", "lost"): "{} has lost its seat too",
     ("revoke", "kept"): (
@@ -55,6 +56,8 @@ def stop_reason(outcome: VerbOutcome, verb: PlannedVerb, step: Submission) -> st
         return f"the onboarding of {' or '.join(verb.newcomers)} has not succeeded"
     if outcome.seat == "lost":
         return f"{verb.spec.subject} lost its new seat before it was seen to vote"
+    if outcome.seat == "none":
+        return f"{verb.spec.subject} did not catch up in time, so it got no seat"
     if outcome.seat == "unused":
         return f"{verb.spec.subject} got a seat, but did not catch up in time"
     return f"the {step.type} of {step.party} had not succeeded after 24 hours"

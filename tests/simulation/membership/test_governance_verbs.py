@@ -152,7 +152,7 @@ def test_newcomer_that_never_catches_up_is_told_as_such_and_can_be_expelled():
     net.crash("ghost")
     (result,) = ministry.wait(admission)
     assert result.code == "E_DEADLINE"
-    assert "ghost got a seat, but did not catch up in time" in result.detail
+    assert "ghost did not catch up in time, so it got no seat" in result.detail
     assert ministry.expel("ghost").ok
     assert_sound(net)
 
@@ -169,21 +169,29 @@ def test_expulsion_waits_for_a_slow_newcomer_while_the_market_goes_on():
         """)
     )
     assert (run.failures, codes(run)) == ((), ["OK"] * 3)
-    assert executed(run)[1:] == ["VALIDATOR_UPDATE", "TRANSFER", "VALIDATOR_UPDATE"]
+    assert executed(run)[1:] == ["NOOP", "TRANSFER", "VALIDATOR_UPDATE", "VALIDATOR_UPDATE"]
 
 
-def test_admission_is_open_if_the_run_ends_before_the_node_can_vote():
-    steps = 'steps = [{ at = "70s", admit = "ghost" }]\n'
+@pytest.mark.parametrize(
+    ("at_once", "reason"),
+    [
+        ("true", "the seat is granted, but ghost can't vote yet"),
+        ("false", "ghost was still a candidate, whose seat had not been voted"),
+    ],
+)
+def test_admission_is_open_if_the_run_ends_before_the_node_can_vote(at_once, reason):
+    steps = f'admit_at_once = {at_once}\nsteps = [{{ at = "70s", admit = "ghost" }}]\n'
     run = chainsim.run(
         loaded(steps + 'faults = [{ kind = "crash", node = "ghost", at = "70010ms" }]')
     )
-    assert outcomes(run) == ["no result (the seat is granted, but ghost can't vote yet)"]
+    assert outcomes(run) == [f"no result ({reason})"]
 
 
 @pytest.mark.parametrize("wait", ["true", "false"])
 def test_change_of_seats_that_a_fault_overtakes_is_sent_again(wait):
     run = chainsim.run(
         loaded(f"""
+        admit_at_once = true
         steps = [{{ at = "5001ms", admit = "bank", wait = {wait} }}]
         faults = [{{ kind = "rotate-key", node = "south", at = "5s" }}]
         """)
@@ -206,7 +214,7 @@ def test_absent_licensor_delays_only_the_expulsion_that_needs_an_admission(wait)
         """)
     )
     assert (run.failures, codes(run)) == ((), ["OK"] * 4)
-    assert executed(run).index("PARTY_REGISTER") == 2
+    assert [type_ for type_ in executed(run) if type_ != "NOOP"].index("PARTY_REGISTER") == 2
 
 
 def test_client_of_a_revoked_exchange_moves_to_another_custodian():

@@ -109,7 +109,7 @@ def test_a_firm_cannot_put_off_its_revocation_by_keeping_its_new_node_away():
     steps = [{"at": "2s", "admit": "south"}, {"revoke": "south"}]
     fault = {"kind": "crash", "node": "south", "at": "2010ms"}
     run = ran(steps, [fault], validators=["ministry", "cb", "north", "regulator"], duration="50s")
-    assert executed(run)[:3] == ["VALIDATOR_UPDATE", "LICENCE_SET", "LICENCE_SET"]
+    assert executed(run) == ["NOOP", "LICENCE_SET", "LICENCE_SET", "VALIDATOR_UPDATE E_LICENCE"]
 
 
 GOVERNANCE = [

@@ -1,0 +1,110 @@
+"""The first stage of ``admit``: the node follows the chain without a vote, until it is current.
+
+A seat raises the quorum as soon as it is in force, so it is voted only for a node that can use it.
+etcd calls such a node a learner. A candidate is *current* when it has a block that was made after
+it got access, and lacks none that is older than the time in which the network answers a request.
+That shows that it is up, connected, and keeps up.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from typing import Final
+
+from chainsim.simulation.dispatch.interface import Alarm, Effect
+from chainsim.simulation.dispatch.permissions import Permissions
+from chainsim.simulation.dispatch.steps import DispatchStep
+from chainsim.simulation.dispatch.verb_run import VerbRun
+from chainsim.simulation.settings import WorldSettings
+from chainsim.trace.records import AccessChanged
+from consensus.types import NodeId, Sequence
+from scenarios.verbs.spec import CATCH_UP_US
+
+
+class Candidacy:
+    """The wait of one ``admit`` for its node."""
+
+    def __init__(self, vote: DispatchStep) -> None:
+        self.wait: Final = DispatchStep(vote.client, vote.plan, vote.index)
+        """Stands for the wait; it is never sent. Its ``absent`` names a node that is late."""
+        self.since_us: int | None = None
+        """When the first new block was made. An outage before that costs the node no time."""
+        self.missing: Final[deque[tuple[Sequence, int]]] = deque()
+        """The height and the time of each new block that the node lacks."""
+        self.is_current = False
+
+    def has_lasted(self, now_us: int, limit_us: int) -> bool:
+        return self.since_us is not None and now_us >= self.since_us + limit_us
+
+
+class Candidates:
+    """The admissions whose node has access to the chain. Effects are appended to ``effects``."""
+
+    def __init__(
+        self, permissions: Permissions, settings: WorldSettings, effects: list[Effect]
+    ) -> None:
+        self._permissions: Final = permissions
+        self._settings: Final = settings
+        self._effects: Final = effects
+        self._candidacies: Final[dict[VerbRun, Candidacy]] = {}
+        self.failed: Final[set[NodeId]] = set()
+        """The nodes that got no seat, and have been neither expelled nor proposed again since."""
+
+    def awaited(self, now_us: int, run: VerbRun) -> DispatchStep | None:
+        """What the vote of an ``admit`` waits for; None if it may go ahead. The first call gives
+        the node access."""
+        node, vote = run.verb.spec.subject, run.steps[-1]
+        if not self._permissions.needs_candidacy(node, proposer=vote.plan.party):
+            run.candidacy = None
+            return None
+        if run not in self._candidacies:
+            self.failed.discard(node)
+            if not self._has_access(node):
+                self._effects.append(AccessChanged(now_us, node, granted=True))
+            self._candidacies[run] = Candidacy(vote)
+            self._effects.append(Alarm(now_us, "probe", vote))  # An idle chain makes no block.
+        candidacy = self._candidacies[run]
+        if candidacy.has_lasted(now_us, self._settings.patience_us):
+            candidacy.wait.absent = node  # The market no longer waits behind the admission.
+        run.candidacy = None if candidacy.is_current else candidacy.wait
+        return run.candidacy
+
+    def is_out_of_time(self, now_us: int, run: VerbRun) -> bool:
+        return self._candidacies[run].has_lasted(now_us, CATCH_UP_US)
+
+    def waiting_for(self, node: NodeId) -> list[VerbRun]:
+        """The admissions whose vote waits for a node."""
+        return [run for run in self._candidacies if run.candidacy and run.verb.spec.admit == node]
+
+    def end(self, now_us: int, run: VerbRun) -> None:
+        """Withdraw the access of a verb that has its outcome. A member needs none."""
+        node, run.candidacy = run.verb.spec.subject, None
+        if self._candidacies.pop(run, None) and not self._has_access(node):
+            self._effects.append(AccessChanged(now_us, node, granted=False))
+
+    def _has_access(self, node: NodeId) -> bool:
+        return any(run.verb.spec.admit == node for run in self._candidacies)
+
+    def on_block(self, now_us: int, height: Sequence) -> None:
+        for candidacy in self._candidacies.values():
+            if candidacy.is_current:
+                continue
+            candidacy.missing.append((height, now_us))
+            if candidacy.since_us is None:
+                candidacy.since_us = now_us
+                for wait_us in (self._settings.patience_us, CATCH_UP_US):
+                    self._effects.append(Alarm(now_us + wait_us, "catch-up"))
+
+    def on_followed(self, now_us: int, node: NodeId, height: Sequence) -> bool:
+        """Note that a node has the block ``height``, and return whether that makes it current."""
+        has_caught_up = False
+        for run in self.waiting_for(node):
+            candidacy = self._candidacies[run]
+            missing = candidacy.missing
+            if not missing or height < missing[0][0]:
+                continue
+            while missing and missing[0][0] <= height:
+                missing.popleft()
+            if not missing or now_us - missing[0][1] <= self._settings.answer_us:
+                candidacy.is_current = has_caught_up = True
+        return has_caught_up
