@@ -20,6 +20,7 @@ package provides the rest of a replica. Rule numbers are those of ``consensus/pb
 - ``sources``: which member is asked for which piece or block (rule 22)
 - ``leases``: the history that is retained for peers that catch up (rule 22)
 - ``membership``: reconfiguration, and messages across epochs (rules 27 to 29)
+- ``newcomers``: sending a future member the end of the epoch (rule 28)
 - ``recovery``: booting from the disk (rules 23 to 26)
 - ``timeouts``: bounds on time-outs
 - ``answers``: rate limits on responses (rule 32)

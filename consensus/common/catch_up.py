@@ -342,6 +342,7 @@ class CatchUp(ABC, Generic[C]):
             return
         self._attempts[asker] = self._attempts.get(asker, 0) + 1
         self._attempted[asker] = message.sender, core.now_us
+        core.membership.newcomers.note(message)
         self._resend_blocks(message, message)
         self._resend_stable(message, message)
 

@@ -173,6 +173,7 @@ def _of_catch_up(core: Core) -> Iterator[Bound]:
         "catch_up.followers.given": catch_up._followers._given,
         "catch_up.leases.held": catch_up.leases._held,
         "catch_up.feed.feeds": catch_up.feed._feeds,
+        "membership.newcomers.heights": core.membership.newcomers._heights,
     }
     yield per_node(core, tables)
     yield Bound(

@@ -42,7 +42,7 @@ class Execution:
         assert batch is not None
         assert event.state.sequence == core.executed + 1
         core.executed += 1
-        core.membership.ordered(event.state)
+        core.membership.executed(event.state)
         core.pool.remove(batch.requests)
         core.pacer.executed(len(batch.requests), core.now_us)
         core.catch_up.feed.executed()

@@ -13,6 +13,7 @@ from typing import Final
 from consensus.certificates import certified_state_is_valid
 from consensus.checkpoint_state import CheckpointState
 from consensus.common.core import Core
+from consensus.common.newcomers import Newcomers
 from consensus.effects import Compact
 from consensus.messages import (
     CertifiedBatch,
@@ -48,9 +49,12 @@ class Membership:
         self.scheduled: ScheduledChange | None = None
         """The committee change that is ordered but not yet in force."""
         self._coming: Committee | None = None
+        self._unchanged = core.committee
+        """The cached result of ``_presumed``."""
         self.early: dict[NodeId, dict[Digest, Message]] = {}
         """Messages of the next epoch, verified, under a cap per sender (rule 32)."""
         self._early_peak = 0
+        self.newcomers: Final = Newcomers(core)
 
     # -- the last slots of an epoch (rule 27) ------------------------------------------
 
@@ -61,20 +65,30 @@ class Membership:
         return boundary is not None and self.core.executed < boundary
 
     def ordered(self, state: CheckpointState) -> None:
-        """After executing a block, note a newly scheduled committee change of this epoch."""
+        """Note a newly scheduled committee change of this epoch."""
         core, scheduled = self.core, state.scheduled
         if scheduled is None or self.scheduled is not None or state.epoch != core.committee.epoch:
             return
         self.scheduled = scheduled
         self._coming = core.committee.successor(core.committee.epoch + 1, scheduled.members)
+        for member in core.committee.members:
+            if not self._coming.holds(member.id, member.public_key):
+                self.early.pop(member.id, None)  # a retired key must not use up the new key's room
         core.boundary = scheduled.effective
         core.fill_waiting()
+
+    def executed(self, state: CheckpointState) -> None:
+        """After executing a block, note a change that it ordered, and keep newcomers current."""
+        self.ordered(state)
+        if self._coming is not None:
+            self.newcomers.send_blocks(self._coming)
 
     # -- the switch ----------------------------------------------------------------------
 
     def ended(self, certified: CertifiedState) -> None:
         """Enter the next epoch, now that the last checkpoint of this one is stable."""
         core = self.core
+        old = core.committee
         core.configurations.learn(certified)
         self.enter(certified.state.committee)
         core.out.append(Compact(tuple(core.checkpoints.live_records())))
@@ -85,12 +99,23 @@ class Membership:
             certified.state.digest,
             self._describe_committee(),
         )
+        self.newcomers.send_proof(old)
         core.epoch_entered()
+        self.replay_early()
+        # Blocks have overtaken a state transfer, which would keep this replica from voting.
+        core.transfer.due |= core.transferring
+
+    def replay_early(self) -> None:
+        """Handle the buffered messages if their epoch has begun, and drop them if it is over."""
+        core = self.core
         self._early_peak = self.early_peak
         early, self.early = self.early, {}
-        for messages in early.values():
-            for message in messages.values():
-                core.route(message)
+        for sender, messages in early.items():
+            for digest, message in messages.items():
+                if message.epoch > core.committee.epoch:
+                    self.early.setdefault(sender, {})[digest] = message
+                elif message.epoch == core.committee.epoch and sender in core.committee:
+                    core.route(message)
 
     def jumped(self, certified: CertifiedState) -> None:
         """Adopt the epoch and pending committee change of a transferred state."""
@@ -99,8 +124,6 @@ class Membership:
         if state.epoch > core.committee.epoch:
             core.configurations.learn(certified)
             self.enter(state.committee)
-            self._early_peak = self.early_peak
-            self.early.clear()
             core.epoch_left()
             core.milestone(
                 "epoch-entered", 0, state.sequence, state.digest, self._describe_committee()
@@ -137,8 +160,8 @@ class Membership:
             core.reject("not-a-member")
 
     def _keep_early(self, message: Message) -> None:
-        coming = self._coming
-        if coming is None or message.epoch != coming.epoch or message.sender not in coming:
+        coming = self._coming or self._presumed()
+        if message.epoch != coming.epoch or message.sender not in coming:
             return
         kept = self.early.setdefault(message.sender, {})
         # A replayed message is not stored twice.
@@ -146,6 +169,14 @@ class Membership:
             return
         if self.core.authentic_of(coming)(message):
             kept[message.digest_bytes] = message
+
+    def _presumed(self) -> Committee:
+        """The next committee for a replica that has not executed the change yet: the current
+        members, because a change leaves all others and their keys as they are."""
+        current = self.core.committee
+        if self._unchanged.epoch != current.epoch + 1:
+            self._unchanged = current.successor(current.epoch + 1, current.members)
+        return self._unchanged
 
     @property
     def early_limit(self) -> int:

@@ -297,6 +297,7 @@ class StateTransfer:
         self.backlog = Backlog(core, self.sources, self._newest, core.now_us - self._started_us)
         core.set_timer(TRANSFER, core.parameters.status_interval_us)
         self.due = True
+        core.membership.replay_early()
         core.deliver_next()
         core.propose_soon()
         core.requests.forward_waiting()

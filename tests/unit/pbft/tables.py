@@ -33,6 +33,7 @@ def components(core: Core) -> dict[str, Any]:
     found["future"] = core.normal.future
     found["answers"] = core.entrance._answers
     found["sources"], found["feed"] = core.transfer.sources, core.catch_up.feed
+    found["newcomers"] = core.membership.newcomers
     found["leases"] = core.catch_up.leases
     found["pieces"] = core.transfer._answers
     return {"core": core, **found, "pool": core.pool}
@@ -104,6 +105,7 @@ LIMITS: dict[str, Limit] = {
     "sources.silent": n,
     "sources.paces": n,
     "feed.feeds": lambda c: 2 * n(c),
+    "newcomers.heights": lambda c: 2 * n(c),
     "leases.held": lambda c: 2 * n(c),
     "pieces.given": lambda c: 2 * n(c) * ANSWERS_PER_INTERVAL,
     "timeouts.deadlines": lambda c: TOTAL_LIMIT,
