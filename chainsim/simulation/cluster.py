@@ -35,6 +35,7 @@ class Cluster(Environment[SimHost], Protocol):
     validators: list[SimHost]
     seats: int
     latecomers: dict[str, NodeId]
+    admissions: dict[NodeId, int]
     joined: set[NodeId]
     fault_bound: FaultBound
     closed: bool

@@ -100,6 +100,9 @@ class World:
         """Size of the first committee."""
         self.latecomers: dict[str, NodeId] = {}
         """The names that faults may use before their nodes ``join``, each with the node's id."""
+        self.admissions: dict[NodeId, int] = {}
+        """The nodes that planned verbs start, each with the time until which its party has only a
+        client; 0 if the client starts with the node."""
         self.joined: set[NodeId] = set()
         """The nodes that have joined during the run."""
         self.adversary: Adversary | None = None

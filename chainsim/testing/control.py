@@ -10,6 +10,7 @@ import os
 import warnings
 from collections.abc import Callable, Set
 from functools import partial, wraps
+from itertools import starmap
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -269,9 +270,11 @@ class Cluster(Readings):
         now_us = self._stepper.now_us + 1
         healed = {index: ended(faults[index], now_us) for index in indices if index >= 0}
         changes = {index: fault for index, fault in healed.items() if fault is not None}
+        scheduler = self._simulation.world.faults
+        changes_past = any(starmap(scheduler.changes_targets, changes.items()))
         in_place = [self._recording.end_fault(index, fault) for index, fault in changes.items()]
         if not all(in_place):
-            self._stepper.rebuild()
+            self._stepper.rebuild(changes_past=changes_past)
         if changes:
             self._run(now_us)
 

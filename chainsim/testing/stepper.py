@@ -55,7 +55,7 @@ class Stepper:
             raise
         self.now_us = world.now_us
 
-    def rebuild(self) -> None:
+    def rebuild(self, *, changes_past: bool = False) -> None:
         """Rebuild the simulation after its future faults have changed, and replay it up to now."""
         before = self.simulation.recorder.digest()
         clients = self.simulation.clients, self.simulation.world.joined
@@ -67,7 +67,8 @@ class Stepper:
             self.simulation.world.run(self.now_us)
         # The boot of a client is in the digest.
         has_new_client = (self.simulation.clients, self.simulation.world.joined) != clients
-        assert self.simulation.recorder.digest() == before or has_new_client or holds_round, (
+        may_differ = changes_past or has_new_client or holds_round
+        assert may_differ or self.simulation.recorder.digest() == before, (
             "the replay diverged: the test changed a replica, or the protocol is nondeterministic"
         )
 

@@ -26,6 +26,15 @@ class Window(msgspec.Struct, frozen=True):
         return self.until_us == self.from_us
 
 
+def is_over_by(fault: Fault, at_us: int) -> bool:
+    """Whether a fault is certain to have ended for good at ``at_us``."""
+    if fault.when is not None:
+        return fault.length_us() is None and fault.until is not None and fault.until <= at_us
+    if fault.every is not None and (fault.until is None or fault.until > at_us):
+        return False
+    return all(it.until_us is not None and it.until_us <= at_us for it in windows(fault, at_us))
+
+
 def windows(fault: Fault, duration_us: int) -> Iterator[Window]:
     """Yield the active intervals of a fault that is scheduled by time rather than by an event."""
     begins_us = fault.begins_us() or 0

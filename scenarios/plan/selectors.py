@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from scenarios.client_ids import client_id
 from scenarios.faults import Fault, NodeFault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.process import Diverge
 from scenarios.plan.attackers import client_parties
-from scenarios.plan.newcomers import all_ledger_nodes, governance_verbs
+from scenarios.plan.newcomers import all_ledger_nodes, governance_verbs, newcomers
 from scenarios.plan.owners import ALL_VALIDATORS, OWNER, owner_of, owners
 from scenarios.schema import Scenario, Validator, seats
 
@@ -61,6 +62,6 @@ def _hit(scenario: Scenario, fault: Fault, selector: str) -> list[str]:
         possible = corruptible(scenario)
         ids = [id_ for id_ in ids if id_ in possible] or ids
     elif selector != ALL_VALIDATORS and not isinstance(fault, Diverge):
-        clients = {party: node for node, party in client_parties(scenario).items()}
-        ids += [clients[id_] for id_ in ids if id_ in clients]
+        parties = {*client_parties(scenario).values(), *newcomers(scenario).parties}
+        ids += [client_id(id_, ids) for id_ in ids if id_ in parties]
     return ids or [selector]

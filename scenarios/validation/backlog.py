@@ -12,7 +12,7 @@ from scenarios.faults import Fault
 from scenarios.faults.network import Partition
 from scenarios.market.genesis import make_genesis
 from scenarios.places.cities import client_cities
-from scenarios.plan.attackers import client_parties
+from scenarios.plan.attackers import client_targets
 from scenarios.plan.selectors import selected
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario, configured_bound
@@ -67,6 +67,6 @@ def _held_up(scenario: Scenario, fault: Fault, payers: set[str]) -> set[str]:
     cities = client_cities(scenario)
     return payers & {
         party
-        for client, party in client_parties(scenario).items()
+        for client, party in client_targets(scenario).items()
         if client in names or f"city:{cities[party]}" in names
     }

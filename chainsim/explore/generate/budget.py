@@ -30,7 +30,7 @@ from scenarios.faults.primitives import EVERYBODY
 from scenarios.faults.process import Diverge
 from scenarios.faults.windows import windows
 from scenarios.keys import Keys
-from scenarios.plan.attackers import client_parties
+from scenarios.plan.attackers import client_targets
 from scenarios.plan.seats import planned_register
 from scenarios.plan.selectors import selected
 from scenarios.schema import Scenario, declared, ledger_nodes
@@ -208,7 +208,7 @@ class Budget:
             self.spare = min(self.spare, own.quorum_margin)
             if own.quorum_margin < 0:
                 self.earliest_us = self._decided_us()
-        clients = client_parties(base) if base.faults else {}
+        clients = client_targets(base) if base.faults else {}
         operators = [client_id(node.id, [node.id]) for node in ledger_nodes(base)]
         self._loses_client = any(own.strands(fault, clients) for fault in base.faults)
         self._excluded: set[str] = set()

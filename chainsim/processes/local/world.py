@@ -102,14 +102,16 @@ class RealWorld(World):
     def _groups(self, scenario: Scenario) -> Iterator[tuple[NodeId, ...]]:
         """Groups nodes into processes. Each validator gets its own, as does each client that may
         crash, pause or attack; the other clients share one."""
-        names = [
-            name
+        hit = [
+            host
             for fault in scenario.faults
             for primitive in fault.primitives()
             if isinstance(primitive, Down | Freeze | FullDisk | PowerCut | HostileClient)
-            for name in primitive.nodes
+            for host in Selection(self, "", fault).hosts(primitive.nodes)
         ]
-        alone = {host.id: None for host in (*self.validators, *Selection(self, "").hosts(names))}
+        alone = {
+            host.id: None for host in (*self.validators, *sorted(hit, key=lambda it: it.instance))
+        }
         yield from ((id_,) for id_ in alone)
         if others := tuple(id_ for id_ in self.machines if id_ not in alone):
             yield others

@@ -351,8 +351,8 @@ class Interpreter:
         if adversary is None:
             raise SimulationError("this world has nobody who could be hostile (World.adversary)")
         options = Options(
-            groups=tuple(tuple(h.id for h in window.hit(group)) for group in hostile.groups),
-            receivers=tuple(h.id for h in window.hit(hostile.receivers)),
+            groups=tuple(map(window.ids, hostile.groups)),
+            receivers=window.ids(hostile.receivers),
             types=hostile.types,
             chance_ppm=hostile.chance_ppm,
             clients=hostile.clients,
@@ -375,7 +375,7 @@ class Interpreter:
             raise SimulationError("this world has no hostile clients (World.intruder)")
         tactics = Tactics(
             interval_us=attack.interval_us,
-            receivers=tuple(h.id for h in window.hit(attack.receivers)),
+            receivers=window.ids(attack.receivers),
         )
         number, turn = window.order
         window.disguises[host.instance] = intruder(

@@ -174,7 +174,7 @@ class FaultScheduler:
             if by_city and self.standbys.hosts:  # it is not known yet who will be there
                 return None
             for window in range(1, _max_windows(planned.fault, until_us) + 1):
-                selection = Selection(self._world, f"{planned.name}/{window}")
+                selection = Selection(self._world, f"{planned.name}/{window}", planned.fault)
                 hosts = selection.hosts(planned.fault.selectors())
                 found.update((host.id, None) for host in hosts if host.kind == "validator")
         return frozenset(found)
@@ -337,7 +337,7 @@ class FaultScheduler:
         # Slowed work is timed when it begins, and a stage can move its own end.
         if any(isinstance(action, Slow | SlowDisk | Gate) for action in planned.primitives):
             return False
-        if ended.primitives() != planned.primitives:
+        if ended.primitives() != planned.primitives or self.changes_targets(index, ended):
             return False
         if window.ends_us is not None:  # the old event would interrupt the skipping of idle time
             self._world.scheduler.cancel(self._on_end, window)
@@ -345,6 +345,11 @@ class FaultScheduler:
         planned.fault = ended
         self._schedule_end(window, ended.until)
         return True
+
+    def changes_targets(self, index: int, ended: Fault) -> bool:
+        """Whether fault ``index``, if it is ``ended`` early, means a client instead of a node."""
+        window = self._planned[index].latest
+        return window is not None and window.selection.differs_in(ended)
 
     def _schedule_end(self, window: Window, at_us: int) -> None:
         self.ahead += 1

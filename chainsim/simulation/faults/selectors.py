@@ -2,27 +2,41 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from msgspec.structs import asdict, replace
 
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.settings import SimulationError
-from consensus.types import max_faulty
+from consensus.types import NodeId, max_faulty
+from scenarios.client_ids import client_id
+from scenarios.faults import Fault
 from scenarios.faults.primitives import EVERYBODY, Primitive
+from scenarios.faults.windows import is_over_by
 from scenarios.rng import Stream
+
+
+def _clients_meant(world: Cluster, fault: Fault) -> dict[str, NodeId]:
+    """The names that mean a party's client in a fault, because it is over before the party gets its
+    node. In any other fault such a name means the node, even before that has started."""
+    return {
+        party: client_id(party, (party,))
+        for party, at_us in world.admissions.items()
+        if party not in world.joined and is_over_by(fault, at_us)
+    }
 
 
 class Selection:
     """Resolves selectors such as ``primary`` to hosts, and caches each result so that it is stable.
 
-    ``name`` keys the draws of random selectors.
+    ``name`` keys the draws of random selectors. ``fault`` is the fault that they belong to.
     """
 
-    def __init__(self, world: Cluster, name: str) -> None:
+    def __init__(self, world: Cluster, name: str, fault: Fault | None = None) -> None:
         self._world = world
         self._name = name
+        self._clients = _clients_meant(world, fault) if fault else {}
         self._known: dict[str, tuple[SimHost, ...]] = {}
 
     def hosts(self, selectors: Sequence[str]) -> tuple[SimHost, ...]:
@@ -39,12 +53,26 @@ class Selection:
             self._known[selector] = self._resolve(selector)
         return self._known[selector]
 
+    def newcomer(self, selector: str) -> NodeId | None:
+        """The node that a selector names, if it is one that joins during the run."""
+        return self._world.latecomers.get(self._clients.get(selector, selector))
+
+    def awaited(self, selectors: Iterable[str]) -> list[NodeId]:
+        """The validators that the selectors name, and that a planned verb has yet to start."""
+        names = (name for name in selectors if name in self._world.admissions)
+        return [name for name in names if name not in self._clients and not self.one(name)]
+
+    def differs_in(self, fault: Fault) -> bool:
+        """Whether a name that has been resolved would mean a client instead in ``fault``."""
+        changed = _clients_meant(self._world, fault).keys() - self._clients.keys()
+        return not changed.isdisjoint(self._known)
+
     def include(self, host: SimHost, *, by_place: bool) -> list[str]:
         """Add a host that has just joined to the selectors that awaited it by name, and return the
         changed ones. With ``by_place``, so do the selectors of its city and of all nodes."""
         changed = []
         for selector, hosts in self._known.items():
-            is_named = self._world.latecomers.get(selector) == host.id
+            is_named = self.newcomer(selector) == host.id
             if is_named or (by_place and selector in (EVERYBODY, f"city:{host.city}")):
                 self._known[selector] = (*hosts, host)
                 changed.append(selector)
@@ -88,9 +116,10 @@ class Selection:
             return tuple(host for host in world.validators if host.role == value)
         if kind == "city" and value:
             return tuple(host for host in world.hosts[1:] if host.city == value)
-        if selector in world.latecomers and world.latecomers[selector] not in world.joined:
+        newcomer = self.newcomer(selector)
+        if newcomer is not None and newcomer not in world.joined:
             return ()
-        host = world.network.hosts.get(selector)
+        host = world.network.hosts.get(self._clients.get(selector, selector))
         if host is None:
             raise SimulationError(f'no node is called "{selector}"')
         return (host,)

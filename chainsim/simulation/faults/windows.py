@@ -88,10 +88,12 @@ class Window:
         """None if no end is scheduled within the run."""
         self.touched: Final = Touched()
         self.order: Final = (planned.index, planned.windows)
-        self.selection: Final = Selection(world, f"{planned.name}/{planned.windows}")
+        self.selection: Final = Selection(world, f"{planned.name}/{planned.windows}", planned.fault)
         self.hosts = self.selection.hosts(planned.fault.selectors())
         self._selectors: Final = planned.fault.selectors()
-        absent = [world.latecomers.get(it) for it in self._selectors if not self.selection.one(it)]
+        absent = [
+            self.selection.newcomer(it) for it in self._selectors if not self.selection.one(it)
+        ]
         self.nodes: Final = (*(host.id for host in self.hosts), *filter(None, absent))
         """The selected nodes, with those that the fault names before they have joined."""
         self._sites: Final[dict[str, frozenset[tuple[SimHost, str]]]] = {}
@@ -164,6 +166,10 @@ class Window:
                 hosts = [host for host, city in self._sites_of(name) if host.city == city]
             found.update((host.instance, host) for host in hosts)
         return tuple(found[instance] for instance in sorted(found))
+
+    def ids(self, selectors: tuple[str, ...]) -> tuple[NodeId, ...]:
+        """The ids of the hosts that ``hit`` finds, and of the named validators yet to start."""
+        return (*(host.id for host in self.hit(selectors)), *self.selection.awaited(selectors))
 
     @property
     def present(self) -> tuple[SimHost, ...]:

@@ -25,7 +25,7 @@ from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
 from scenarios.market.genesis import plain_clients
 from scenarios.market.genesis_merge import merged
-from scenarios.plan.attackers import client_parties, hostile_parties
+from scenarios.plan.attackers import client_parties, client_targets, hostile_parties
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Observer, Scenario, followers, ledger_nodes, light_observers
 
@@ -63,7 +63,7 @@ _EVENTS: Final = {
 def node_kinds_hit(scenario: Scenario) -> tuple[str, ...]:
     """Name the kinds of node that the scenario's faults select, such as ``fault-on:client``."""
     operators = (client_id(node.id, [node.id]) for node in ledger_nodes(scenario))
-    kinds = dict.fromkeys((*client_parties(scenario), *operators), "client")
+    kinds = dict.fromkeys((*client_targets(scenario), *operators), "client")
     kinds |= {it.id: "light-observer" if it.light else "observer" for it in scenario.observers}
     hit = {kinds.get(it, "validator") for fault in scenario.faults for it in fault.selectors()}
     return tuple(FAULT_ON + kind for kind in NODE_KINDS if kind in hit)
@@ -131,7 +131,7 @@ def _clients(scenario: Scenario) -> list[str]:
     """The honest clients whose parties own an account or send plain requests."""
     owners = {*(it.owner for it in merged(scenario).accounts), *plain_clients(scenario)}
     owners -= hostile_parties(scenario)
-    return [node for node, party in client_parties(scenario).items() if party in owners]
+    return [node for node, party in client_targets(scenario).items() if party in owners]
 
 
 def _outage(draw: Draw, kind: str, node_kind: str, nodes: tuple[str, ...]) -> list[Fault]:

@@ -16,7 +16,7 @@ from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import distinct_names
 from scenarios.places.cities import node_cities, party_cities
 from scenarios.places.sites import entry_nodes
-from scenarios.plan.attackers import client_parties
+from scenarios.plan.attackers import client_parties, client_targets
 from scenarios.plan.clients import active_parties
 from scenarios.plan.newcomers import newcomers
 from scenarios.plan.owners import ALL_VALIDATORS
@@ -113,7 +113,7 @@ def _named(market: Scenario, word: str) -> str:
 def _names(market: Scenario) -> dict[str, list[str]]:
     """The selectors that each name stands for. An institution's name means its own system, if it
     has one, and otherwise its validator."""
-    clients = {party: client for client, party in client_parties(market).items()}
+    clients = {party: client for client, party in client_targets(market).items()}
     names = defaultdict[str, list[str]](list)
     institutions = {node.id: node.name for node in ledger_nodes(market) if node.name}
     institutions |= {party.id: party.name for party in merged(market).parties if party.name}

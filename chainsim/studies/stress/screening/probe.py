@@ -164,7 +164,7 @@ class Probe:
         for fault in faults:
             hosts = world.faults.standbys.hosts
             if not isinstance(fault, Partition):  # that also cuts off nodes which it doesn't name
-                hosts = list(Selection(world, "").hosts(fault.selectors()))
+                hosts = list(Selection(world, "", fault).hosts(fault.selectors()))
             times_us |= {(fault.at or 0) + host.standby.after for host in hosts if host.standby}
         # Faults that overlap add up to one outage of a node, so only the last end is a limit.
         end_us = max(fault.until or NEVER_US for fault in faults)
