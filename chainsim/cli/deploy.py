@@ -129,6 +129,7 @@ def command(
 
 
 def _join(public: Path, name: str, out: Path, hosts: list[str], port: int) -> None:
+    from chainsim.processes.deployed.folder import OBSERVER
     from chainsim.processes.deployed.join import join
 
     with refusing():
@@ -140,5 +141,6 @@ def _join(public: Path, name: str, out: Path, hosts: list[str], port: int) -> No
     role = "dealer" if site is None else "validator"
     output.write(f'id = "{name}", role = "{role}", public_key = "{new.party_key.hex()}"\n')
     if new.node_key is not None:
-        output.note(f"The --body of VALIDATOR_UPDATE, which {name} signs too once its node runs:")
+        output.note(f"Each validator appends {new.path / OBSERVER} to its peers.toml.")
+        output.note(f"The --body of VALIDATOR_UPDATE, which {name} signs too once it is current:")
         output.write(f'change = "add", validator = "{name}", public_key = "{new.node_key.hex()}"\n')

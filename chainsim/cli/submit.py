@@ -185,7 +185,15 @@ def command(
             with OperatorClient.opened(sender, client_of(sender, ())) as client:
                 client.abandon()
         else:
-            client = submit(sender, orders, others, timeout_us, on_result=show, without=without)
+            client = submit(
+                sender,
+                orders,
+                others,
+                timeout_us,
+                on_result=show,
+                without=without,
+                on_warning=_warn_of_seat,
+            )
     is_list = file is not None or len(client.call) > 1
     code = _report(client, shown, is_list=is_list, abandoned=abandon, as_json=as_json)
     # The exit code must stay that of the payment, or a script would pay again.
@@ -193,6 +201,10 @@ def command(
         again = f"{output.invocation()} submit {sender.quoted}"
         output.note(f"Can't write the result: {lost.strerror}. To see it, run: {again}")
     return code
+
+
+def _warn_of_seat(warning: str) -> None:
+    output.note(f"Warning: {warning}.\nSending in a few seconds; press Ctrl-C to send nothing.")
 
 
 def _report(

@@ -59,6 +59,14 @@ class Release(msgspec.Struct, frozen=True):
 RELEASE: Final = Release(__version__, LATEST_RULES)
 
 
+class Follower(msgspec.Struct, frozen=True):
+    """An observer's progress, as one validator sees it."""
+
+    key: bytes
+    height: int
+    is_current: bool
+
+
 class Greeting(msgspec.Struct, frozen=True):
     """Handshake message after TLS. The two sides alternate, and send two each."""
 
@@ -77,6 +85,8 @@ class Greeting(msgspec.Struct, frozen=True):
     """In a refusal: whether the sender's chain continues the receiver's after a recovery."""
     release: Release | None = None
     """Sent to admitted peers only. Releases up to 0.4.0 neither send nor read it."""
+    followers: dict[NodeId, Follower] | None = None
+    """A deployed validator's observers, for admitted peers. Releases up to 0.13.0 send none."""
 
 
 class OtherNetwork(PeerRejected):
@@ -113,10 +123,17 @@ class Gate:
         """Receives the notes of an admitted peer's greeting, before any of its messages."""
         self.releases: Final[dict[NodeId, Release | None]] = {}
         """The release that each admitted peer stated in its latest handshake."""
+        self.own_followers: Callable[[], dict[NodeId, Follower] | None] = lambda: None
+        self.followers: Final[dict[NodeId, dict[NodeId, Follower] | None]] = {}
+        """The observers that each admitted peer stated in its latest handshake."""
+        self.member_keys: Final[dict[NodeId, bytes]] = {}
+        """The last key of each present or former member."""
         self._verifier: Final = spec.verifier
         self._first_parties: Final = frozenset(party.id for party in spec.genesis.parties)
         self._clients: Final[dict[str, NodeId]] = {}
         self.announced: Final[dict[NodeId, Announcement]] = {}
+        self._unseated: Final[dict[NodeId, Announcement]] = {}
+        """The addresses of observers. One that gets a seat stays connected, and greets no more."""
         self.on_change: Callable[[Committee], None] = lambda _committee: None
         """Called with the newest committee, after that or an address has changed."""
         self._committee = spec.genesis.committee
@@ -130,6 +147,10 @@ class Gate:
                 pass  # learns the last keys of former members
             self._adopt(self._node.committee)
         return self._committee
+
+    def relist(self) -> None:
+        """Takes up the keys of the listed peers, after that mapping has changed."""
+        self.keys.update({**self._listed, **self.member_keys})
 
     def has_right(self, peer: NodeId) -> bool:
         """Whether a peer may receive ledger data: it is a validator or a listed observer."""
@@ -169,8 +190,9 @@ class Gate:
         epoch, notes = self._proven.newest.epoch, self.notes_for(peer.id) if admits else b""
         addresses = tuple(self.announced.values()) if admits else ()
         release, clock_us = RELEASE if admits else None, self._clock_us()
+        followers = self.own_followers() if admits else None
         return Greeting(
-            self._chain, clock_us, epoch, ends, admits, notes, addresses, False, release
+            self._chain, clock_us, epoch, ends, admits, notes, addresses, False, release, followers
         )
 
     def refusal(self, heard: Greeting) -> Greeting:
@@ -185,8 +207,11 @@ class Gate:
         self._learn(greeting.ends)
         if greeting.addresses and self.admits(peer):
             self._learn_addresses(greeting.addresses)
+            if peer.id not in self._committee:
+                self._unseated.update((it.id, it) for it in greeting.addresses if it.id == peer.id)
         if greeting.admits and self.admits(peer):
             self.releases[peer.id] = greeting.release
+            self.followers[peer.id] = greeting.followers
             self.on_notes(peer.id, greeting.notes)
         ahead_us = greeting.clock_us - self._clock_us()
         if ahead_us > self._drift_us and self.admits(peer):
@@ -228,5 +253,7 @@ class Gate:
     def _adopt(self, committee: Committee) -> None:
         if committee.epoch >= self._committee.epoch:
             self._committee = committee
-            self.keys.update((member.id, member.public_key) for member in committee.members)
+            self.member_keys.update((it.id, it.public_key) for it in committee.members)
+            self.keys.update(self.member_keys)
+            self._learn_addresses(tuple(self._unseated.values()))
             self.on_change(committee)

@@ -107,7 +107,7 @@ class Snapshot(msgspec.Struct, frozen=True, tag="reading"):
 
 
 class Access(msgspec.Struct, frozen=True, tag="access"):
-    """Trace entry before a deployed node boots: its public keys, and its observers' keys."""
+    """A deployed node's public keys and its observers' keys, before its boot and on a change."""
 
     keys: tuple[bytes, ...]
     observers: dict[NodeId, bytes]

@@ -18,7 +18,7 @@ from consensus.types import Committee, NodeId
 
 
 class Admissions:
-    """Follows the validator set, and the keys and observers with which each node was started."""
+    """Follows the validator set, and each node's keys and observers."""
 
     def __init__(self, committee: Committee, validators: Sequence[History]) -> None:
         self._epochs: Final = Epochs(committee)
@@ -30,7 +30,7 @@ class Admissions:
         """Processes ``record``; returns a record of the refused links if they have changed."""
         if isinstance(record, Executed) and record.block and record.block.system_receipts:
             self._epochs.learn(record.block)
-        elif isinstance(record, NodeChanged) and record.node in self._histories:
+        elif self._changes_access(record):
             self._access[record.node] = self._histories[record.node].access
         else:
             return None
@@ -40,6 +40,15 @@ class Admissions:
             return None
         self._cut = cut
         return Hindered(record.at_us, "", (), cut, 0, 0, cut)
+
+    def _changes_access(self, record: Record) -> bool:
+        """Whether the record's validator starts or stops, or has read other observers."""
+        history = self._histories.get(record.node)
+        if history is None:
+            return False
+        return isinstance(record, NodeChanged) or history.access is not self._access.get(
+            record.node
+        )
 
     def is_refused(self, node: NodeId) -> bool:
         """Whether ``node`` is refused by all other nodes that have run."""

@@ -48,8 +48,7 @@ class ArchivingDriver(DeployedDriver):
         """Blocks that a crash could still undo, with the validator's own vote for them."""
 
     def start(self, nursery: trio.Nursery) -> None:
-        keys = tuple(signer.public_key for signer in self.role.signers)
-        self.journal.add(Access(keys, self.folder.observers, RELEASE.name))
+        self._record_access()
         super().start(nursery)
         archive, chain = self.archive, self.validator.chain
         for block in chain.between(1, chain.height):
@@ -63,6 +62,10 @@ class ArchivingDriver(DeployedDriver):
             log.warning("archive-gap", last=max(archive.wanted))
         nursery.start_soon(self._archive_loop)
         nursery.start_soon(self._backfill.run, self._sources)
+
+    def _record_access(self) -> None:
+        keys = tuple(signer.public_key for signer in self.role.signers)
+        self.journal.add(Access(keys, dict(self.folder.observers), RELEASE.name))
 
     def stop(self) -> None:
         self.archive.sync()

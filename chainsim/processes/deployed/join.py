@@ -10,7 +10,7 @@ from typing import NamedTuple
 import msgspec
 
 from chainsim.processes.deployed import folder
-from chainsim.processes.deployed.deploy import Site, settings_toml
+from chainsim.processes.deployed.deploy import Site, peer_toml, settings_toml
 from chainsim.processes.deployed.folder import Address, Folder, Unusable, address
 from chainsim.processes.deployed.keys import generate
 from chainsim.processes.deployed.members import members_toml
@@ -57,6 +57,8 @@ def join(public: Path, name: str, out: Path, hosts: Sequence[str], port: int) ->
         party_key = generate(new / folder.PARTY_KEY)
         if site is not None:
             node_key = generate(new / folder.NODE_KEY)
+            entry = f"\n{peer_toml(name, node_key)}observer = true\n"
+            replace_file(new / folder.OBSERVER, entry.encode())
             Files(new / folder.DATA / name, name, formats(network.spec.declared)).format()
             addresses = members.addresses | {name: str(site.peers)}
             members = msgspec.structs.replace(members, addresses=addresses)

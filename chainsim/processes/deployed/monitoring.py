@@ -52,7 +52,7 @@ def health_problems(service: Monitored) -> list[str]:
         f"halted: {node.halted}": bool(node.halted),
         "it is not in the validator set": (
             node.id not in committee
-            and node.id in newest
+            and (node.id in newest or node.id not in service.gate.member_keys)
             and node.id not in service.folder.deployed
         ),
         "the disk is full": bool(service.blocked),
@@ -157,11 +157,16 @@ class Monitor:
             f"release {RELEASE.name} supports rules up to version {RELEASE.rules}; "
             f"version {node.ledger.rules_version} is in force\n"
         )
+        observers = "".join(
+            f"observer {id_} {'is current' if it.is_current else 'lags'} at height {it.height}\n"
+            for id_, it in sorted((self._service.gate.own_followers() or {}).items())
+        )
+        details = observers + release
         if wrong := health_problems(self._service):
             reasons = "; ".join((*wrong, *warnings))
-            return HTTPStatus.SERVICE_UNAVAILABLE, plain, f"not ok: {place}: {reasons}\n{release}"
+            return HTTPStatus.SERVICE_UNAVAILABLE, plain, f"not ok: {place}: {reasons}\n{details}"
         return (
             HTTPStatus.OK,
             plain,
-            "\nwarning: ".join((f"ok: {place}", *warnings)) + f"\n{release}",
+            "\nwarning: ".join((f"ok: {place}", *warnings)) + f"\n{details}",
         )

@@ -15,6 +15,7 @@ import trio
 
 from chainsim.processes import log
 from chainsim.processes.deployed import monitoring, queries, releases
+from chainsim.processes.deployed.candidates import Followers
 from chainsim.processes.deployed.diagnosis import WITHOUT_QUORUM, checked_records, shared_settings
 from chainsim.processes.deployed.driver import amnesia
 from chainsim.processes.deployed.folder import DATA, NODE_KEY, SETTINGS, Folder, Unusable, address
@@ -28,7 +29,7 @@ from chainsim.trace.records import Accused, Executed, Installed, NodeChanged, Re
 from consensus.effects import Broadcast, Effect, Send
 from consensus.encoding import encode
 from consensus.events import Event
-from consensus.messages import Message
+from consensus.messages import Message, Status
 from consensus.records import MutedRecord
 from consensus.types import NodeId
 from nodes.ledger.request_checks.unknown_rules import UnknownRules
@@ -38,6 +39,8 @@ from nodes.wal import decoded
 
 RETRY_S: Final = 1.0
 """Delay between attempts to write to a full disk."""
+REREAD_S: Final = 1.0
+"""Interval at which the observers are read from ``peers.toml``."""
 _LEVELS: Final = {
     "new-view-entered": logging.INFO,
     "epoch-entered": logging.INFO,
@@ -56,10 +59,9 @@ def role_of(folder: Folder) -> Role:
         is_muted_by_earlier_release=is_muted and releases.is_muted_by_earlier_release(folder)
     )
     signers, rewrite_after = folder.signers(NODE_KEY), folder.scenario.disk.rewrite_after
-    validator = Validator(
-        folder.id, folder.spec, signers, rewrite_after=rewrite_after, repair=repair
-    )
-    return Role(validator, signers, folder.spec, folder.observers)
+    spec = msgspec.structs.replace(folder.spec, observers=folder.observers.keys())  # a live view
+    validator = Validator(folder.id, spec, signers, rewrite_after=rewrite_after, repair=repair)
+    return Role(validator, signers, spec, folder.observers)
 
 
 class _Notes(msgspec.Struct):
@@ -87,6 +89,33 @@ class Service(monitoring.Monitored):
         self.gate.notes_for, self.gate.on_notes = self._notes_for, self._on_notes
         self.counts = Counter()
         self.blocked = 0
+        self._followers: Final = Followers(self, self.validator)
+        self.gate.own_followers = self._followers.report
+
+    def start(self, nursery: trio.Nursery) -> None:
+        super().start(nursery)
+        nursery.start_soon(self._followers.run)
+        nursery.start_soon(self._reread_observers)
+
+    async def _reread_observers(self) -> None:
+        """Applies edits of the observers. A restart would pause a network that lacks a member."""
+        observers, logged = self.folder.observers, ""
+        while True:
+            await trio.sleep(REREAD_S)
+            try:
+                listed = self.folder.read_observers()
+            except Unusable as error:
+                if str(error) != logged:
+                    log.warning("peers-unreadable", reason=str(error))
+                logged = str(error)
+                continue
+            logged = ""
+            if listed != observers:
+                observers.clear()  # in place, because the gate and the replica share it
+                observers.update(listed)
+                self.gate.relist()
+                self._record_access()
+                log.info("observers-changed", observers=",".join(listed))
 
     async def live(self) -> None:
         """Listens and runs the validator until SIGTERM or SIGINT, then shuts down cleanly."""
@@ -185,6 +214,8 @@ class Service(monitoring.Monitored):
 
     def _received(self, sender: NodeId, message: Message, size: int) -> None:
         self._on_evidence(self._votes.on_received(sender, message))
+        if type(message) is Status:
+            self._followers.on_status(sender, message.executed)
         super()._received(sender, message, size)
 
     def _on_evidence(self, evidence: str) -> None:

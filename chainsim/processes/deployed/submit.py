@@ -12,7 +12,7 @@ import trio
 from msgspec.structs import replace
 
 from chainsim.checks.results import outcome_of
-from chainsim.processes.deployed import keys, outcomes, queries, releases
+from chainsim.processes.deployed import candidates, keys, outcomes, queries, releases
 from chainsim.processes.deployed.cosigning.signers_needed import check_new_validator
 from chainsim.processes.deployed.driver import DeployedDriver
 from chainsim.processes.deployed.folder import PARTY_KEY, Folder, Unusable
@@ -45,6 +45,8 @@ RETIRED: Final = "validators say that its chain was retired"
 UNEXPLAINED: Final = "an earlier call has used its reference"
 CONTACT_S: Final = 1.0
 """Time to wait for validators before a recorded result is repeated; a recovery may have lost it."""
+WARNING_S: Final = 5.0
+"""Time in which the operator can interrupt a call that was warned of."""
 
 Orders = bytes | Sequence[Order] | None
 """One operation, several orders, or None for those of the folder's last call."""
@@ -62,6 +64,7 @@ def submit(
     on_result: Callable[[OperatorClient, Intent], None] | None = None,
     without: Collection[NodeId] = (),
     choose_call: CallChooser | None = None,
+    on_warning: Callable[[str], None] | None = None,
 ) -> OperatorClient:
     """Sends ``operation``, or if it is None, waits for the previous submission. Returns once all
     results are final, on a time-out, a disk error or Ctrl-C. Raises ``Unusable`` or ``OSError`` if
@@ -71,7 +74,7 @@ def submit(
         check_new_validator(folder, order.operation, cosigners)
     with OperatorClient.opened(folder, client_of(folder, cosigners)) as client:
         client.takes_signals, client.on_result, client.without = signals, on_result, without
-        client.choose_call = choose_call
+        client.choose_call, client.on_warning = choose_call, on_warning
         try:
             event_loop.run(lambda: client.serve(operation, names, timeout_us))
         except OSError as error:
@@ -141,6 +144,8 @@ class OperatorClient(DeployedDriver):
         """The validators that were connected when the client stopped."""
         self.on_result: Callable[[OperatorClient, Intent], None] | None = None
         """Called as soon as a transaction of this call is final and recorded."""
+        self.on_warning: Callable[[str], None] | None = None
+        """Called before a seat is requested for a node that is not known to be current."""
         self._unreported: set[int] = set()
         self.without: Collection[NodeId] = ()
         """The nodes that an upgrade of the rules need not wait for."""
@@ -256,6 +261,7 @@ class OperatorClient(DeployedDriver):
         ):
             heading = "nothing was sent, because RULES_UPGRADE could split the chain"
             raise Unusable(".\n".join([heading, *obstacles]))
+        await self._warn_of_seats(fresh, timeout_us)
         queue_limit = self.role.spec.parameters.limits.client_queue
         for intent in await self._under_current_rules(call, fresh):
             # Only transfers overlap: anything else may depend on what comes before it.
@@ -269,6 +275,17 @@ class OperatorClient(DeployedDriver):
             await self.submit(outcomes.to_sign(intent), names, ticket=intent.ticket)
             self.intents.unsigned.add(intent.ticket)
             self._after_transfer = is_transfer
+
+    async def _warn_of_seats(self, fresh: list[Intent], timeout_us: int) -> None:
+        if self.on_warning is None:
+            return
+        operations = (it.operation for it in fresh)
+        if warnings := await candidates.seat_warnings(self, operations, timeout_us):
+            for warning in warnings:
+                self.on_warning(warning)
+            self._extend_time()
+            await trio.sleep(min(WARNING_S, timeout_us / 2e6))
+            self._extend_time()
 
     async def _look_up_payment(self, intent: Intent) -> None:
         """Asks the validators whether a queued payment has been paid; its receipt doesn't say."""
