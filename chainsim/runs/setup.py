@@ -88,11 +88,8 @@ class Setup:
         self.genesis: Final = genesis or make_genesis(scenario, self.keys)
         spec = chain_spec(scenario, self.genesis, self.verifier)
         starts_all = world is not World
-        if starts_all:  # a later validator is then an observer until its admission
-            later = tuple(newcomers(scenario).nodes)
-            spec = replace(
-                spec, directory=tuple(spec.directory) + later, observers=spec.observers.union(later)
-            )
+        if starts_all:  # a later validator then runs without blocks until its admission is due
+            spec = replace(spec, directory=(*spec.directory, *newcomers(scenario).nodes))
         if spec.protocol in legacy.replicas:
             spec = replace(spec, replica=find_protocol(legacy.replicas[spec.protocol]))
         self.session: Final = (

@@ -103,6 +103,8 @@ class World:
         self.admissions: dict[NodeId, int] = {}
         """The nodes that planned verbs start, each with the time until which its party has only a
         client; 0 if the client starts with the node."""
+        self.entrants: Final[set[NodeId]] = set()
+        """The nodes that verbs bring, whether they have joined or started with the others."""
         self.joined: set[NodeId] = set()
         """The nodes that have joined during the run."""
         self.adversary: Adversary | None = None
@@ -175,6 +177,7 @@ class World:
         """Add a node to the running world, and boot it unless an active fault keeps it down. It
         gets the next instance number, so the random draws of the others don't change."""
         self.joined.add(spec.id)
+        self.entrants.add(spec.id)
         self.add_node(spec)
         host = self.hosts[-1]
         self.network.relocated()  # senders have cached whom each name stands for

@@ -4,7 +4,9 @@ import chainsim
 from chainsim.processes.local.feasibility import possible
 from chainsim.processes.local.run import started
 from chainsim.runs.recorded import summarise
+from chainsim.simulation.dispatch import candidates
 from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Executed
 from scenarios.loader import load_text
 from tests.simulation.membership.governed_market import MARKET
 from tests.simulation.steps.verb_market import market
@@ -44,9 +46,34 @@ def test_a_stranger_is_onboarded_admitted_and_pays():
       { admit = "east" },
       { pay = "1.00 USD", from = "east", to = "bank" },
     ]"""
-    with started(possible(load_text(steps + MARKET), skip_faults=False), Recorder()) as run:
+    recorder, executed = Recorder(), []
+    recorder.subscribe(Executed, executed.append)
+    with started(possible(load_text(steps + MARKET), skip_faults=False), recorder) as run:
         result = run.finish()
         committee = run.world.committee()
     assert result.exit_code == 0
     assert committee is not None
     assert committee.ids[-1] == "east"
+    receipts = (receipt for block in result.chain for receipt in block.receipts)
+    vote = next(it.height for it in receipts if it.type == "VALIDATOR_UPDATE")
+    voted_us = min(it.at_us for it in executed if it.sequence == vote)
+    assert any(it.node == "east" and it.at_us < voted_us for it in executed)
+
+
+def test_a_candidate_that_is_not_current_in_time_gets_no_seat_and_no_later_block(monkeypatch):
+    # The node stays connected, so only the loss of its access can keep blocks from it.
+    monkeypatch.setattr(candidates.Candidates, "on_followed", lambda *_: False)
+    monkeypatch.setattr(candidates, "CATCH_UP_US", 1_500_000)
+    steps = """steps = [
+      { admit = "bank", expect_code = "E_DEADLINE" },
+      { pay = "1.00 USD", from = "north", to = "south" },
+      { at = "5s", pay = "2.00 USD", from = "north", to = "south" },
+    ]"""
+    with started(possible(load_text(steps + MARKET), skip_faults=False), Recorder()) as run:
+        result = run.finish()
+    assert result.exit_code == 0
+    receipts = [receipt for block in result.chain for receipt in block.receipts]
+    assert "VALIDATOR_UPDATE" not in {it.type for it in receipts}
+    paid = [it.height for it in receipts if it.type == "TRANSFER"]
+    assert result.end.nodes["bank"].executed < paid[-1]
+    assert result.end.at_us < 90_000_000, "the run waited for the node"

@@ -104,9 +104,9 @@ class ClusterState:
         self.censors_of: Callable[[NodeId, int], dict[NodeId, int]] = lambda _client, _number: {}
         """Maps an open request to the nodes that censor it, each with the index of its fault. Only
         explanations read it."""
-        self._strangers: Final[set[NodeId]] = set()
+        self.strangers: Final[set[NodeId]] = set()
         """The new nodes that have never been validators. Their peers owe them no blocks."""
-        context.roster.on_join.append(self._strangers.add)
+        context.roster.on_join.append(self.strangers.add)
         context.roster.before_turn.append(self._announce)
         context.roster.on_turn.append(self.connectivity.turned)
 
@@ -182,7 +182,7 @@ class ClusterState:
 
     def laggards(self) -> Iterator[tuple[NodeId, Sequence, int]]:
         """Yield (honest validator, its height, since when it has lacked its next block)."""
-        for node in sorted(self.context.honest - self._strangers):
+        for node in sorted(self.context.honest - self.strangers):
             state = self.validators[node]
             if state.height < self.top:
                 available_us = self.block_us.get(state.height + 1, 0)
@@ -301,8 +301,8 @@ class ClusterState:
             committee = self.epochs.at(record.sequence + 1)
             if committee.epoch != self.connectivity.committee.epoch:
                 self.connectivity.committee_changed(record.at_us, committee)
-                for node in self._strangers.intersection(committee.ids):
-                    self._strangers.remove(node)
+                for node in self.strangers.intersection(committee.ids):
+                    self.strangers.remove(node)
                     self.validators[node].height_us = record.at_us  # its wait begins now
 
     def _on_proposal(self, record: Reached) -> None:

@@ -56,6 +56,8 @@ class Child:
         self.opened = self.connected = self.started = False
         self.faults: tuple[ActiveFault, ...] = ()
         """The active faults last sent to the child."""
+        self.access_changes = 0
+        """The number of changes of the candidates' access that the child was sent."""
         self.report: Report | None = None
         self.snapshot: Snapshot | None = None
         self.pending_reads = 0

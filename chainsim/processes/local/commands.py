@@ -8,6 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from chainsim.trace.records import AccessChanged
 from consensus.types import NodeId
 from scenarios.faults import Fault
 from scenarios.schema import Scenario
@@ -89,4 +90,4 @@ class Read(NamedTuple):
     last: bool
 
 
-Command = Prepare | Open | Start | Orders | Faults | Read
+Command = Prepare | Open | Start | Orders | Faults | AccessChanged | Read

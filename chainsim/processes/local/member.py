@@ -35,6 +35,7 @@ from chainsim.processes.local.faulty_driver import FaultyDriver
 from chainsim.runs.setup import Setup
 from chainsim.support import wall_clock
 from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import AccessChanged
 from consensus.crypto import Signer
 from consensus.types import NodeId
 from nodes.client import Client
@@ -151,6 +152,8 @@ class Member:
                 self._scheduled()
                 for driver in self._drivers.values():
                     driver.wake()
+            case AccessChanged():
+                self._setup.nodes.set_access(command)
             case _:
                 self._read()
 

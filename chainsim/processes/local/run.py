@@ -64,6 +64,10 @@ class RealRun:
         """Provides the fault scheduler, the checks and the measurements."""
         assert isinstance(self.simulation.world, RealWorld)
         self.world: Final = self.simulation.world
+        self.world.dispatch.on_access = self.world.access_changes.append
+        # These nodes start with the others, but no validator owes them blocks yet.
+        self.world.entrants.update(self.simulation.nodes.newcomers.nodes)
+        self.simulation.suite.cluster.strangers.update(self.world.entrants)
         self.result: RunResult | None = None
         self._interrupted = False
         self._undisturbed: RealRun | None = None

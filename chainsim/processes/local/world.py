@@ -75,6 +75,8 @@ class RealWorld(World):
         """Every fault window that was announced to the children."""
         self._triggers: Final[deque[Record]] = deque()
         """Unprocessed records that may trigger faults."""
+        self.access_changes: Final[list[records.AccessChanged]] = []
+        """Every change of a candidate's access, because a restarted child needs them all."""
         for kind in _PARENT_RECORDS:
             self.recorder.subscribe(kind, self.processes.merge.add)
 
@@ -150,7 +152,7 @@ class RealWorld(World):
         child.send(Open(child.journal, () if keys is None else keys.generations, requests))
 
     def _update_children(self) -> None:
-        """Sends the active faults to each child, and boots those that should be up."""
+        """Sends faults and candidates to each child, and boots those that should be up."""
         self._windows.update((window.order, window) for window in self.faults.active)
         faults = tuple(map(self._active, self.faults.active))
         for child in self.processes.children:
@@ -162,6 +164,9 @@ class RealWorld(World):
             if child.faults != faults:
                 child.faults = faults
                 child.send(Faults(faults))
+            if unsent := self.access_changes[child.access_changes :]:
+                child.access_changes += len(unsent)
+                child.send(*unsent)
             if not child.started:
                 orders = (o for id_ in child.nodes for o in self.machines[id_].orders.values())
                 child.send(Orders(tuple(sorted(orders))))
