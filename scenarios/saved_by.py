@@ -5,10 +5,9 @@ from __future__ import annotations
 import json
 import re
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 _UNORDERED_RELEASES: Final = ("0.1.0", "0.2.0", "0.3.0", "0.4.0")
-_ADMIT: Final = re.compile(r"\badmit = ")
 _COMMENTS: Final = re.compile(r"(?:\s*+#.*+)*+")
 _HEADER: Final = re.compile(r"^# Violated \S+, version ([0-9.]+)\.\s*$", re.MULTILINE)
 """The comment with which ``explore --save-regressions`` begins a file."""
@@ -34,17 +33,25 @@ def states_defaults(text: str) -> bool:
     return "\ntags = " in text and "\nreorder = " in text
 
 
-def implied_settings(text: str, path: Path) -> dict[str, bool]:
-    """The settings with which a file runs as it did in the release that saved it. Its generated
+def keep_behaviour(document: dict[str, Any], text: str, path: Path) -> None:
+    """Add the settings with which a file runs as it did in the release that saved it. Its generated
     header names that release, or else its run folder does."""
     comments = _COMMENTS.match(text)
     header = comments and _HEADER.search(comments[0])
     release = header[1] if header else _release_of_run(path)
     if release in _UNORDERED_RELEASES:
-        return {"ordered": False}
-    if release == "0.13.0" and _ADMIT.search(text):  # No earlier release has the verb.
-        return {"admit_at_once": True}
-    return {}
+        document.setdefault("ordered", False)
+    if release == "0.13.0":  # No earlier release has the verb.
+        for table in (document, *_tables(document, "workload")):
+            for step in _tables(table, "steps"):
+                if "admit" in step:
+                    step.setdefault("at_once", True)
+
+
+def _tables(parent: dict[str, Any], key: str) -> list[dict[str, Any]]:
+    """The tables in an array of a document that has not been validated."""
+    items = parent.get(key)
+    return [item for item in items if isinstance(item, dict)] if isinstance(items, list) else []
 
 
 def _release_of_run(path: Path) -> object:

@@ -198,12 +198,7 @@ class Simulation(Setup):
         """A dispatcher that keeps the order of ``new_steps``; see ``Permissions.has_nodes``."""
         context = self.context
         quorum = self.scenario.consensus.quorum
-        permissions = Permissions(
-            Register.of(self.genesis),
-            has_nodes=has_nodes,
-            quorum=quorum,
-            admits_at_once=bool(self.scenario.admit_at_once),
-        )
+        permissions = Permissions(Register.of(self.genesis), has_nodes=has_nodes, quorum=quorum)
         if has_nodes and not any(self.places):
             return Dispatcher(self.world.settings, permissions=permissions)
         parties = {it.party for it, place in zip(self.plan, self.places, strict=True) if place}

@@ -124,16 +124,15 @@ class Setup:
         self.world.adversary = self._adversary
         self.world.intruder = self._intruder
         self.world.signer_of = self.keys.validator
-        if not scenario.admit_at_once:
-            self._reserve_node_names(starts_all=starts_all)
+        self._reserve_node_names(starts_all=starts_all)
 
     def _reserve_node_names(self, *, starts_all: bool) -> None:
         """Let faults name the nodes that the file's verbs start. A typed verb is left out, because
-        it can't change what a name has meant so far."""
+        it can't change what a name has meant so far, and ``at_once`` keeps the names of 0.13.0."""
         late = self.nodes.newcomers
         for step in self.plan:
             verb = step.verb and step.verb.spec
-            if verb is None or verb.typed or verb.admit not in late.nodes:
+            if verb is None or verb.typed or verb.at_once or verb.admit not in late.nodes:
                 continue
             party = late.parties.get(verb.admit)
             has_earlier_client = party is None or party.role != "validator"

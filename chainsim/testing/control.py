@@ -207,11 +207,14 @@ class Cluster(Readings):
 
         Without ``at`` or ``when`` it begins now; without ``for_`` or ``until`` it lasts until
         it is healed. ``add-validator``, ``remove-validator`` and ``revoke-licence`` begin the verbs
-        ``admit``, ``expel`` and ``revoke``, and don't heal. Raises ``WrongUse``.
+        ``admit`` (with ``at_once``), ``expel`` and ``revoke``, and don't heal. Raises ``WrongUse``.
         """
         if kind in VERB_OF:
             with as_wrong_use():
-                self._send_verb(read_table(Verb, verb_table(kind, fields), kind))
+                table = verb_table(kind, fields)
+                if "admit" in table:  # Protocols are tested with a member that starts behind.
+                    table["at_once"] = True
+                self._send_verb(read_table(Verb, table, kind))
             return Injected(self, -1)
         at_us = self._stepper.now_us + 1
         return self._inject(read_fault(self._recording.whole(), kind, fields, at_us))

@@ -68,6 +68,17 @@ def per_node(core: Core, tables: Mapping[str, Iterable[str]]) -> Bound:
     return Bound(tables, text, lambda table: all(map(is_known, set(table) - known)))
 
 
+def per_follower(core: Core, ledger: LedgerFacts, tables: Mapping[str, Iterable[str]]) -> Bound:
+    """Like ``per_node``, for tables of the nodes that have asked for blocks. A candidate may have
+    lost its access since, but it stays a party of the ledger."""
+    known = per_node(core, tables)
+
+    def holds(table: Iterable[str]) -> bool:
+        return known.holds([key for key in table if not ledger.is_party(key.partition(" ")[0])])
+
+    return Bound(tables, known.text, holds)
+
+
 def in_window(core: Core, tables: Mapping[str, Iterable[Sequence]]) -> Bound:
     """Build a bound that allows only sequences between the watermarks as keys of ``tables``."""
     last = max(core.stable + core.parameters.window, core.executed)
@@ -80,9 +91,9 @@ def inner(tables: Mapping[Any, Mapping[Any, T]]) -> Iterator[T]:
     return (entry for table in tables.values() for entry in table.values())
 
 
-def bounds(core: Core) -> Iterator[Bound]:
+def bounds(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
     """The limits on the containers of the components that PBFT and QBFT share."""
-    yield from _of_transfer(core)
+    yield from _of_transfer(core, ledger)
     yield per_peer("reported", core._reported, REPORTS_KEPT)
     signed = {"guard.signed": core.guard._signed}
     yield Bound(
@@ -105,7 +116,7 @@ def bounds(core: Core) -> Iterator[Bound]:
     )
     yield at_most("requests.repeated", requests._repeated, core.limits, "pool_total")
     yield from _of_checkpoints(core)
-    yield from _of_catch_up(core)
+    yield from _of_catch_up(core, ledger)
     yield Bound(
         {"membership.early": core.membership.early},
         "only messages of the next epoch",
@@ -113,7 +124,7 @@ def bounds(core: Core) -> Iterator[Bound]:
     )
 
 
-def _of_transfer(core: Core) -> Iterator[Bound]:
+def _of_transfer(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
     transfer, sources = core.transfer, core.transfer.sources
     yield only_in_transfer(
         core,
@@ -132,7 +143,7 @@ def _of_transfer(core: Core) -> Iterator[Bound]:
         "at most pieces_per_source open requests",
         lambda t: not t or max(Counter(t.values()).values()) <= core.limits.pieces_per_source,
     )
-    yield per_node(core, {"transfer.answers.given": transfer._answers._given})
+    yield per_follower(core, ledger, {"transfer.answers.given": transfer._answers._given})
     yield per_peer("transfer.answers.given", transfer._answers._given, ANSWERS_PER_INTERVAL)
 
 
@@ -159,7 +170,7 @@ def _of_checkpoints(core: Core) -> Iterator[Bound]:
     )
 
 
-def _of_catch_up(core: Core) -> Iterator[Bound]:
+def _of_catch_up(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
     catch_up, passed = core.catch_up, min(core.executed, core.stable - core.parameters.window)
     yield Bound(
         {"catch_up.caught": catch_up._caught},
@@ -175,7 +186,7 @@ def _of_catch_up(core: Core) -> Iterator[Bound]:
         "catch_up.feed.feeds": catch_up.feed._feeds,
         "membership.newcomers.heights": core.membership.newcomers._heights,
     }
-    yield per_node(core, tables)
+    yield per_follower(core, ledger, tables)
     yield Bound(
         {"catch_up.heard_us": catch_up._heard_us},
         "the time of each stored STATUS",

@@ -110,7 +110,7 @@ class Replica(ABC):
 
     def containers(self, ledger: LedgerFacts) -> Iterable[Bound]:
         """The limits that each pool, cache and index of the replica must respect (rule 32)."""
-        return bounds(self.core)
+        return bounds(self.core, ledger)
 
     def inside(self, most: int) -> Iterable[tuple[str, str]]:
         """Describe the internal state in about ``most`` (label, text) rows; none by default."""

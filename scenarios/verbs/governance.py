@@ -59,7 +59,7 @@ class Governance:
 
     def on_planned(self, verb: Verb, parts: Iterable[Part], at_us: int) -> None:
         """Take account of a verb that begins at ``at_us``."""
-        # A newcomer that fails to catch up has its seat all the same.
+        # A newcomer may fail only after the vote, and then has its seat all the same.
         may_succeed = verb.expect_code in (None, "", OK, ANY_CODE, E_DEADLINE)
         if verb.admit and verb.admit in self._predict(at_us).members:
             may_succeed = False

@@ -129,6 +129,10 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     travel_data: Annotated[str, msgspec.Meta(min_length=1)] | None = None
     """The payer's and payee's details, which the travel rule requires for a large payment between
     exchanges. Only their SHA-256 hash goes on the ledger, so include a salt."""
+    at_once: bool | None = None
+    """With ``true``, ``admit`` acts as in 0.13.0: the seat is voted before its node has caught up,
+    and an earlier fault on a party of genesis hits its client. Left out: false, unless that release
+    saved the file as a regression or in a run folder."""
     expect_code: str | None = None
     """The code with which the verb must fail. ``any`` accepts every result, even success. Left
     out: it must succeed."""
@@ -163,6 +167,8 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
         required, optional = FIELDS[self.kind]
         if self.typed and (self.at is None or self.wait is not False):
             raise VerbError("typed", "a typed verb has `at` and `wait = false`; remove `typed`")
+        if self.at_once is not None and not self.admit:
+            raise VerbError("at_once", "only admit takes `at_once`; remove it")
         for name in OWN_FIELDS:
             key, is_given = name.rstrip("_"), getattr(self, name) is not None
             if name in required and not is_given:

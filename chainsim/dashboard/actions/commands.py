@@ -152,6 +152,8 @@ def receipts(run: LiveRun, count: int, *, is_paused: bool) -> tuple[tuple[str, s
 
 def _result(run: LiveRun, sent: SentVerb, *, is_paused: bool) -> tuple[str, str]:
     outcome, original = sent.outcome, sent.original
+    if original.run and original.run.candidacy:
+        return f"WAITING: {sent.verb.spec.admit} must catch up before its seat is voted", "warn"
     if original.run and original.run.taking_effect:
         return f"WAITING: {unfinished_change(sent.verb)}", "warn"
     if outcome is None and not run.over:

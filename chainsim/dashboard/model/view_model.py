@@ -61,6 +61,8 @@ class ViewModel:
         """The number of changes of the validator set that the event log has."""
         self.catching_up: set[NodeId] = set()
         """The admitted validators that can't vote yet."""
+        self.candidates: Final = log.candidates
+        """The nodes that follow the chain for an ``admit`` that has not ended."""
         self.ballots: Final = Ballots(log.history, context)
         self.blocks: Final[deque[BlockRow]] = deque(maxlen=BLOCKS_KEPT)
         self.height: Sequence = 0

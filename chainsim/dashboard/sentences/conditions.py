@@ -55,6 +55,9 @@ def state_of(scene: Scene, node: NodeProbe) -> tuple[str, str]:
             labels, style = ["Byzantine", *labels], "bad"
         else:
             labels.append("no attack yet")
+    if node.id in scene.model.candidates and node.id not in scene.committee:
+        progress = f"{max(0, scene.model.height - node.executed):,} behind"
+        return ", ".join(["candidate", progress, *labels]), style if labels else "warn"
     if node.id not in scene.committee:  # observers sync only at checkpoints, so lag is normal
         return ", ".join(["observer", *labels]), style if labels else "dim"
     if not labels and scene.model.height - node.executed > MAX_LAG:

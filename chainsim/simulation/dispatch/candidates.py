@@ -54,7 +54,7 @@ class Candidates:
         """What the vote of an ``admit`` waits for; None if it may go ahead. The first call gives
         the node access."""
         node, vote = run.verb.spec.subject, run.steps[-1]
-        if not self._permissions.needs_candidacy(node, proposer=vote.plan.party):
+        if run.verb.spec.at_once or not self._permissions.needs_candidacy(node, vote.plan.party):
             run.candidacy = None
             return None
         if run not in self._candidacies:

@@ -23,17 +23,11 @@ class Permissions:
     """The changes that the ledger has accepted, and the seats that are in force."""
 
     def __init__(
-        self,
-        register: Register,
-        *,
-        has_nodes: bool = True,
-        quorum: Quorum | None = None,
-        admits_at_once: bool = False,
+        self, register: Register, *, has_nodes: bool = True, quorum: Quorum | None = None
     ) -> None:
         self.fault_bound: Final = FaultBound(quorum=quorum)
         self.has_nodes: Final = has_nodes
         """False in a screened run. No validator fills its epochs, so nothing may wait for one."""
-        self._admits_at_once: Final = admits_at_once
         self.register: Final = register
         self.seated: dict[NodeId, Sequence] = dict.fromkeys(register.members, 0)
         """The validators in force, each with the block after which its term began."""
@@ -59,10 +53,8 @@ class Permissions:
     def needs_candidacy(self, node: NodeId, proposer: str) -> bool:
         """Whether a node must follow the chain before the vote on its seat. If the ledger is sure
         to refuse the seat, the node gets no access, and the ledger gives the reason at once."""
-        if self._admits_at_once or not self.has_nodes:
-            return False
         is_barred = node in self.seated or self.register.licence(node) == "REVOKED"
-        return proposer in self.seated and not is_barred
+        return self.has_nodes and proposer in self.seated and not is_barred
 
     def on_accepted(self, now_us: int, sender: str, number: int, operation: bytes) -> None:
         """Enter an accepted transaction once. A real client may report it before its block does."""

@@ -180,7 +180,7 @@ def test_expulsion_waits_for_a_slow_newcomer_while_the_market_goes_on():
     ],
 )
 def test_admission_is_open_if_the_run_ends_before_the_node_can_vote(at_once, reason):
-    steps = f'admit_at_once = {at_once}\nsteps = [{{ at = "70s", admit = "ghost" }}]\n'
+    steps = f'steps = [{{ at = "70s", admit = "ghost", at_once = {at_once} }}]\n'
     run = chainsim.run(
         loaded(steps + 'faults = [{ kind = "crash", node = "ghost", at = "70010ms" }]')
     )
@@ -191,8 +191,7 @@ def test_admission_is_open_if_the_run_ends_before_the_node_can_vote(at_once, rea
 def test_change_of_seats_that_a_fault_overtakes_is_sent_again(wait):
     run = chainsim.run(
         loaded(f"""
-        admit_at_once = true
-        steps = [{{ at = "5001ms", admit = "bank", wait = {wait} }}]
+        steps = [{{ at = "5001ms", admit = "bank", at_once = true, wait = {wait} }}]
         faults = [{{ kind = "rotate-key", node = "south", at = "5s" }}]
         """)
     )

@@ -246,6 +246,20 @@ def test_stranger_replaces_a_validator_at_the_prompt() -> None:
     assert_repeats(app)
 
 
+def test_the_screen_follows_a_candidate_until_it_fails_and_is_expelled() -> None:
+    app = App(live(load("sandbox", ["workload[0].stop=3s", "consensus.signatures=fast"])), 1_000)
+    text = command(app, "admit zed; isolate zed", 5_000_000)
+    wide = screen(app, 100, 40)
+    assert f"candidate, {app.run.model.height} behind, cut off" in wide
+    assert "waits for zed to catch up" in wide
+    assert "zed must catch up before its seat is voted" in text
+    text = command(app, "heal; crash zed", 60_000_000)
+    assert "zed did not catch up in time, so it got no seat" in text
+    assert "candidate" not in text
+    assert "✓ no transaction was needed; zed had no seat" in command(app, "expel zed", 1_000_000)
+    assert_repeats(app)
+
+
 def test_a_typed_payment_meets_the_travel_rule_with_its_data() -> None:
     app = App(live(loaded(travelling([{"at": "9s", "freeze": "ida"}]))), 1_000)
     pay = "pay 100 USD from bourse to other"

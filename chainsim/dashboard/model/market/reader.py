@@ -58,6 +58,8 @@ class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     steps: Mapping[int, RequestRow]
     absent: Mapping[int, NodeId]
     """For the steps that the dispatcher has held for an absent client: that client."""
+    candidates: frozenset[NodeId]
+    """The nodes that follow the chain for an ``admit`` that has not ended."""
     books: Books
     names: Mapping[str, str]
     subjects: Subjects
@@ -159,6 +161,7 @@ class MarketReader:
             table=table,
             steps=steps,
             absent=run.simulation.measurement.log.absent,
+            candidates=frozenset(run.simulation.measurement.log.candidates),
             books=suite.audit.books,
             names=run.model.info.parties,
             subjects=self._subjects,

@@ -142,6 +142,9 @@ def obstacle(market: Market, item: Item) -> str:
                 return f"waits for {market.name(party.id)} ({party.absence})"
         if earlier.offered_us is not None and earlier.open:
             return "waits for the validators"
+        verb = earlier.plan and earlier.plan.verb
+        if verb and verb.spec.admit in market.candidates:
+            return f"waits for {verb.spec.admit} to catch up"
     return "waits for an earlier step"
 
 

@@ -1,0 +1,134 @@
+"""`admit` has a seat voted only once its node is current."""
+
+import tomllib
+
+import pytest
+
+import chainsim
+from chainsim.testing import cluster
+from scenarios.errors import ScenarioErrors
+from scenarios.loader import brief_toml, load, load_text, resolved_toml
+from tests.simulation.membership.governed_market import MARKET
+from tests.simulation.steps.verb_market import codes, executed, outcomes
+from tests.stored.releases import STORED
+
+PROTOCOLS = ["pbft", "qbft"]
+NO_SEAT = "E_DEADLINE (east did not catch up in time, so it got no seat)"
+
+
+def market(steps, faults=(), protocol="pbft", **fields):
+    document = tomllib.loads(f'consensus.protocol = "{protocol}"\n{MARKET}')
+    return document | {"steps": steps, "faults": list(faults), "duration": "120s"} | fields
+
+
+def away(node, kind="isolate", length="110s"):
+    return {"kind": kind, "node": node, "at": "1s", "for": length}
+
+
+def pay(at):
+    return {"at": at, "pay": "1.00 USD", "from": "north", "to": "bank", "wait": False}
+
+
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_unreachable_candidate_gets_no_seat_and_halts_nothing(protocol):
+    steps = [{"at": "5s", "admit": "east", "expect_code": "E_DEADLINE"}, pay("20s")]
+    faults = [away("south", "crash"), away("east")]
+    run = chainsim.run(market(steps, faults, protocol))
+    assert (run.failures, outcomes(run)) == ((), [NO_SEAT, "OK"])
+    assert "VALIDATOR_UPDATE" not in executed(run)
+    assert max(run.transactions["time_us"]) < 25_000_000
+
+
+@pytest.mark.parametrize("wait", [True, False])
+@pytest.mark.parametrize("at", ["6s", "30s", "80s"])
+def test_candidate_can_be_expelled_once_and_admitted_later(at, wait):
+    steps = [
+        {"at": "5s", "admit": "east", "expect_code": "E_DEADLINE", "wait": wait},
+        {"at": at, "expel": "east"},
+        {"at": "85s", "expel": "east", "expect_code": "E_STATE"},
+        {"at": "95s", "admit": "east"},
+    ]
+    run = chainsim.run(market(steps, [away("east", length="90s")]))
+    assert (run.failures, codes(run)) == ((), ["E_DEADLINE", "OK", "E_STATE", "OK"])
+
+
+def test_only_a_validator_can_expel_a_candidate():
+    steps = [
+        {"at": "5s", "admit": "east", "expect_code": "E_DEADLINE"},
+        {"at": "80s", "expel": "east", "by": "bank", "expect_code": "E_ROLE"},
+    ]
+    assert chainsim.run(market(steps, [away("east")])).failures == ()
+
+
+def test_expulsion_of_a_validator_passes_a_late_candidate():
+    steps = [{"at": "5s", "admit": "east", "expect_code": "any"}, {"at": "6s", "expel": "south"}]
+    five = ["ministry", "cb", "north", "south", "regulator"]
+    run = chainsim.run(market(steps, [away("east")], validators=five, duration="30s"))
+    assert codes(run) == ["no result", "OK"]
+
+
+def test_outage_before_the_first_block_costs_the_candidate_no_time():
+    faults = [away("south", "crash", "80s"), away("north", "crash", "80s")]
+    run = chainsim.run(market([{"at": "5s", "admit": "bank"}], faults))
+    assert codes(run) == ["OK"]
+
+
+def test_candidate_that_cannot_keep_up_gets_no_seat():
+    slow = {"kind": "link", "to": ["east"], "latency": "5s", "at": "1s", "for": "100s"}
+    payments = [pay(f"{second}s") for second in range(6, 70, 2)]
+    steps = [{"at": "5s", "admit": "east", "expect_code": "E_DEADLINE"}, *payments]
+    assert chainsim.run(market(steps, [slow])).failures == ()
+
+
+@pytest.mark.parametrize("is_observer", [False, True])
+def test_failed_candidate_gets_no_more_blocks_unless_it_is_an_observer(is_observer):
+    observers = [{"id": "east"}] if is_observer else []
+    net = cluster(scenario=chainsim.load(market([], observers=observers)))
+    net.run_for("2s")
+    ministry = net.party("ministry")
+    admission = ministry.send.admit("east")
+    isolation = net.isolate("east")
+    assert ministry.wait(admission)[0].code == "E_DEADLINE"
+    isolation.heal()
+    assert net.party("north").pay("1.00 USD", to="bank").ok
+    net.run_for("20s")
+    assert (net.heights["east"] == net.heights["north"]) is is_observer
+    net.settle()
+    net.check()
+    assert net.reproduces()
+
+
+def test_party_without_a_seat_cannot_give_a_node_access():
+    net = cluster(scenario=chainsim.load(market([])))
+    net.run_for("2s")
+    assert net.party("bank").admit("east").code == "E_ROLE"
+    net.run_for("10s")
+    assert net.heights["east"] == 0
+
+
+def test_fault_of_the_kit_seats_an_unreachable_node_at_once():
+    net = cluster(n=4)
+    net.fault("add-validator", node="east")
+    net.isolate("east")
+    net.run_for("10s")
+    assert "east" in net.replica("r0").core.committee
+    assert net.reproduces()
+
+
+@pytest.mark.parametrize("write", [brief_toml, resolved_toml])
+@pytest.mark.parametrize(("version", "has_probe"), [("0.13.0", False), ("0.14.0", True)])
+def test_find_of_0_13_0_seats_at_once_even_when_saved_again(version, has_probe, write):
+    text = write(chainsim.load(market([{"at": "5s", "admit": "east"}])))
+    find = load_text(f"# Violated agreement, version {version}.\n\n{text}")
+    run = chainsim.run(load_text(write(find)))
+    assert ("NOOP" in executed(run)) is has_probe
+
+
+def test_run_of_0_13_0_seats_at_once():
+    (folder,) = (STORED / "696ca9d").glob("governed-1-*")
+    assert resolved_toml(load(str(folder / "scenario.toml"))).count("at_once = true") == 1
+
+
+def test_only_admit_takes_at_once():
+    with pytest.raises(ScenarioErrors, match="only admit takes `at_once`"):
+        load_text(f'steps = [{{ expel = "south", at_once = true }}]\n{MARKET}')
