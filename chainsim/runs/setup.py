@@ -131,7 +131,7 @@ class Setup:
         it can't change what a name has meant so far, and ``at_once`` keeps the names of 0.13.0."""
         late = self.nodes.newcomers
         for step in self.plan:
-            verb = step.verb and step.verb.spec
+            verb = step.verb.spec if step.verb else None
             if verb is None or verb.typed or verb.at_once or verb.admit not in late.nodes:
                 continue
             party = late.parties.get(verb.admit)
