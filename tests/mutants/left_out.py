@@ -133,8 +133,8 @@ _ROWS: Final[tuple[Row, ...]] = (
             (
                 Entrance,
                 "on_new_view",
-                "entry = self.entries[message.sender] = Entry(message)",
-                "entry = Entry(message)\n    self.entries = {message.sender: entry}",
+                "entry = self.entries[message.sender] = PendingNewView(message)",
+                "entry = PendingNewView(message)\n    self.entries = {message.sender: entry}",
             ),
         ),
     ),
