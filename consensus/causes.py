@@ -19,6 +19,7 @@ class Cause(StrEnum):
     NEW_VIEW_TIMEOUT = "no valid NEW-VIEW in time"
     FIRST_EXECUTION_TIMEOUT = "no request executed in the new view in time"
     ROUND_TIMEOUT = "nothing decided in time"
+    ABSENT_PROPOSER = "its proposer missed its last turn, and the epoch is ending"
     INVALID_NEW_VIEW = "invalid NEW-VIEW"
     JOINED_VIEW_CHANGE = "{count} others changed view"
     JOINED_ROUND_CHANGE = "{count} others changed round"

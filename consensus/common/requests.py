@@ -85,9 +85,14 @@ class Requests:
     def send(self, request: Request) -> None:
         self.core.send(self.core.leader, request)
 
+    @property
+    def wait_us(self) -> int:
+        """The time after which requests that no proposal contains are forwarded."""
+        return self.core.request_timeout_us // 2
+
     def watch(self) -> None:
         """Arm the timer that forwards waiting requests, for at most half a request time-out."""
-        wait_us = self.core.request_timeout_us // 2
+        wait_us = self.wait_us
         due_us = self.core.now_us + wait_us
         if self._due_us is None or due_us < self._due_us:
             self._due_us = due_us

@@ -229,6 +229,7 @@ class Agreement:
         """Start the next height after the validator has executed the block."""
         core = self.core
         batch = core.execution.ended(event)
+        core.rounds.note_turns(batch.proposer)
         core.last = batch.proposer
         core.schedule.follow(batch.time_us)
         core.preexecution.importing(batch)

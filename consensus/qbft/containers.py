@@ -21,6 +21,7 @@ def bounds(core: Core) -> Iterator[Bound]:
     )
     yield per_node(core, {"agreement.current.changes": current.changes})
     yield per_node(core, {"agreement.current.repeated": current.repeated})
+    yield per_node(core, {"rounds.absent": core.rounds.absent})
     commits = {"agreement.current.commits": current.commits}
     yield Bound(commits, "at most two rounds", lambda t: len(t) <= 2)
     yield per_node(core, {"gossip.checkpoints": core.gossip._checkpoints})

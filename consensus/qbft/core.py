@@ -138,6 +138,7 @@ class Core(core.Core):
 
     def installed(self, state: CheckpointState) -> None:
         self.last = state.proposer or ""
+        self.rounds.absent.clear()
         self.schedule.follow(None)
         # A diverged replica may have decided later heights. It must fetch their blocks again, and
         # would ignore those of which it still has a decision.

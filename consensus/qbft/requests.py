@@ -2,8 +2,15 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from consensus.common import requests
 from consensus.messages import Request
+from consensus.types import Sequence, View
+
+EARLY_FORWARD_DIVISOR: Final = 8
+"""A proposer that joined after the genesis gets requests after this fraction of the request
+time-out. By then, one that has the requests has usually proposed them."""
 
 
 class Requests(requests.Requests):
@@ -13,6 +20,25 @@ class Requests(requests.Requests):
     after half a time-out, it goes to the proposer. After round 0 it goes to all members, to start
     their timers, so that no replica changes rounds alone.
     """
+
+    _forwarded_in: tuple[Sequence, View] | None = None
+    """The executed height and the round in which the timer last expired."""
+
+    @property
+    def wait_us(self) -> int:
+        """Shorter, once in each round, if the proposer joined after the genesis: a client learns of
+        that validator only from its next reply, and sends it nothing until then."""
+        core = self.core
+        is_newcomer = core.leader not in core.configurations.at(0)
+        if is_newcomer and self._forwarded_in != (core.executed, core.view):
+            parameters = core.parameters
+            early_us = parameters.request_timeout_us // EARLY_FORWARD_DIVISOR
+            return min(parameters.block_interval_us + early_us, super().wait_us)
+        return super().wait_us
+
+    def timer_fired(self) -> None:
+        self._forwarded_in = self.core.executed, self.core.view
+        super().timer_fired()
 
     @property
     def passes_on(self) -> bool:

@@ -14,7 +14,7 @@ from consensus.qbft.justification import highest_prepared, round_change_is_valid
 from consensus.qbft.messages import RoundChange
 from consensus.qbft.preexecution import ROUND_CHANGE_EXECUTIONS
 from consensus.qbft.records import RoundChangeRecord
-from consensus.types import View
+from consensus.types import NodeId, Sequence, View
 
 ROUND: Final[TimerKey] = ("request", "round")
 """The timer that ends the current round."""
@@ -33,6 +33,10 @@ class Rounds:
         """The time-out of round 0, excluding the block interval."""
         self.restarts_forwarding = True
         """Whether a new round restarts request forwarding; False only to replay an older run."""
+        self.absent: set[NodeId] = set()
+        """The members that the chain passed over at their last turn as proposer."""
+        self._expired: tuple[Sequence, View] | None = None
+        """The height and round in which the timer last expired."""
 
     # -- the timer (rule 10) ------------------------------------------------------------
 
@@ -65,6 +69,30 @@ class Rounds:
         keep its longer time-out for the next height."""
         if view < self.core.view:
             self._first_us = max(self._first_us, self.timeout_us)
+
+    def note_turns(self, proposer: NodeId) -> None:
+        """Note who missed a turn before ``proposer`` made the block that was just executed."""
+        core = self.core
+        for view in range(core.committee.n):
+            if core.proposer_in(view) == proposer:
+                break
+            self.absent.add(core.proposer_in(view))
+        self.absent = self.absent.intersection(core.committee.ids) - {proposer}
+
+    @property
+    def _is_skipped(self) -> bool:
+        """Whether this round gets no time, because its proposer is absent while the epoch ends.
+
+        The last blocks of an epoch follow each other without a pause, so each of that proposer's
+        turns would cost a time-out. The chain shows who is absent, so the validators skip alike.
+        """
+        core = self.core
+        if not (core.membership.must_fill and core.options.adaptive_timeout):
+            return False
+        if len(self.absent) > core.committee.n - core.committee.quorum:
+            return False  # so many can't be down while blocks are decided: the network was at fault
+        # A replica that could not leave the round at once waits for the full time-out.
+        return core.leader in self.absent and self._expired != (core.height, core.view)
 
     @property
     def something_waits(self) -> bool:
@@ -104,7 +132,8 @@ class Rounds:
         if wanted and self.started_us is None:
             self.started_us = core.now_us
             is_fixed = core.view == 0 and not core.options.adaptive_timeout
-            core.set_timer(ROUND, self.timeout_us + (core.schedule.wait_us() if is_fixed else 0))
+            delay_us = self.timeout_us + (core.schedule.wait_us() if is_fixed else 0)
+            core.set_timer(ROUND, 0 if self._is_skipped else delay_us)
         elif self.started_us is not None and not wanted:
             self.started_us = None
             core.cancel_timer(ROUND)
@@ -118,10 +147,12 @@ class Rounds:
 
     def timer_fired(self) -> None:
         """Move to the next round if there is still anything to decide."""
+        cause = Cause.ABSENT_PROPOSER if self._is_skipped else Cause.ROUND_TIMEOUT
+        self._expired = self.core.height, self.core.view
         self.started_us = None
         self.core.pool.drop_stale()
         if self.something_waits and not self._is_ahead_at_cap:
-            self.leave(self.core.view + 1, Cause.ROUND_TIMEOUT.text())
+            self.leave(self.core.view + 1, cause.text())
         self.watch()
 
     # -- entering a round -----------------------------------------------------------------

@@ -31,6 +31,11 @@ class RoundChanges(ChangeRules):
         """The original proposer of the highest block."""
         self._made_us = 0
         """The time of the highest block, from which the next empty block is due."""
+        self._absent: frozenset[NodeId] = frozenset()
+        """The members that the chain passed over at their last turn as proposer."""
+        self._skippable: Final[dict[Sequence, tuple[NodeId, frozenset[NodeId]]]] = {}
+        """``_proposer`` and ``_absent`` before the next height, and before each earlier one at
+        which a change of the validators was pending."""
         cluster.before_block.append(self._on_block)
 
     def listen(self, recorder: Recorder) -> None:
@@ -40,7 +45,18 @@ class RoundChanges(ChangeRules):
         self._left_for = {n: left for n, left in self._left_for.items() if n > last}
 
     def _on_block(self, record: Executed) -> None:
-        self._proposer = record.block.batch.proposer if record.block else ""
+        epochs, height = self._cluster.epochs, record.sequence
+        proposer, committee = record.block.batch.proposer if record.block else "", epochs.at(height)
+        turns = [
+            self._context.protocol.leader(committee, view, self._proposer)
+            for view in range(committee.n)
+        ]
+        if proposer in turns:
+            self._absent = self._absent.union(turns[: turns.index(proposer)]) - {proposer}
+        self._proposer = proposer
+        if not epochs.is_changing:
+            self._skippable.pop(height, None)
+        self._skippable[height + 1] = proposer, self._absent
         self._made_us = min(record.at_us, record.block.batch.time_us) if record.block else 0
 
     def _on_accepted(self, record: Reached) -> None:
@@ -64,9 +80,22 @@ class RoundChanges(ChangeRules):
         waits = waits or self._is_empty_block_due(last.at_us, record.view)
         if not waits and self._accepted.get(node, 0) < height:
             return "no request, proposal or change of validators was waiting"
+        if self._may_skip(height, record.view - 1):
+            return ""
         return self._early_timer(last, record.view) or (
             self._working_proposer(last, height) if is_first and record.view == 1 else ""
         )
+
+    def _may_skip(self, height: Sequence, view: View) -> bool:
+        """Whether a round needs no time: a change of the validators is pending, and the round's
+        proposer missed its last turn (QBFT rule 17)."""
+        cluster, context = self._cluster, self._context
+        if height not in self._skippable or not context.conduct.adapts_timeout:
+            return False
+        if height > cluster.top and not cluster.epochs.is_changing:
+            return False
+        last, absent = self._skippable[height]
+        return context.protocol.leader(cluster.epochs.at(height), view, last) in absent
 
     def _is_empty_block_due(self, at_us: int, view: View) -> bool:
         """Whether validators may be waiting for an empty block (QBFT rule 18)."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from chainsim.testing import CheckFailed, Cluster, cluster
+from consensus.causes import Cause
 from consensus.qbft import rounds
 from tests.simulation.runs import Run
 
@@ -70,3 +71,44 @@ def _without_commits() -> Cluster:
     c.submit("a")
     c.run_for("5s")
     return c
+
+
+def _removal_with_v1_down() -> Run:
+    faults = """
+[[faults]]
+kind = "crash"
+node = "v1"
+at = "0s"
+
+[[faults]]
+kind = "remove-validator"
+node = "v6"
+at = "4s"
+"""
+    return Run(faults, n=7, settings=("consensus.protocol=qbft", "workload[0].rate=5/s"))
+
+
+def test_a_validator_that_is_down_costs_no_time_out_while_the_epoch_ends() -> None:
+    run = _removal_with_v1_down()
+    assert run.result.exit_code == 0, run.why()
+    assert run.reached("epoch-entered", "v0")[0].at_us < 6_000_000
+    causes = {it.cause for it in run.reached("view-change-started") if it.at_us > 4_700_000}
+    assert Cause.ABSENT_PROPOSER in causes
+    assert Cause.ROUND_TIMEOUT not in causes
+
+
+@pytest.mark.parametrize(
+    "is_skipped",
+    [
+        lambda it: it.core.view == 0 and it.core.leader in it.absent,
+        lambda it: it.core.view == 0 and it.core.membership.must_fill,
+    ],
+    ids=["no change is pending", "the proposer is not absent"],
+)
+def test_skipping_any_other_round_fails_the_check_for_needless_view_changes(
+    monkeypatch: pytest.MonkeyPatch, is_skipped
+) -> None:
+    monkeypatch.setattr(rounds.Rounds, "_is_skipped", property(is_skipped))
+    run = _removal_with_v1_down()
+    failed = [check.name for check in run.result.checks if not check.ok]
+    assert failed == ["no-needless-view-change"]

@@ -10,6 +10,7 @@ RECORDED = {
     Cause.NEW_VIEW_TIMEOUT: ("no valid NEW-VIEW in time", True),
     Cause.FIRST_EXECUTION_TIMEOUT: ("no request executed in the new view in time", True),
     Cause.ROUND_TIMEOUT: ("nothing decided in time", True),
+    Cause.ABSENT_PROPOSER: ("its proposer missed its last turn, and the epoch is ending", False),
     Cause.INVALID_NEW_VIEW: ("invalid NEW-VIEW", False),
     Cause.JOINED_VIEW_CHANGE: ("2 others changed view", False),
     Cause.JOINED_ROUND_CHANGE: ("2 others changed round", False),
