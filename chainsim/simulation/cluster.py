@@ -37,6 +37,7 @@ class Cluster(Environment[SimHost], Protocol):
     latecomers: dict[str, NodeId]
     admissions: dict[NodeId, int]
     joined: set[NodeId]
+    entrants: set[NodeId]
     fault_bound: FaultBound
     closed: bool
     reseeded: str

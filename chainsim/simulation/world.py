@@ -103,7 +103,7 @@ class World:
         self.admissions: dict[NodeId, int] = {}
         """The nodes that planned verbs start, each with the time until which its party has only a
         client; 0 if the client starts with the node."""
-        self.entrants: Final[set[NodeId]] = set()
+        self.entrants: set[NodeId] = set()
         """The nodes that verbs bring, whether they have joined or started with the others."""
         self.joined: set[NodeId] = set()
         """The nodes that have joined during the run."""

@@ -75,5 +75,5 @@ def test_a_candidate_that_is_not_current_in_time_gets_no_seat_and_no_later_block
     receipts = [receipt for block in result.chain for receipt in block.receipts]
     assert "VALIDATOR_UPDATE" not in {it.type for it in receipts}
     paid = [it.height for it in receipts if it.type == "TRANSFER"]
-    assert result.end.nodes["bank"].executed < paid[-1]
+    assert result.end.nodes["bank"].executed < paid[0]
     assert result.end.at_us < 90_000_000, "the run waited for the node"
