@@ -6,7 +6,6 @@ from collections.abc import Collection, Sequence
 
 from chainsim.checks.base import CheckResult
 from chainsim.results.expectations import tolerated
-from chainsim.results.expectations.facts import NOT_DUE
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import CheckLine, RunSummary
@@ -28,7 +27,7 @@ def complaints(
         if not row.ok and row.subject not in ("safety", "liveness", "sometimes")
     ]
     violated = outcome_of(result).violated
-    unjudged = {row.subject for row in result.expectations if row.got == NOT_DUE}
+    unjudged = {row.subject for row in result.expectations if not row.applicable}
     if expect.safety == "violated" and "safety" not in (*violated, *unjudged):
         lines.append("expected a safety violation, but none occurred")
     if expect.liveness == "stalls" and "liveness" not in (*violated, *unjudged):
