@@ -27,6 +27,8 @@ class Configurations:
     def __init__(self, first: Committee, chain: bytes, verifier: Verifier) -> None:
         self._committees: Final[list[Committee]] = [first]
         self.newest = first
+        self.all_members: Final = set(first.ids)
+        """The members of all known committees."""
         self.boundaries: Final[list[CertifiedState]] = []
         """The last stable checkpoint of each epoch that is over, oldest first."""
         self._chain: Final = chain
@@ -74,6 +76,7 @@ class Configurations:
         self.boundaries.append(certified)
         self.newest = self.newest.successor(state.epoch, state.members)
         self._committees.append(self.newest)
+        self.all_members.update(self.newest.ids)
         return True
 
     def _is_above_boundaries(self, certified: CertifiedState) -> bool:

@@ -47,9 +47,12 @@ class Backlog:
         heights = range(
             core.executed + 1, min(newest, core.executed + core.limits.batches_ahead) + 1
         )
-        missing = [f"{BLOCK}{height}" for height in heights if not core.catch_up.has(height)]
-        for path in self._sources.asked.keys() - self._sources.open.keys() - set(missing):
-            self._sources.close(path)
+        for path in self._sources.asked.keys() - self._sources.open.keys():
+            height = int(path.removeprefix(BLOCK)) if path.startswith(BLOCK) else 0
+            if height not in heights or core.catch_up.has(height):
+                self._sources.close(path)
+        # This runs after each block, and the sources take only the first few.
+        missing = (f"{BLOCK}{height}" for height in heights if not core.catch_up.has(height))
         self._sources.ask(core.executed, missing)
 
     def arrived(self, height: Sequence, source: NodeId) -> None:

@@ -207,8 +207,7 @@ class Membership:
             id_ in core.observers
             or id_ in core.committee
             or (self._coming is not None and id_ in self._coming)
-            or any(id_ in boundary.state.committee for boundary in core.configurations.boundaries)
-            or id_ in core.configurations.at(0)
+            or id_ in core.configurations.all_members
         )
 
     def prove(self, to: NodeId, epoch: int) -> None:

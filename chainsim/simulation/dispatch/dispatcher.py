@@ -127,7 +127,7 @@ class Dispatcher:
                 self._on_answer(now_us, event)
         elif isinstance(event, EpochEntered):
             self._verbs.seats.on_epoch(event.node, event.height)
-            self._verbs.review_seats(now_us)
+            self._verbs.seats.review(now_us)  # No held step waits for a node's epoch.
         elif isinstance(event, Followed):
             if self._verbs.candidates.on_followed(now_us, event.node, event.height):
                 self._verbs.review_seats(now_us)

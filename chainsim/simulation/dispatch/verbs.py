@@ -367,7 +367,7 @@ class Verbs:
     # Seats
 
     def review_seats(self, now_us: int) -> None:
-        """Go on after a change of the register, a node's new epoch, or a wait for one."""
+        """Go on after a change of the register, a candidate's progress, or a wait for a node."""
         self.seats.review(now_us)
         for run in self.seats.pending:
             if run.taking_effect and run.taking_effect.absent:
