@@ -73,7 +73,7 @@ def per_follower(core: Core, ledger: LedgerFacts, tables: Mapping[str, Iterable[
     lost its access since, but it stays a party of the ledger."""
     known = per_node(core, tables)
 
-    def holds(table: Iterable[str]) -> bool:
+    def holds(table: Iterable[str]) -> object:
         return known.holds([key for key in table if not ledger.is_party(key.partition(" ")[0])])
 
     return Bound(tables, known.text, holds)

@@ -40,6 +40,7 @@ EXEMPT = {
     "node._directory": "configuration, which no message can change",
     "node._verifier": "shared by all nodes; it has its own limits",
     "core.configurations": "one permanent record per epoch",
+    "core.observers": "configuration, which no message can change",
     "core._kinds": "a constant table of verifiers",
     "core.committee": "one entry per member",
     "core._keys": "the current committee's keys",
