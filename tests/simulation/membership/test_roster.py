@@ -185,7 +185,8 @@ def test_a_revocation_by_a_fault_is_told_once():
 
 
 def test_a_newcomer_that_never_catches_up_is_told_as_such():
-    scenario = market(ADMIT + PAY, '{ kind = "pause", node = "east", at = "0s", for = "1h" }')
+    seated = ADMIT.replace('admit = "east"', 'admit = "east", at_once = true')
+    scenario = market(seated + PAY, '{ kind = "pause", node = "east", at = "0s", for = "1h" }')
     assert "east never caught up with the ledger" in story_and_notices(scenario)[0]
     app = App(live(scenario), 1_000)
     until(app.run, 4_000_000)
