@@ -5,6 +5,7 @@ from collections import Counter
 import pytest
 
 import chainsim
+from chainsim.results.story.facts import story_of
 from chainsim.testing import cluster
 from scenarios.rng import Stream
 from tests.cases import sized
@@ -70,6 +71,11 @@ def test_another_firms_order_is_refused_and_not_said_to_have_missed_the_offer(sc
     assert (codes(run), holdings(run)["ida/cash", "B0"]) == (["OK"], 1000_00)
     assert "not allowed in the offer: E_CUSTODY" in run.settlements["reason"]
     assert not run.summary.money.missed_bids
+    story = story_of(run.summary)
+    assert story.business[0].startswith("an issue settled on time")
+    assert story.rulings == (
+        "the ledger refused a step because the rules on custodians did not allow it",
+    )
 
 
 SHARED = "only 500.00 USD of B0 arrived, because other orders through the buyer's firm shared"
@@ -80,6 +86,11 @@ def test_an_issue_that_shares_its_offer_fails_and_says_what_arrived():
     run = chainsim.run(market([issue, order(5050, "ivo", "ivo/cash")]))
     assert run.exit_code != 0
     assert outcomes(run)[0].startswith(f"E_AMOUNT ({SHARED}")
+    assert story_of(run.summary).business[0].startswith("2 allotments settled on time")
+    # Each buyer pays for half of its order, but the cash for all of it was reserved.
+    needs = {row["party"]: row["used_minor"] for row in run.liquidity.rows()}
+    assert needs == {"ida": 1000_00, "ivo": 1000_00}
+    assert holdings(run)["ivo/cash", "USD"] == 100000_00 - 500_00
 
 
 def test_the_kit_says_what_arrived_of_a_shared_offer():

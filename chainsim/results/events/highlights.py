@@ -19,6 +19,7 @@ from chainsim.results.events.step_highlights import (
     tallies,
     verb_business,
 )
+from chainsim.results.expectations.verbs import failed_issues
 from chainsim.results.measuring.measures import wait_of
 from chainsim.results.measuring.spans import Spans
 from chainsim.results.money.clock import BusinessClock
@@ -26,7 +27,7 @@ from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import BREACHES, Kind
 from chainsim.results.money.summary.setbacks import Portion, ground_of, portions
 from chainsim.results.money.table import SettlementTable
-from chainsim.results.run_result import RunResult
+from chainsim.results.run_result import Receipts, RunResult
 from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.summary_parts.highlight_values import (
     Attack,
@@ -104,6 +105,7 @@ def highlights_of(result: RunResult) -> Highlights:
         steps=tallies(requests) or UNSET,
         verb_business=verb_business(result) or UNSET,
         early_refusals=early_refusals(result) or UNSET,
+        failed_issues=failed_issues(requests, Receipts(result.chain)) or UNSET,
     )
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from msgspec.structs import replace
@@ -101,6 +101,16 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
                 root = facts.roots.of(verbs.steps[judged][outcome.position])
                 result = replace(result, root_cause=root)
         yield result
+
+
+def failed_issues(requests: Requests, chain: Iterable[Receipt]) -> tuple[str, ...]:
+    """The ids of the offers and auctions whose ``issue`` step has not succeeded."""
+    verbs = _Verbs(requests)
+    issues = [verb for verb in verbs.steps if verb.purchase]
+    if not issues:  # Most runs need no further pass over the chain.
+        return ()
+    receipts = {(it.client, it.number): it for it in chain if not requests.is_copy(it)}
+    return tuple(verb.id for verb in issues if not verbs.outcome(verb, receipts).ok)
 
 
 def _fate(outcome: VerbOutcome, wanted: str, why: str) -> str:

@@ -187,7 +187,11 @@ def _deals(summary: RunSummary, totals: Iterable[Total]) -> list[str]:
         for total in every
         if total.outcome != "on-time"
     }
-    verbs = (summary.highlights or Highlights()).verb_business or ()
+    highlights = summary.highlights or Highlights()
+    # Every allotment of a sale can be on time although its step's buyer got too little.
+    failed = highlights.failed_issues or ()
+    troubled |= {("allotment", series, id_) for series, id_ in sales if id_ in failed}
+    verbs = highlights.verb_business or ()
     deals = Counter[str]()
     rows = Counter[str]()
     for total in sorted(totals, key=lambda total: list(NOUNS).index(total.kind)):

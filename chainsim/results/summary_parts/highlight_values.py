@@ -224,3 +224,5 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     verb_business: tuple[VerbBusiness, ...] | msgspec.UnsetType = msgspec.UNSET
     early_refusals: tuple[tuple[str, str], ...] | msgspec.UnsetType = msgspec.UNSET
     """Each asset and code with which settlements failed only before the first fault."""
+    failed_issues: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The sales whose ``issue`` step has not succeeded. Unset if empty, and up to 0.13.0."""

@@ -17,7 +17,7 @@ REFUSALS: Final = {
     codes.E_CHAIN: "the request was signed for another chain",
     codes.E_COUNTRY: "the holder's country was not allowed",
     codes.E_CURRENCY: "the amount was in the wrong currency or unit",
-    codes.E_CUSTODY: "the customer had not co-signed",
+    codes.E_CUSTODY: "the rules on custodians did not allow it",
     codes.E_DATE: "the date was wrong",
     codes.E_DEADLINE: "the deadline had passed",
     codes.E_DENOM: "the amount was no multiple of the denomination",
