@@ -86,6 +86,7 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
 
     ``invalid`` are the paths of the values that failed conversion; they get no second error.
     """
+    has_duration = whole(scenario.duration)
     scenario = _with_stand_ins(scenario)
     keys = cheap_keys(scenario)
     # If such a file was refused, it is unknown which accounts, parties and cities exist.
@@ -113,7 +114,11 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
         *observer_problems(scenario, genesis),
         *(_fault_nodes(scenario) if is_complete else ()),
         *fault_problems(scenario, has_genesis=genesis is not None),
-        *(_workloads(scenario, genesis, keys) if genesis is not None else ()),
+        *(
+            _workloads(scenario, genesis, keys, has_duration=has_duration)
+            if genesis is not None
+            else ()
+        ),
         *expect_problems(scenario, genesis),
         *reliability_problems(scenario, matrix.cities if matrix else None, invalid),
     ]
@@ -399,12 +404,14 @@ def selectable_cities(scenario: Scenario) -> list[str]:
     return [] if any(missing_cities(scenario)) else occupied_cities(scenario)
 
 
-def _workloads(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
+def _workloads(
+    scenario: Scenario, genesis: Genesis, keys: Keys, *, has_duration: bool
+) -> Iterator[ScenarioError]:
     yield from client_problems(scenario, genesis)
     revoked = list(revocation_problems(scenario, genesis))
     yield from revoked
-    sound = not revoked
-    context = context_of(scenario, genesis, keys)
+    sound = has_duration and not revoked
+    context = replace(context_of(scenario, genesis, keys), has_duration=has_duration)
     for place, workload in entries("workload", scenario.workload, Workload):
         if not _readable(workload):
             sound = False

@@ -18,7 +18,9 @@ from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.pricing import PER_100_E4
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.instruments.schedule import ex_coupons
+from nodes.ledger.request_checks.access import row_for
 from nodes.ledger.values.records import Account, Series
+from scenarios.market.genesis_spec import plain_role
 from scenarios.units import UnitError, show_duration, ten_thousandths
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import Part, authority
@@ -207,12 +209,14 @@ class Issues:
         series, agent = names.series[face.asset], names.with_role("sbp")
         rules = self._surroundings.genesis.rules
         subscribers = ("dealer", "vasp") if rules.exchanges_subscribe else ("dealer",)
-        if not account.custodian and names.roles[account.owner] not in subscribers:
-            raise VerbError(
-                "to",
-                f"debt is issued only to banks and to accounts with a custodian; give {account.id} "
-                "a custodian, or issue to a bank that sells it on",
-            )
+        role = names.roles[account.owner]
+        if not account.custodian and role not in subscribers:
+            problem = "debt is issued only to banks and to accounts with a custodian"
+            remedy = f"give {account.id} a custodian, or issue to a bank that sells it on"
+            if row_for("SUBSCRIBE", role) is None:  # A custodian would not help.
+                problem = f"{account.owner}, with the role {plain_role(role)}, may not order debt"
+                remedy = "name a bank, an exchange or an investor"
+            raise VerbError("to", f"{problem}; {remedy}")
         if rules.direct_offers:
             settles_us, date = at_us, self._surroundings.date_at(at_us)
         else:

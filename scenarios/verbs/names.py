@@ -8,6 +8,7 @@ from typing import Final
 
 from nodes.ledger.conventions.currencies import CURRENCIES, OUNCES, commodity_unit, places_of
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.request_checks.access import row_for
 from nodes.ledger.transactions import Money, Transfer
 from nodes.ledger.values.records import MAX_AMOUNT, Account, Role, Series
 from scenarios.errors import did_you_mean, quoted
@@ -129,11 +130,16 @@ class Names:
             raise UnknownName(field, name, hint)
         return self._accounts[name].owner
 
-    def account(self, name: str, asset: str, field: str) -> Account:
-        """The account with this id, or the one in which the party with this id keeps an asset."""
+    def account(self, name: str, asset: str, field: str, sends: str = "") -> Account:
+        """The account with this id, or the one in which the party with this id keeps an asset.
+        ``sends`` is the type of the transaction that its owner must send, if any."""
         if self.owner(name, field) != name:
             return self._accounts[name]
         owned = self._owned[name]
+        if not owned and sends and row_for(sends, self.roles[name]) is None:
+            # An account would not help, because the ledger would then refuse the role.
+            problem = f"the role {plain_role(self.roles[name])} may not send {sends}"
+            raise VerbError(field, f'"{name}" has no account, and {problem}; name another party')
         if not owned and name in self.joins_us:
             remedy = "; `license` opens an exchange's" if self.roles[name] == "vasp" else ""
             raise VerbError(field, f'"{name}" has no account{remedy}')
@@ -167,6 +173,6 @@ class Names:
     def transfer(self, amount: str, payer: str, payee: str) -> tuple[str, Transfer]:
         """The sender and the transaction of a payment. It settles at once, and never queues."""
         money = self.money(amount, "pay")
-        source = self.account(payer, money.asset, "from")
+        source = self.account(payer, money.asset, "from", "TRANSFER")
         target = self.account(payee, money.asset, "to")
         return source.owner, Transfer(source=source.id, target=target.id, amount=money)

@@ -57,8 +57,8 @@ def sale(surroundings: Surroundings, names: Names, verb: Verb, id_: str, at_us: 
         cash = names.money(verb.for_, "for")
     if cash.asset in names.series or cash.asset == goods.asset:
         raise VerbError("for", "expected cash, and in another currency if cash is sold")
-    source = names.account(str(verb.from_), goods.asset, "from")
-    target = names.account(str(verb.to), goods.asset, "to")
+    source = names.account(str(verb.from_), goods.asset, "from", "DVP_PROPOSE")
+    target = names.account(str(verb.to), goods.asset, "to", "DVP_ACCEPT")
     payer = names.cash_account(str(verb.to), cash.asset, "to")
     payee = names.cash_account(str(verb.from_), cash.asset, "from")
     seller, buyer = source.owner, target.owner
@@ -99,8 +99,9 @@ def _at_usual_price(
 def redemption(names: Names, verb: Verb) -> list[Part]:
     """The withdrawal of cash or of a commodity from the ledger."""
     money = names.money(verb.subject, "redeem")
-    account = names.account(str(verb.from_), money.asset, "from")
     series = names.series.get(money.asset)
+    sends = "COMMODITY_REDEEM" if series and series.metal else ""
+    account = names.account(str(verb.from_), money.asset, "from", sends)
     if series is None:
         burn = tx.CashBurn(account=account.id, amount=money)
         return [Part(authority(names, verb), burn, (account.owner,))]

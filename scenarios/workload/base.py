@@ -65,6 +65,8 @@ class Context(msgspec.Struct, frozen=True):
     """The parties as the scenario lists them, so that messages can use its words."""
     run_us: int = 0
     """The duration of the run; under ``plan_until`` it differs from the plan's, ``duration_us``."""
+    has_duration: bool = True
+    """False if the file lacks a valid duration, so that validation assumes an endless run."""
     planned_days: Timetable | None = None
     """The business days that the workloads open."""
     country: str = ""

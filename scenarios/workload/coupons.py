@@ -131,6 +131,8 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
         if self.redeem_after >= context.day_us:
             yield ScenarioError("redeem_after", "expected a time shorter than calendar.day")
             return
+        if not context.has_duration:
+            return
         if context.timetable(0).number_at(context.duration_us) > MAX_DAYS:
             message = f"the run would have more than {MAX_DAYS} business days"
             yield ScenarioError("", f"{message}: make calendar.day longer or duration shorter")

@@ -5,6 +5,7 @@ import warnings
 import pytest
 
 import chainsim
+from chainsim.support.exit_codes import Refused
 from chainsim.testing import cluster
 from tests.simulation.steps.role_market import ROLES, market, travelling
 from tests.simulation.steps.verb_market import codes
@@ -136,3 +137,21 @@ def test_the_kit_sends_travel_data():
     assert bourse.pay("100 USD", to="other").code == "E_TRAVEL"
     assert bourse.pay("100 USD", to="other", travel_data="Ann to Bob").ok
     assert net.reproduces()
+
+
+@pytest.mark.parametrize(
+    ("step", "advice"),
+    [
+        ({"pay": "1 USD", "from": "bare", "to": "bank"}, "licensor may not send TRANSFER; name"),
+        ({"sell": "1 USD BOND", "from": "bare", "to": "bank"}, "may not send DVP_PROPOSE; name"),
+        ({"sell": "1 USD BOND", "from": "bank", "to": "bare"}, "may not send DVP_ACCEPT; name"),
+        ({"redeem": "1 oz GOLD", "from": "bare"}, "may not send COMMODITY_REDEEM; name"),
+        ({"pay": "1 USD", "from": "bank", "to": "bare"}, "give the party `balance"),
+        ({"issue": "1 USD BOND", "to": "mof"}, "role ministry, may not order debt; name a bank"),
+    ],
+)
+def test_an_error_advises_an_account_or_a_custodian_only_if_that_would_help(step, advice):
+    scenario = market([step])
+    scenario["genesis"]["parties"].append({"id": "bare", "role": "licensor"})
+    with pytest.raises(Refused, match=advice):
+        chainsim.load(scenario)
