@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -37,6 +38,8 @@ class Deadlines(NamedTuple):
     foresees_us: int = 0
     """The end of an idle run's last day. A row that is due by then has failed already if the ledger
     refused it, because no further attempt is planned."""
+    turns_us: Mapping[int | None, int] = {}
+    """By position in the plan: the turn of each step of a verb without ``at``."""
 
     def judge(self, row: Movement) -> Movement:
         """The row with its due time, outcome and lateness."""
@@ -44,6 +47,8 @@ class Deadlines(NamedTuple):
         if row.kind == "trade" and due.date and plan.at_us is not None:
             # It may have been matched days before it could settle.
             plan = replace(plan, at_us=max(plan.at_us, self.clock.start_of(due.date) or 0))
+        if turn_us := self.turns_us.get(plan.step):
+            plan = replace(plan, turn_us=turn_us)
         outcome, settled_us = self._outcome(row, due), row.settled_us
         end_us = self.end_us if settled_us is None else settled_us
         is_timed = outcome not in ("failed", "unsold", "void")
@@ -51,8 +56,8 @@ class Deadlines(NamedTuple):
             lateness = Lateness(end_us - due.at_us, self.clock.days.within(due.at_us, end_us))
         is_delayed = (
             outcome == "on-time"
-            and plan.at_us is not None
-            and end_us - plan.at_us > self.tolerance_us
+            and plan.start_us is not None
+            and end_us - plan.start_us > self.tolerance_us
             and not self._only_took_its_turn(row, end_us)
         )
         return replace(

@@ -89,6 +89,13 @@ class Plan(msgspec.Struct, frozen=True, gc=False):
     """The step that a limit on issuance refused, or else the first that failed to pay it."""
     agreement_refusal: str = ""
     """For a trade that was never agreed: the code with which the ledger refused the agreement."""
+    turn_us: int = 0
+    """For a verb without ``at``: when the verbs above it let it begin."""
+
+    @property
+    def start_us(self) -> int | None:
+        """The time from which a delay counts. The sequence of a list of verbs is no delay."""
+        return None if self.at_us is None else max(self.at_us, self.turn_us)
 
 
 class Lateness(msgspec.Struct, frozen=True, gc=False):
@@ -156,7 +163,7 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     @property
     def delay_us(self) -> int | None:
         """The time from the planned settlement to the actual one."""
-        settled_us, planned_us = self.settled_us, self.plan.at_us
+        settled_us, planned_us = self.settled_us, self.plan.start_us
         return None if settled_us is None or planned_us is None else max(0, settled_us - planned_us)
 
     @property

@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from chainsim.results.measuring.spans import Spans
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.rows.requested import PAYMENTS
 from chainsim.results.money.summary.totals import condense
@@ -19,6 +20,7 @@ from chainsim.results.money.summary.values import COLUMNS, Line, Part, Settlemen
 from chainsim.results.money.table import SettlementLog, SettlementTable
 from chainsim.results.transactions.request_log import RequestLog, RequestRow, waited_for
 from chainsim.results.transactions.requests import Requests
+from chainsim.results.transactions.sequence import set_turns
 
 LOOK_AHEAD: Final = 20
 """The number of payments that have a row before they are due."""
@@ -48,6 +50,7 @@ class RunningTable:
         self._requests: Final = requests
         steps = requests.planned
         self._payments: Final = [n for n, step in enumerate(steps) if step.type in PAYMENTS]
+        self._verbs: Final = [n for n, step in enumerate(steps) if step.plan and step.plan.verb]
         self._admitted = 0
         self._current: Final = set(range(len(steps))).difference(self._payments)
         self._ended: list[Movement] = []
@@ -60,7 +63,10 @@ class RunningTable:
     def read(self, now_us: int) -> Update:
         """Reads the table at the present time. The audit must have caught up with the chain."""
         self._admit(now_us)
-        steps = {position: self._step(position) for position in sorted(self._current)}
+        verbs = {position: self._step(position) for position in self._verbs}
+        rows = list(verbs.values())  # A verb's turn depends on finished payments too.
+        set_turns(rows, rows, self._log.seated_us, Spans())
+        steps = {n: verbs.get(n) or self._step(n) for n in sorted(self._current)}
         planned = list(steps.values())
         requests = replace(self._requests, rows=planned, planned=planned, end_us=now_us)
         table = self._settlements.read(requests, is_idle=False, ended=self._ended)

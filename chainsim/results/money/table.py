@@ -286,6 +286,7 @@ class SettlementLog:
             is_cut=is_cut(scenario),
             first_fault_us=min((it.from_us for it in requests.history.faults), default=None),
             foresees_us=day_end_us,
+            turns_us={step.step: step.turn_us for step in requests.planned if step.turn_us},
         )
 
     def real_calendar(self) -> RealCalendar | None:

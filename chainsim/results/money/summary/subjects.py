@@ -144,7 +144,8 @@ def _delayed(group: Sequence[Movement]) -> Delayed | None:
     if not group:
         return None
     count, amount = _sum(group)
-    planned, ended = [row.plan.at_us or 0 for row in group], [row.ended_us or 0 for row in group]
+    planned = [row.plan.start_us or 0 for row in group]
+    ended = [row.ended_us or 0 for row in group]
     return Delayed(
         count=count,
         amount=amount,
@@ -174,7 +175,7 @@ def _listed(row: Movement, account: str, day_us: int) -> Obligation:
         late_minutes=business_minutes(row.lateness.us, day_us),
         reason=row.reason,
         limit=limit_of(row),
-        planned_us=row.plan.at_us,
+        planned_us=row.plan.start_us,
         delay_us=row.delay_us,
         tax=tax,
         net=net_of(row.amounts[account], tax),
