@@ -15,7 +15,9 @@ from chainsim.results.measuring.measured import Measured
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import Obligations, ValueDate
 from chainsim.results.money.summary.values import Settlements
+from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.summary import ExpectationLine, Shown
+from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
 from chainsim.results.transactions.roots import Roots
 from consensus.lazy import lazy
@@ -57,12 +59,41 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The figures of money in every asset; ``figures`` has those in the home currency."""
     ahead: frozenset[str] = frozenset()
     """What the scenario plans after the time of judging; see ``planned_ahead``."""
+    is_mid_run: bool = False
+    """Whether a test judges the run before the end of its duration."""
 
     @lazy
     def roots(self) -> Roots:
         """The root causes of the steps that did not succeed."""
         assert self.requests is not None
         return Roots(self.requests)
+
+    @lazy
+    def _is_advancing(self) -> bool:
+        """Whether the run goes on, and nothing shows that its open steps are stuck."""
+        requests = self.requests
+        if not self.is_mid_run or self.stalled or requests is None:
+            return False
+        now_us = requests.end_us - 1
+        if now_us in requests.service.spans(*OUTAGE_STATES):
+            return False
+        away = {node for node, spans in requests.away.items() if now_us in spans}
+        # A step can wait for an absent node without a certain link, so some request must be moving.
+        senders = {row.client for row in requests.open if row.offered_us is not None}
+        return not away or bool(senders - away)
+
+    def is_under_way(self, row: RequestRow) -> bool:
+        """Whether an unfinished step only needs more time. As for any open request, the checks of
+        liveness decide when the network has taken too long."""
+        return self._is_advancing and self.roots.of(row).kind != "absent"
+
+    def with_steps_under_way(self) -> Facts:
+        """The same facts, with the verbs and judged steps that are under way in ``ahead``."""
+        ahead = set(self.ahead)
+        for row in self.requests.open if self.requests and self.is_mid_run else ():
+            if row.plan and (row.plan.verb or row.plan.expect_code) and self.is_under_way(row):
+                ahead.add(row.type)
+        return msgspec.structs.replace(self, ahead=frozenset(ahead))
 
     def unless_early(self, expectation: ExpectationLine) -> ExpectationLine:
         """The line, but without a verdict if it is unmet and the rest of the plan may meet it."""

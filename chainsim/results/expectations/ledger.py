@@ -152,7 +152,9 @@ def steps(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             got += f" (the step {_HELD})"
         name = f"{submission.path} {submission.type} of {submission.party}"
         verdict = line(name, got == submission.expect_code, submission.expect_code, got, "")
-        if key in rows and facts.requests and facts.requests.outcome(rows[key]) == "not-due":
+        state = facts.requests.outcome(rows[key]) if key in rows and facts.requests else None
+        is_open = state in ("open", "held") and receipt is None
+        if state == "not-due" or (is_open and facts.is_under_way(rows[key])):
             verdict = facts.unless_early(verdict)
         elif key in rows and not verdict.ok and got != OK:
             verdict = msgspec.structs.replace(verdict, root_cause=facts.roots.of(rows[key]))

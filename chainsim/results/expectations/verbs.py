@@ -8,7 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.expectations.facts import Facts, line, unjudged
+from chainsim.results.expectations.facts import NOT_DUE, Facts, line, unjudged
 from chainsim.results.fork.wording import scope
 from chainsim.results.summary import IGNORED, ExpectationLine
 from chainsim.results.transactions.request_log import RequestRow
@@ -74,22 +74,29 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         if wanted == ANY_CODE:
             wanted = OK if outcome.ok else IGNORED
         step = _plans(verbs.steps[judged])[outcome.position]
+        row = verbs.steps[judged][outcome.position]
         code, why = _result(outcome, judged, step, details, units)
         if not (outcome.code or outcome.receipt) and verb.spec.admit in facts.requests.candidates:
             why = f"{verb.spec.admit} was still a candidate, whose seat had not been voted"
         # Another branch may have executed a step that the measured one lacks.
         got = f"{code} {scope(facts.fork)}" if facts.fork and not outcome.code else code
         got += f" ({why})" if why else ""
+        if not outcome.ok and (root := facts.roots.of(row)).kind == "absent":
+            got += f", after {root.party} had become absent"
         if outcome.code not in ("", OK) and verb.spec.expect_code is None:
             got += f'; if that is intended, add expect_code = "{outcome.code}"'
         covered = remark(outcome, judged) if outcome.ok else ""
         text, place = with_unit(verb.spec, units), verb.spec.origin or _plans(rows)[0].path
         result = line(f"{text} ({place})", wanted in (outcome.code, IGNORED), wanted, got, covered)
-        # A user may save at any moment, but a test must wait for the steps that are due.
         is_open = not outcome.code and outcome.receipt is None
+        # A change of seats has its last receipt before it takes effect.
+        is_unfinished = is_open or (not outcome.code and verb.spec.is_governance)
+        # A user may save at any moment, but a test must save after the steps that are due.
         may_be_open = step.at_us > scenario.duration or scenario.expect.set_aside is not None
         if is_cut(scenario) and may_be_open and is_open:
             result = unjudged(result, "the run ends before its result")
+        elif is_unfinished and not result.ok and facts.is_under_way(row):
+            result = unjudged(result, NOT_DUE if row.offered_us is None else "under way")
         elif rows[0].due_us > now_us or (is_open and step.at_us > now_us):
             result = facts.unless_early(result)
         if not result.ok:
@@ -98,8 +105,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
                 clause = f"{scope(facts.fork)}, {clause}"
             result = replace(result, clause=clause)
             if not outcome.ok:
-                root = facts.roots.of(verbs.steps[judged][outcome.position])
-                result = replace(result, root_cause=root)
+                result = replace(result, root_cause=facts.roots.of(row))
         yield result
 
 

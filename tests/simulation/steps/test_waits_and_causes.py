@@ -7,6 +7,8 @@ import tomllib
 import pytest
 
 import chainsim
+from chainsim.results.money.running import RunningTable
+from chainsim.results.money.summary.totals import condense
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from chainsim.runs.build import build
@@ -16,6 +18,7 @@ from nodes.ledger.transactions import decode
 from tests.simulation.steps.verb_market import market, ran
 
 SECOND = 1_000_000
+PAY = '{ pay = "1 USD", from = "north", to = "south" }'
 SALE = '{ sell = "1000 USD BOND", from = "bank-a", to = "bank-b", for = "990 USD" }'
 
 
@@ -66,7 +69,68 @@ def test_step_that_overtakes_an_absent_party_counts_an_outage_in_its_wait():
     assert run.summary.figures["finality_max"] > 30 * SECOND
 
 
+@pytest.mark.parametrize("beside", ["", 'expect.beside = "undisturbed"'])
+def test_delay_of_a_settlement_leaves_out_the_sequence_of_its_list(beside):
+    run = ran(f"""
+        {beside}
+        steps = [{", ".join([PAY] * 60)}]
+        faults = [{{ kind = "crash", nodes = ["v2", "v3"], at = "3s", for = "10s" }}]""")
+    (total,) = run.summary.money.details.totals
+    assert total.delayed.count == 1
+    assert 10 * SECOND < total.delayed.longest_us <= run.summary.figures["longest_wait"]
+    assert total.delayed.ended_us[0] - total.delayed.planned_us[0] == total.delayed.longest_us
+
+
+def test_running_table_counts_the_same_delays_as_the_final_one():
+    text = f"""
+        steps = [{", ".join([PAY] * 12)}]
+        faults = [{{ kind = "crash", nodes = ["v2", "v3"], at = "2500ms", for = "10s" }}]"""
+    simulation = build(chainsim.load(market(text)))
+    measurement = simulation.measurement
+    running = RunningTable(measurement.settlements, measurement.log, measurement.requests(0))
+    (final,) = condense(simulation.run().measures.tables.settlements).totals
+    (live,) = running.read(simulation.world.now_us).money.totals
+    assert live.delayed.count == 1
+    assert (live.delayed, live.longest_delay_us) == (final.delayed, final.longest_delay_us)
+
+
 # What is not due yet
+
+
+@pytest.mark.parametrize("fault", ["", '{ kind = "crash", node = "v3", at = "1s" }'])
+def test_check_passes_at_every_moment_of_a_list_that_is_under_way(fault):
+    text = f"""
+        steps = [{PAY}, {PAY}, {PAY}]
+        faults = [{fault}]
+        workload = [{{ kind = "script", steps = [{{ at = "2s", {TRANSFER} }}] }}]
+        expect.balance = [{{ account = "south/cash", amount = "2004 USD" }}]"""
+    c = cluster(scenario=chainsim.load(market(text)))
+    c.run_for("1990ms")
+    seen = set()
+    for _ in range(20):
+        c.run_for("30ms")
+        lines = c.check().expectations
+        seen.update(line.got for line in lines if line.subject == "verb")
+    assert seen == {"not due yet", "under way", "OK"}
+    assert all(line.applicable for line in lines)
+
+
+def test_check_fails_for_steps_behind_an_absent_party_and_names_it():
+    text = """
+        steps = [
+          { at = "10s", pay = "1 USD", from = "north", to = "south" },
+          { pay = "2 USD", from = "south", to = "west" },
+        ]
+        faults = [{ kind = "crash", node = "north", at = "5s" }]"""
+    c = cluster(scenario=chainsim.load(market(text)))
+    c.run_for("12s")
+    with pytest.raises(CheckFailed, match=r"pay 2 USD.*after north had become absent"):
+        c.check()
+
+
+def test_end_of_a_run_fails_a_step_that_is_under_way():
+    run = ran(f'duration = "2150ms"\nsteps = [{", ".join([PAY] * 5)}]')
+    assert not run.summary.expectations[-1].ok
 
 
 def test_check_passes_before_steps_are_due_and_judges_them_later():
