@@ -168,7 +168,9 @@ class FastMarket(Market):
         return not self._open_steps or self._queue.has_room(payment.payer, ahead)
 
     def note(self, record: Note) -> None:
-        payment = None if record.step is msgspec.UNSET else self._payments.get(record.step)
+        payment = None
+        if not isinstance(record, records.AccessChanged) and record.step is not msgspec.UNSET:
+            payment = self._payments.get(record.step)
         if isinstance(record, records.Offered):
             self._offered = payment
         if payment is None:
