@@ -36,8 +36,8 @@ class Deadlines(NamedTuple):
     """Whether the plan goes on after that end, as in a run that was saved half-way."""
     first_fault_us: int | None = None
     foresees_us: int = 0
-    """The end of an idle run's last day. A row that is due by then has failed already if the ledger
-    refused it, because no further attempt is planned."""
+    """The end of an idle run's last day. A row that is due by then has failed already if its
+    parties have given it up, because no further attempt is planned."""
     turns_us: Mapping[int | None, int] = {}
     """By position in the plan: the turn of each step of a verb without ``at``."""
 
@@ -74,7 +74,7 @@ class Deadlines(NamedTuple):
         ending, is_auction = row.ending, row.kind == "auction"
         if ending is None:
             until_us = self.until_us
-            if row.plan.agreement_refusal or (row.plan.attempt and row.plan.attempt.code):
+            if _is_given_up(row):
                 until_us = max(until_us, self.foresees_us)
             if self.is_cut and (row.plan.at_us or 0) > self.duration_us:
                 until_us = min(until_us, self.duration_us)  # an unplayed step would settle it
@@ -141,6 +141,16 @@ class Deadlines(NamedTuple):
         if due.agreed_us is not None:  # a trade without a date isn't due before it is agreed
             day = max(day, real.moment(due.agreed_us).date())
         return real.end_of(day, self.closed)
+
+
+def _is_given_up(row: Movement) -> bool:
+    """Whether a party has got an answer that leaves the row unsettled: a refusal, or a false
+    confirmation. Either way, it won't send the transaction again."""
+    plan = row.plan
+    if plan.agreement_refusal or (plan.attempt and plan.attempt.code):
+        return True
+    request = plan.origin
+    return request is not None and request.final_us is not None and not request.succeeded
 
 
 def _earliest(*limits_us: int | None) -> int | None:
