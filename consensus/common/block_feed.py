@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from consensus.common.core import Core
-from consensus.common.leases import asker_of
+from consensus.common.leases import asker_of, unsigned_asker
 from consensus.effects import SupplyBlocks
 from consensus.messages import FetchState, Status
 from consensus.types import NodeId, Sequence
@@ -68,6 +68,8 @@ class BlockFeed:
         if before is not None and executed > before.executed:
             sent = max(sent, before.sent)
             room += 2 * (executed - before.executed)
+        if not request.signature:
+            sent = max(sent, core.membership.newcomers.expected_height(request.sender, executed))
         ceiling = executed + min(room, limits.batches_ahead)
         until_us = core.now_us + FEED_INTERVALS * core.parameters.status_interval_us
         feed = Feed(request.sender, executed, sent, ceiling, until_us)
@@ -75,6 +77,16 @@ class BlockFeed:
         buffered = core.catch_up.buffered_heights if request.signature else limits.heights_ahead
         if must_follow or before is not None or core.executed - executed > buffered:
             self._feeds[asker] = feed
+
+    def skip_to_tip(self, newcomer: NodeId) -> Sequence:
+        """Leave the blocks executed so far to ``newcomers`` (rule 28). Returns the last block that
+        this feed has dealt with, or 0."""
+        asker = unsigned_asker(newcomer)
+        feed = self._feeds.get(asker)
+        if feed is None:
+            return 0
+        self._feeds[asker] = feed._replace(sent=self.core.executed)
+        return feed.sent
 
     def executed(self) -> None:
         """After executing a block, send one more block to each peer that is catching up."""

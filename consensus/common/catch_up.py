@@ -342,8 +342,8 @@ class CatchUp(ABC, Generic[C]):
             return
         self._attempts[asker] = self._attempts.get(asker, 0) + 1
         self._attempted[asker] = message.sender, core.now_us
-        core.membership.newcomers.note(message)
         self._resend_blocks(message, message)
+        core.membership.newcomers.note(message)  # only now, as the answer depends on the last one
         self._resend_stable(message, message)
 
     def _is_plausible(self, message: Status) -> bool:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import Final
 
 from consensus.messages import FetchState, Status
-from consensus.types import Sequence
+from consensus.types import NodeId, Sequence
 
 LEASE_INTERVALS: Final = 8
 """The status intervals without a request after which a lease ends."""
@@ -19,7 +19,12 @@ LEASE_INTERVALS: Final = 8
 def asker_of(request: Status | FetchState) -> str:
     """The key under which a request is rate-limited. Unsigned requests may be forged, so they get
     another key than signed ones."""
-    return request.sender if request.signature else f"{request.sender} (unsigned)"
+    return request.sender if request.signature else unsigned_asker(request.sender)
+
+
+def unsigned_asker(sender: NodeId) -> str:
+    """The key of the unsigned requests in the name of ``sender``."""
+    return f"{sender} (unsigned)"
 
 
 class Leases:

@@ -2,12 +2,15 @@
 
 A non-member asks for blocks only once per status interval, and the null blocks that end an epoch
 take far less. So the newcomer would enter its epoch late, when a quorum may already need its vote.
-All that it is sent here is self-certifying, and a loss is repaired by its next STATUS.
+All that it is sent here is self-certifying, and a loss is repaired once its STATUS stands still.
+
+The votes of the new epoch queue behind these blocks on a narrow link. So the answers to the
+newcomer's own requests (``block_feed``) and the blocks sent here don't repeat each other.
 """
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, NamedTuple
 
 from consensus.common.core import Core
 from consensus.effects import SupplyBlocks
@@ -15,28 +18,46 @@ from consensus.messages import Status
 from consensus.types import Committee, NodeId, Sequence
 
 
+class Progress(NamedTuple):
+    """How far a non-member has come."""
+
+    reported: Sequence = 0
+    """The highest block in any of its STATUS messages."""
+    sent: Sequence = 0
+    """The last block that the members have sent it unasked."""
+
+
 class Newcomers:
     """Keeps the nodes that join with the next epoch at the tip of the chain."""
 
     def __init__(self, core: Core) -> None:
         self.core: Final = core
-        self._heights: Final[dict[NodeId, Sequence]] = {}
-        """For each known non-member, the last block that it has reported or was sent."""
+        self._heights: Final[dict[NodeId, Progress]] = {}
+        """The progress of each known non-member."""
 
     def note(self, status: Status) -> None:
         """Record the height in a non-member's STATUS. As that may be forged, the record never
         falls, so that no block is sent twice, and never passes the local height."""
         height = min(status.executed, self.core.executed)
-        self._heights[status.sender] = max(height, self._heights.get(status.sender, 0))
+        known = self._heights.get(status.sender, Progress())
+        self._heights[status.sender] = known._replace(reported=max(height, known.reported))
+
+    def expected_height(self, peer: NodeId, executed: Sequence) -> Sequence:
+        """The height that a non-member at ``executed`` will reach with the blocks under way. If it
+        has made no progress since its last STATUS, they count as lost."""
+        known = self._heights.get(peer, Progress())
+        return max(executed, known.sent) if executed > known.reported else executed
 
     def send_blocks(self, coming: Committee) -> None:
         """After executing a block, send the newcomers of ``coming`` the blocks that they lack."""
         core = self.core
         for newcomer in self._following(core.committee, coming):
-            for height in range(self._heights[newcomer] + 1, core.executed + 1):
+            known = self._heights[newcomer]
+            fed = core.catch_up.feed.skip_to_tip(newcomer)
+            for height in range(max(known.reported, known.sent, fed) + 1, core.executed + 1):
                 if self._is_sender(core.committee, height):
                     core.out.append(SupplyBlocks(newcomer, height, height))
-            self._heights[newcomer] = core.executed
+            self._heights[newcomer] = known._replace(sent=core.executed)
 
     def send_proof(self, ended: Committee) -> None:
         """On entering an epoch, send its newcomers the last checkpoint of the committee before."""
@@ -48,7 +69,8 @@ class Newcomers:
     def _following(self, old: Committee, new: Committee) -> list[NodeId]:
         """The newcomers that follow the chain closely. The others catch up by rules 17 and 22."""
         lowest = max(0, self.core.executed - self.core.limits.blocks_per_resend)
-        return [id_ for id_ in new.ids if id_ not in old and self._heights.get(id_, -1) >= lowest]
+        known = [id_ for id_ in new.ids if id_ not in old and id_ in self._heights]
+        return [id_ for id_ in known if max(self._heights[id_]) >= lowest]
 
     def _is_sender(self, committee: Committee, height: Sequence) -> bool:
         """Whether this replica sends the block at ``height``. The members take turns, to spread the

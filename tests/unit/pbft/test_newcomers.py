@@ -10,7 +10,8 @@ from collections import Counter
 
 import pytest
 
-from consensus.messages import CertifiedBatch, Prepare, Status, signed
+from consensus.common.backlog import TIP
+from consensus.messages import CertifiedBatch, FetchState, Prepare, Status, signed
 from consensus.parameters import Limits
 from consensus.types import Member
 from tests.unit.pbft.bench import CHAIN, Bench
@@ -91,6 +92,57 @@ def test_rule_28_forged_status_makes_no_member_send_a_block_twice():
     bench.rule = forge
     admit(bench)
     assert copies == dict.fromkeys(range(1, 7), 2)
+
+
+def blocks_withheld_from_r4(bench):
+    """From now on, let nothing reach r4, and list the blocks that r0 sends it."""
+    heights = []
+
+    def withhold(source, to, message):
+        if (source, to) == ("r0", "r4") and isinstance(message, CertifiedBatch):
+            heights.append(message.sequence)
+        return "r4" not in (source, to)
+
+    bench.rule = withhold
+    return heights
+
+
+def ask_for_tip(bench, executed):
+    """Let r0 answer the request that ends a state transfer; the bench itself stores no states."""
+    core = bench["r0"].replica.core
+    core.out = []
+    core.catch_up.feed.answer(FetchState(CHAIN, 0, "r4", executed, TIP), executed, must_follow=True)
+    effects, core.out = core.out, []
+    bench["r0"].carry_out(effects)
+    bench.run_for(10)
+
+
+@on_both
+def test_rule_28_member_that_answers_the_newcomer_sends_it_no_block_twice(kind):
+    bench = followed(kind)
+    heights = blocks_withheld_from_r4(bench)
+    bench.submit(1, client="c1", to="all")
+    bench.run_for(10)
+    ask_for_tip(bench, 0)
+    assert heights == [1]
+    admit(bench)
+    assert bench["r0"].replica.committee.epoch == 1
+    assert len(heights) == len(set(heights)) > 1
+
+
+@on_both
+def test_rule_28_blocks_under_way_are_sent_again_only_if_the_newcomer_stands_still(kind):
+    bench = followed(kind)
+    heights = blocks_withheld_from_r4(bench)
+    admit(bench)
+    heights.clear()
+    ask_for_tip(bench, 3)
+    assert heights == []
+    status = Status(CHAIN, 0, "r4", 0, True, 2, 3, b"", b"", ())
+    for _ in range(bench["r0"].replica.committee.n):  # until it has been the turn of r0
+        bench["r0"].receive(status)
+        bench.run_for(bench.parameters.status_interval_us)
+    assert set(heights) == {4, 5, 6}
 
 
 def test_rule_28_observer_that_gets_no_seat_is_sent_nothing_unasked():
