@@ -24,9 +24,10 @@ from scenarios.verbs.spec import CATCH_UP_US
 class Candidacy:
     """The wait of one ``admit`` for its node."""
 
-    def __init__(self, vote: DispatchStep) -> None:
+    def __init__(self, vote: DispatchStep, node: NodeId) -> None:
         self.wait: Final = DispatchStep(vote.client, vote.plan, vote.index)
-        """Stands for the wait; it is never sent. Its ``absent`` names a node that is late."""
+        """Stands for the wait; it is never sent."""
+        self.wait.absent = node  # The ledger has not changed yet, so the market goes on.
         self.since_us: int | None = None
         """When the first new block was made. An outage before that costs the node no time."""
         self.missing: Final[deque[tuple[Sequence, int]]] = deque()
@@ -61,11 +62,10 @@ class Candidates:
             self.failed.discard(node)
             if not self._has_access(node):
                 self._effects.append(AccessChanged(now_us, node, granted=True))
-            self._candidacies[run] = Candidacy(vote)
+            self._candidacies[run] = Candidacy(vote, node)
             self._effects.append(Alarm(now_us, "probe", vote))  # An idle chain makes no block.
         candidacy = self._candidacies[run]
-        if candidacy.has_lasted(now_us, self._settings.patience_us):
-            candidacy.wait.absent = node  # The market no longer waits behind the admission.
+        run.is_candidate_late = candidacy.has_lasted(now_us, self._settings.patience_us)
         run.candidacy = None if candidacy.is_current else candidacy.wait
         return run.candidacy
 
@@ -75,6 +75,15 @@ class Candidates:
     def waiting_for(self, node: NodeId) -> list[VerbRun]:
         """The admissions whose vote waits for a node."""
         return [run for run in self._candidacies if run.candidacy and run.verb.spec.admit == node]
+
+    def not_late(self, now_us: int) -> dict[NodeId, DispatchStep]:
+        """The ordered votes that wait for their node, unless that has taken too long, by node."""
+        votes = {}
+        for run, candidacy in self._candidacies.items():
+            is_late = candidacy.has_lasted(now_us, self._settings.patience_us)
+            if run.candidacy and run.steps[-1].place and not is_late:
+                votes[run.verb.spec.subject] = run.steps[-1]
+        return votes
 
     def end(self, now_us: int, run: VerbRun) -> None:
         """Withdraw the access of a verb that has its outcome. A member needs none."""

@@ -51,6 +51,8 @@ class VerbRun:
         """Whether the subject of a verb of governance was a validator at its last step."""
         self.candidacy: DispatchStep | None = None
         """Stands for the wait of an ``admit`` until its node is current; it is never sent."""
+        self.is_candidate_late = False
+        """Whether that wait has lasted for ``clients.patience``."""
         self.taking_effect: DispatchStep | None = None
         """Stands for the wait until its change of seats is in force; it is never sent."""
         self.seat: Seat | None = None
@@ -71,8 +73,9 @@ class VerbRun:
     @property
     def awaits_absent_node(self) -> bool:
         """Whether an ``admit`` waits for a node that is late, before or after the vote."""
-        wait = self.candidacy or self.taking_effect
-        return bool(wait and wait.absent)
+        if self.candidacy:
+            return self.is_candidate_late
+        return bool(self.taking_effect and self.taking_effect.absent)
 
     def _may_have_settled(self) -> bool:
         """Whether a sale was given up at its last step, but the ledger had closed the trade. That

@@ -151,25 +151,43 @@ class Verbs:
         earlier = next((it for it in awaited if it.absent), awaited[0])
         if 0 <= earlier.index < step.index:
             step.waited_for = earlier.index
+        is_operators = step.place and not step.place.subjects
+        keeps_place = is_operators and not (run.verb.spec.admit or run.verb.spec.expel)
+        if keeps_place and (vote := self._imminent_votes(now_us).get(earlier.absent)):
+            # A suspension, for example, also decides the outcome of the customers' payments.
+            # So it is not deferred, and keeps its place until the candidate is late.
+            _follow(vote, step)
+            return DispatchStep(earlier.client, earlier.plan, earlier.index)
         return earlier
+
+    def _imminent_votes(self, now_us: int) -> dict[NodeId, DispatchStep]:
+        """By candidate: the ordered vote, unless the node is late or the proposer is absent."""
+        votes = self.candidates.not_late(now_us).items()
+        return {node: vote for node, vote in votes if not self._senders[vote.client].is_absent}
 
     def _awaited_candidate(
         self, now_us: int, run: VerbRun, vote: DispatchStep
     ) -> DispatchStep | None:
         """Hold the vote on a seat until its node is current, and give up if that takes too long."""
         wait = self.candidates.awaited(now_us, run)
+        if vote.absent or run.awaits_absent_node:
+            self._review(now_us, vote.followers or ())
         if wait is None:
             return None
         if self.candidates.is_out_of_time(now_us, run):
             self._fail_candidate(now_us, run)
             return None
         self.seats.queued[vote] = None
-        if wait.absent:
-            self._review(now_us, vote.followers or ())
         return wait
 
     def _admissions_before(self, now_us: int, run: VerbRun) -> Iterable[DispatchStep]:
-        """Yield the votes on a candidate that ``run`` expels. If it is late, it gets no seat."""
+        """Yield the votes on candidates that ``run`` must not pass, as the market does. A late
+        candidate that it expels gets no seat."""
+        step = run.steps[0]
+        for node, vote in self._imminent_votes(now_us).items():
+            is_related = node in run.verb.parties or run.verb.spec.revoke  # which counts the seats
+            if is_related and step.place and vote.index < step.index:
+                yield vote
         for admission in self.candidates.waiting_for(run.verb.spec.expel or ""):
             if admission.awaits_absent_node:
                 self._fail_candidate(now_us, admission)

@@ -39,6 +39,58 @@ def test_unreachable_candidate_gets_no_seat_and_halts_nothing(protocol):
     assert max(run.transactions["time_us"]) < 25_000_000
 
 
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_unreachable_candidate_delays_no_ordered_payment_by_a_second(protocol):
+    def times_us(steps):
+        payments = [pay(f"{at}ms") | {"wait": True} for at in (5100, 7000, 9000)]
+        faults = [away("east")] if steps else []
+        run = chainsim.run(market(steps + payments, faults, protocol))
+        assert run.failures == ()
+        rows = zip(run.transactions["type"], run.transactions["time_us"], strict=True)
+        return [time_us for type_, time_us in rows if type_ == "TRANSFER"]
+
+    admission = {"at": "5s", "admit": "east", "expect_code": "E_DEADLINE"}
+    replacement = [admission, {"expel": "south", "expect_code": "E_QUORUM"}]
+    delays_us = [a - b for a, b in zip(times_us(replacement), times_us([]), strict=True)]
+    assert len(delays_us) == 3
+    assert max(delays_us) < 1_000_000
+
+
+@pytest.mark.parametrize(
+    ("verb", "order"),
+    [
+        ({"pay": "1.00 USD", "from": "bank", "to": "south"}, ["VALIDATOR_UPDATE", "TRANSFER"]),
+        ({"revoke": "south"}, ["VALIDATOR_UPDATE", "LICENCE_SET", "LICENCE_SET"]),
+    ],
+)
+def test_related_verb_waits_for_a_candidate(verb, order):
+    steps = [{"at": "5s", "admit": "bank"}, verb | {"at": "6s"}]
+    run = chainsim.run(market(steps, [away("bank", length="7s")], duration="30s"))
+    assert (run.failures, [it for it in executed(run) if it != "NOOP"]) == ((), order)
+
+
+def test_suspension_of_a_candidate_holds_up_the_market_only_until_it_is_late():
+    admission = {"at": "5s", "admit": "north", "expect_code": "any"}
+    payment = {"at": "6s", "pay": "1.00 USD", "from": "bank", "to": "south"}
+    steps = [admission, {"suspend": "north"}, payment]
+    four = ["ministry", "cb", "regulator", "south"]
+    run = chainsim.run(market(steps, [away("north")], validators=four, duration="15s"))
+    assert [it for it in executed(run) if it != "NOOP"] == ["LICENCE_SET", "TRANSFER"]
+
+
+def test_revocation_passes_a_candidate_whose_proposer_is_absent():
+    steps = [{"at": "5s", "admit": "bank", "expect_code": "any"}, {"at": "6s", "revoke": "south"}]
+    run = chainsim.run(market(steps, [away("ministry.desk")], duration="30s"))
+    assert codes(run) == ["no result", "OK"]
+
+
+def test_healthy_candidate_is_not_called_absent(tmp_path):
+    run = chainsim.run(
+        market([{"at": "5s", "admit": "bank"}], duration="30s"), out=tmp_path / "run"
+    )
+    assert run.chain.transaction("ministry#2").held == "for the candidate bank"
+
+
 @pytest.mark.parametrize("wait", [True, False])
 @pytest.mark.parametrize("at", ["6s", "30s", "80s"])
 def test_candidate_can_be_expelled_once_and_admitted_later(at, wait):
