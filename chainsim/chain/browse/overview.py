@@ -65,7 +65,8 @@ def _count_note(final: int, entries: Entries) -> str:
     )
     noops = (row.transaction for row in lookup.receipts(entries.source.database, type="NOOP"))
     if probes := sum(noop.expiry_height == PROBE_EXPIRY for noop in noops if noop):
-        text += f", including {plural(probes, 'probe')} (a NOOP that tests the network in a sale)"
+        purpose = "a NOOP that a sale or a change of validators needs"
+        text += f", including {plural(probes, 'probe')} ({purpose})"
     return f"{text}."
 
 

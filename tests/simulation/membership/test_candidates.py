@@ -89,6 +89,8 @@ def test_healthy_candidate_is_not_called_absent(tmp_path):
         market([{"at": "5s", "admit": "bank"}], duration="30s"), out=tmp_path / "run"
     )
     assert run.chain.transaction("ministry#2").held == "for the candidate bank"
+    overview = " ".join(repr(run.chain.find("")).split())
+    assert "1 probe (a NOOP that a sale or a change of validators needs)" in overview
 
 
 @pytest.mark.parametrize("wait", [True, False])
