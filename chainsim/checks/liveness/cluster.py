@@ -89,6 +89,7 @@ class ClusterState:
         self.faults: Final[dict[int, records.FaultChanged]] = {}
         """The last change of each fault that has begun, in order of time."""
         self.flapping: tuple[records.FlappingLinks, ...] = ()
+        self._started_us: dict[NodeId, int] = {}
         self._fault_changes: dict[tuple[int, int], int] = {}
         self.before_change: Final[list[Callable[[int], None]]] = []
         """Called with the time before a wait ends or the live quorums change."""
@@ -144,6 +145,15 @@ class ClusterState:
     def last_fault_us(self) -> int:
         """When a fault that had any effect last began or ended; 0 if none did."""
         return max((self.connectivity.changed_us, *self._fault_changes.values()))
+
+    def node_started_last(self) -> NodeId | None:
+        """The node whose first start ``last_fault_us`` counts, unless a fault has that time too."""
+        at_us = self.last_fault_us
+        if at_us in self._fault_changes.values():
+            return None
+        return next(
+            (node for node, since_us in self._started_us.items() if since_us == at_us), None
+        )
 
     @property
     def is_beyond_f(self) -> bool:
@@ -346,6 +356,8 @@ class ClusterState:
     def _on_process(self, record: records.NodeChanged) -> None:
         self._announce(record.at_us)
         self.connectivity.node_changed(record)
+        if record.state == "up":
+            self._started_us.setdefault(record.node, record.at_us)
         if record.state == "up" and record.node in self.validators:
             # Blocks that were not durable are lost; the replay from its disk shows what is left.
             state = self.validators[record.node]

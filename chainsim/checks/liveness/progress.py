@@ -407,7 +407,9 @@ class Liveness(ClusterCheck):
         if self._flap_us:
             detail += f"; links flap to the end, last at {at(self._flap_us)}"
         elif self.cluster.last_fault_us:
-            detail += f"; the last fault began or ended at {at(self.cluster.last_fault_us)}"
+            node = self.cluster.node_started_last()
+            event = f"{node} started" if node else "the last fault began or ended"
+            detail += f"; {event} at {at(self.cluster.last_fault_us)}"
         factor = self._timeout_us // self.context.parameters.request_timeout_us
         if factor > 1:
             detail += (

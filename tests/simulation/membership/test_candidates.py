@@ -84,6 +84,20 @@ def test_revocation_passes_a_candidate_whose_proposer_is_absent():
     assert codes(run) == ["no result", "OK"]
 
 
+@pytest.mark.parametrize(
+    ("crash_at", "ending"),
+    [
+        ("1s", "east started at 2027-03-01 00:00:05"),
+        ("9s", "the last fault began or ended at 2027-03-01 00:00:09"),
+    ],
+)
+def test_liveness_does_not_call_the_start_of_a_newcomer_a_fault(crash_at, ending):
+    crash = {"kind": "crash", "node": "south", "at": crash_at}
+    run = chainsim.run(market([{"at": "5s", "admit": "east"}, pay("10s")], [crash], duration="30s"))
+    (liveness,) = (check for check in run.summary.checks if check.name == "liveness")
+    assert liveness.detail.endswith(ending)
+
+
 def test_healthy_candidate_is_not_called_absent(tmp_path):
     run = chainsim.run(
         market([{"at": "5s", "admit": "bank"}], duration="30s"), out=tmp_path / "run"
