@@ -83,7 +83,11 @@ def words_after(run: LiveRun, text: str) -> list[str]:
             accounts = values["ACCOUNT"] if placeholder == "PARTY" else []
             return values.get(placeholder, []) + accounts
         assets = values["ASSET"] if kind in AMOUNT_KEYS else []
-        return [f"{word} " for word in assets + [key for key in keys if key not in typed]]
+        # Required fields come first, so that "t" completes to "to" and not to a rare option.
+        required = [field.rstrip("_") for field in FIELDS[kind][0]]
+        missing = [key for key in required if key not in typed]
+        offered = missing or [key for key in keys if key not in typed]
+        return [f"{word} " for word in assets + offered]
     if kind == "heal":
         return values["FAULT"] + values["NODE"]
     if last == "behaviour":
