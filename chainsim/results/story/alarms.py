@@ -76,7 +76,7 @@ MISSED: Final[dict[Subject | None, str]] = {
 _LABELS: Final = {f"metric {name}": it.label for name, it in METRICS.items() if it.label}
 
 
-def alarms(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
+def alarms(summary: RunSummary, outcome: Outcome, names: Names | None = None) -> Iterator[str]:
     """Yield the clauses that a reader must see before any figure."""
     if summary.ended == "interrupted":
         yield "the run was interrupted, so this covers only the part that ran"
@@ -94,7 +94,7 @@ def alarms(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]
     if not outcome.judged:
         yield "nothing could be judged, so the run proves nothing"
     if summary.ended != "interrupted":
-        yield from _expected(summary, outcome, names)
+        yield from _expected(summary, outcome, names or Names(summary))
 
 
 def caveats(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
