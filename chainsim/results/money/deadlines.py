@@ -39,7 +39,7 @@ class Deadlines(NamedTuple):
     """The end of an idle run's last day. A row that is due by then has failed already if its
     parties have given it up, because no further attempt is planned."""
     turns_us: Mapping[int | None, int] = {}
-    """By position in the plan: the turn of each step of a verb without ``at``."""
+    """By position in the plan: when the delay of a verb without ``at`` begins to count."""
 
     def judge(self, row: Movement) -> Movement:
         """The row with its due time, outcome and lateness."""

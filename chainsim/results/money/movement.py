@@ -90,7 +90,7 @@ class Plan(msgspec.Struct, frozen=True, gc=False):
     agreement_refusal: str = ""
     """For a trade that was never agreed: the code with which the ledger refused the agreement."""
     turn_us: int = 0
-    """For a verb without ``at``: when the verbs above it let it begin."""
+    """For a verb without ``at``: when it would have begun behind prompt verbs."""
 
     @property
     def start_us(self) -> int | None:

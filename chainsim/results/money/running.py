@@ -69,7 +69,7 @@ class RunningTable:
         steps = {n: verbs.get(n) or self._step(n) for n in sorted(self._current)}
         planned = list(steps.values())
         requests = replace(self._requests, rows=planned, planned=planned, end_us=now_us)
-        table = self._settlements.read(requests, is_idle=False, ended=self._ended)
+        table = self._settlements.read(requests, is_idle=False, ended=self._ended, verbs=rows)
         finished = [row for row in table.rows if _is_finished(row)]
         digests = {row.opened_by for row in finished}
         self._ended = [row for row in self._ended if row.opened_by not in digests]

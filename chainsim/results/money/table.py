@@ -38,7 +38,9 @@ from chainsim.results.money.summary.values import (
     TotalHarm,
     Valued,
 )
+from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
+from chainsim.results.transactions.sequence import delay_starts
 from chainsim.support.text.amounts import tokens_of, unit_of
 from chainsim.support.text.moments import clock_of
 from consensus.lazy import lazy
@@ -197,11 +199,14 @@ class SettlementLog:
         is_idle: bool,
         wanted: Callable[[Movement], bool] | None = None,
         ended: Sequence[Movement] | None = None,
+        verbs: Sequence[RequestRow] | None = None,
     ) -> SettlementTable:
         """The table at the end of ``requests``, which must be the present time. The run
         ``is_idle`` if nothing more would happen before its duration ends.
-        ``wanted`` selects the rows, and ``ended`` is the part of ``self.ended`` to include."""
-        deadlines = self._deadlines(requests, is_idle)
+        ``wanted`` selects the rows, and ``ended`` is the part of ``self.ended`` to include.
+        ``verbs`` has the steps of all verbs, if ``requests`` lacks some."""
+        starts_us = delay_starts(verbs or requests.planned, self._tolerance_us)
+        deadlines = self._deadlines(requests, is_idle)._replace(turns_us=starts_us)
         books, steps, clock = self._books, requests.planned, deadlines.clock
         intentions = Intentions(requests, self._scenario)
         sales = Sales(steps, books, intentions)
@@ -286,7 +291,6 @@ class SettlementLog:
             is_cut=is_cut(scenario),
             first_fault_us=min((it.from_us for it in requests.history.faults), default=None),
             foresees_us=day_end_us,
-            turns_us={step.step: step.turn_us for step in requests.planned if step.turn_us},
         )
 
     def real_calendar(self) -> RealCalendar | None:

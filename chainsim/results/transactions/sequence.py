@@ -48,3 +48,23 @@ def set_turns(
             # No request is open while a seat takes effect, so an outage then hits the next verb.
             if row.step in seated_us and not outages.within(ended_us, seated_us[row.step]):
                 insort(earlier_us, seated_us[row.step])
+
+
+def delay_starts(rows: Sequence[RequestRow], tolerance_us: int) -> dict[int | None, int]:
+    """The time from which the delay of a settlement counts, by the position of each step with a
+    turn. Only prompt steps move it: if one above took longer than ``tolerance_us``, the money below
+    it was held up as well."""
+    slow = defaultdict[int | None, list[tuple[int, int]]](list)
+    for row in rows:
+        if row.plan is None or row.plan.verb is None:
+            continue
+        began_us = max(row.due_us, row.turn_us)
+        ended_us = row.final_us or row.refused_us or began_us
+        if ended_us - began_us > tolerance_us:
+            slow[row.plan.workload].append((began_us, ended_us))
+    standstills = defaultdict(Spans, {key: Spans.merged(spans) for key, spans in slow.items()})
+    return {
+        row.step: row.turn_us - standstills[row.plan.workload].within(row.due_us, row.turn_us)
+        for row in rows
+        if row.plan and row.turn_us > row.due_us
+    }

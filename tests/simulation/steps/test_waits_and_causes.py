@@ -76,9 +76,20 @@ def test_delay_of_a_settlement_leaves_out_the_sequence_of_its_list(beside):
         steps = [{", ".join([PAY] * 60)}]
         faults = [{{ kind = "crash", nodes = ["v2", "v3"], at = "3s", for = "10s" }}]""")
     (total,) = run.summary.money.details.totals
-    assert total.delayed.count == 1
-    assert 10 * SECOND < total.delayed.longest_us <= run.summary.figures["longest_wait"]
-    assert total.delayed.ended_us[0] - total.delayed.planned_us[0] == total.delayed.longest_us
+    after_outage = [at for at in run.settlements["settled_us"] if at > 13 * SECOND]
+    assert 1 < total.delayed.count == len(after_outage) < 60
+    # Each of them is later by the outage, and not by the payments above it.
+    outage_us = run.summary.figures["longest_wait"]
+    assert 10 * SECOND < total.delayed.longest_us < outage_us + SECOND // 2
+    assert max(after_outage) - min(after_outage) > SECOND
+
+
+def test_settlement_behind_an_absent_party_is_delayed_by_the_whole_absence():
+    run = ran("""
+        steps = [{ at = "2s", onboard = "ann", by = "south" }, { issue = "5 USD", to = "ann" }]
+        faults = [{ kind = "crash", node = "south", at = "1s", for = "20s" }]""")
+    (delay_us,) = run.settlements["delay_us"]
+    assert 19 * SECOND < delay_us < 21 * SECOND
 
 
 def test_running_table_counts_the_same_delays_as_the_final_one():
@@ -90,7 +101,7 @@ def test_running_table_counts_the_same_delays_as_the_final_one():
     running = RunningTable(measurement.settlements, measurement.log, measurement.requests(0))
     (final,) = condense(simulation.run().measures.tables.settlements).totals
     (live,) = running.read(simulation.world.now_us).money.totals
-    assert live.delayed.count == 1
+    assert live.delayed.count > 1
     assert (live.delayed, live.longest_delay_us) == (final.delayed, final.longest_delay_us)
 
 
