@@ -92,7 +92,7 @@ class RequestRow(msgspec.Struct, gc=False):
     chain_code: str = ""
     """The code of that receipt. After a fork, the client may have got another one."""
     turn_us: int = 0
-    """For a verb without ``at``: when the verbs above it let it begin; see ``sequence``."""
+    """For a verb without ``at``, or a vote on a seat: when it could begin; see ``sequence``."""
 
     @property
     def open(self) -> bool:

@@ -27,7 +27,7 @@ def set_turns(
     seats took effect, by the position of its last step."""
     steps = {row.step: row.plan for row in planned if row.plan and row.plan.verb}
     verbs = {plan.verb: plan.workload for plan in steps.values() if plan.verb}
-    if all(verb.spec.at is not None for verb in verbs):
+    if all(verb.spec.at is not None and not verb.spec.admit for verb in verbs):
         return
     requests = defaultdict[PlannedVerb | None, list[RequestRow]](list)
     for row in due:
@@ -42,6 +42,10 @@ def set_turns(
             for row in rows:
                 row.turn_us = earlier_us[count - 1] if count else 0
         for row in rows:
+            # A vote on a seat waits for a candidate, or for the change before it. No user does.
+            is_vote = row.plan and row.plan.type == "VALIDATOR_UPDATE"
+            if is_vote and row.offered_us and not outages.within(row.due_us, row.offered_us):
+                row.turn_us = row.offered_us
             if (ended_us := row.final_us or row.refused_us) is None:
                 continue
             insort(earlier_us, ended_us)

@@ -200,3 +200,16 @@ def test_run_of_0_13_0_seats_at_once():
 def test_only_admit_takes_at_once():
     with pytest.raises(ScenarioErrors, match="only admit takes `at_once`"):
         load_text(f'steps = [{{ expel = "south", at_once = true }}]\n{MARKET}')
+
+
+def test_wait_for_a_candidate_is_no_wait_of_the_users():
+    steps = [{"at": "5s", "admit": "east"}, pay("10s")]
+    run = chainsim.run(market(steps, [away("east", length="30s")]))
+    assert codes(run) == ["OK", "OK"]
+    assert run.summary.figures["longest_wait"] < 1_000_000
+
+
+def test_outage_during_an_admission_counts_as_its_wait():
+    faults = [{"kind": "crash", "nodes": ["north", "south"], "at": "4s", "for": "20s"}]
+    run = chainsim.run(market([{"at": "5s", "admit": "east"}], faults))
+    assert run.summary.figures["longest_wait"] > 19_000_000
