@@ -1,1 +1,1 @@
-"""What all other packages share: formatting, the operating system, deadlines and exit codes."""
+"""Shared by all other packages: formatting, the operating system, deadlines and exit codes."""

@@ -1,1 +1,1 @@
-"""What a user can do to a watched run: commands at the prompt, live faults, and saving."""
+"""A user's actions on a watched run: commands at the prompt, live faults, and saving."""

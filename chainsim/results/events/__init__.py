@@ -1,1 +1,1 @@
-"""What happened in a run: its history of faults, leaders and members, and its highlights."""
+"""The events of a run: its history of faults, leaders and members, and its highlights."""

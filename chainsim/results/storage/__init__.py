@@ -1,1 +1,1 @@
-"""What is kept of a run: its folder, its chain, its checkpoints and the rows of its tables."""
+"""The stored parts of a run: its folder, its chain, its checkpoints and its tables."""
