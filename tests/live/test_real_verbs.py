@@ -64,10 +64,11 @@ def test_a_candidate_that_is_not_current_in_time_gets_no_seat_and_no_later_block
     # The node stays connected, so only the loss of its access can keep blocks from it.
     monkeypatch.setattr(candidates.Candidates, "on_followed", lambda *_: False)
     monkeypatch.setattr(candidates, "CATCH_UP_US", 1_500_000)
+    # The payments name the candidate, so they wait until its admission has failed.
     steps = """steps = [
       { admit = "bank", expect_code = "E_DEADLINE" },
-      { pay = "1.00 USD", from = "north", to = "south" },
-      { at = "5s", pay = "2.00 USD", from = "north", to = "south" },
+      { pay = "1.00 USD", from = "north", to = "bank" },
+      { at = "5s", pay = "2.00 USD", from = "north", to = "bank", wait = true },
     ]"""
     with started(possible(load_text(steps + MARKET), skip_faults=False), Recorder()) as run:
         result = run.finish()
