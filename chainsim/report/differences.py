@@ -119,9 +119,9 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
     partings = tuple(_divergences(folders, summaries, names))
     title = " / ".join(dict.fromkeys(run.title or run.scenario for run in summaries))
     compared = Comparison(names, (*settings, *rows), partings, title=title)
-    if compared.equal and not any(
-        it.money.count("failed") + it.money.count("late") for it in summaries
-    ):
+    # Equal runs need no words, unless the reader must know what went wrong in both.
+    has_losses = any(it.money.count("failed") + it.money.count("late") for it in summaries)
+    if compared.equal and not has_losses and not any(it.fork for it in summaries):
         return compared
     changed = [(row.name, *row.values) for row in settings if not row.equal]
     effect = change_between(summaries, changed)

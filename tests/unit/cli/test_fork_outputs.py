@@ -59,7 +59,8 @@ def test_json_and_the_python_result_lead_with_the_fork(bond: Run) -> None:
     assert from_json(text).fork == bond.fork
     assert repr(bond).startswith(HEADING)
     assert bond.verdict.startswith("the ledger forked at block 5; ")
-    assert "on branch A, 990,000.00 EUR was still unpaid at the end" in bond.verdict
+    # The second sale's deadline is at 17:00, long after the end of the run.
+    assert "on branch A, 990,000.00 EUR remained open" in bond.verdict
     assert "<b>[red]" not in bond._repr_html_()
 
 
