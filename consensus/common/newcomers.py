@@ -19,7 +19,7 @@ from consensus.types import Committee, NodeId, Sequence
 
 
 class Progress(NamedTuple):
-    """How far a non-member has come."""
+    """The heights that a non-member has reported, and has been sent."""
 
     reported: Sequence = 0
     """The highest block in any of its STATUS messages."""

@@ -58,7 +58,7 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     money: Settlements = Settlements()
     """The figures of money in every asset; ``figures`` has those in the home currency."""
     ahead: frozenset[str] = frozenset()
-    """What the scenario plans after the time of judging; see ``planned_ahead``."""
+    """The parts of the plan that lie after the time of judging; see ``planned_ahead``."""
     is_mid_run: bool = False
     """Whether a test judges the run before the end of its duration."""
 

@@ -52,7 +52,7 @@ class Candidates:
         """The nodes that got no seat, and have been neither expelled nor proposed again since."""
 
     def awaited(self, now_us: int, run: VerbRun) -> DispatchStep | None:
-        """What the vote of an ``admit`` waits for; None if it may go ahead. The first call gives
+        """The wait before the vote of an ``admit``; None if there is none. The first call gives
         the node access."""
         node, vote = run.verb.spec.subject, run.steps[-1]
         if run.verb.spec.at_once or not self._permissions.needs_candidacy(node, vote.plan.party):

@@ -64,7 +64,7 @@ def stop_reason(outcome: VerbOutcome, verb: PlannedVerb, step: Submission) -> st
 
 
 def shortfall(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:
-    """What arrived of an issue that other orders have scaled down; empty for any other outcome."""
+    """Describes the short delivery of an issue that was scaled down; empty for other outcomes."""
     if outcome.delivered is None or verb.purchase is None:
         return ""
     arrived = "nothing"
