@@ -35,6 +35,7 @@ class Names:
     def __init__(self, genesis: Genesis, later_series: Iterable[Series] = ()) -> None:
         self.series: Final = {series.id: series for series in (*genesis.series, *later_series)}
         self.roles: Final = {party.id: party.role for party in genesis.parties}
+        self._first_custodians: Final = {party.id: party.custodian for party in genesis.parties}
         self.currencies: Final = genesis.currencies
         self._accounts: Final = {account.id: account for account in genesis.accounts}
         self._funded: Final = {(balance.account, balance.asset) for balance in genesis.balances}
@@ -53,6 +54,8 @@ class Names:
         """The parties that were registered with a key that the run doesn't have."""
         self._new_accounts: Final[dict[str, list[str]]] = {}
         """For each account outside genesis, the parties that are planned to open it."""
+        self._early_accounts: Final[dict[str, list[tuple[str, str]]]] = {}
+        """By owner: the ids and openers of the accounts that were planned before it was known."""
 
     def is_taken(self, name: str) -> bool:
         return name in self.roles or name in self._accounts or name in self.series
@@ -67,19 +70,28 @@ class Names:
             self._owned[id_] = []
             if not can_sign:
                 self.keyless.add(id_)
+            # Scripts are planned before verbs, so their accounts may precede an `onboard`.
+            for account, opened_by in self._early_accounts.pop(id_, ()):
+                self._note_opening(account, id_, opened_by)
 
     def add_account(self, id_: str, owner: str, opened_by: str) -> None:
         """Learn of an account that is opened during the run. Only a party's first account goes by
         the party's name, so that a new one never diverts its payments."""
+        if owner not in self.roles:
+            self._early_accounts.setdefault(owner, []).append((id_, opened_by))
+            return
+        self._note_opening(id_, owner, opened_by)
+        is_its_own = id_ in self._accounts and self._accounts[id_].owner == owner
+        if is_its_own and not self._owned[owner]:
+            self._owned[owner].append(id_)
+
+    def _note_opening(self, id_: str, owner: str, opened_by: str) -> None:
         if id_ in self._new_accounts:
             self._new_accounts[id_].append(opened_by)
-        if id_ in self._accounts or id_ in self.roles or owner not in self.roles:
-            return
-        custodian = "" if opened_by == owner else opened_by
-        self._accounts[id_] = Account(id=id_, owner=owner, custodian=custodian)
-        self._new_accounts[id_] = [opened_by]
-        if not self._owned[owner]:
-            self._owned[owner].append(id_)
+        elif id_ not in self._accounts and id_ not in self.roles:
+            custodian = "" if opened_by == owner else opened_by
+            self._accounts[id_] = Account(id=id_, owner=owner, custodian=custodian)
+            self._new_accounts[id_] = [opened_by]
 
     def keepers(self, account: Account) -> tuple[str, ...]:
         """An account's custodian, or else its owner. There are several if several parties try to
@@ -157,10 +169,32 @@ class Names:
             raise VerbError(field, f'"{name}" has several accounts; name one, like "{owned[0]}"')
         return self._accounts[owned[0]]
 
-    def cash_account(self, name: str, currency: str, field: str) -> Account:
-        """The account for the cash side of a deal in which ``name`` trades another asset."""
+    def usual_cash_account(self, name: str, currency: str, field: str) -> Account:
+        """The named account if it starts with the currency, or else its owner's usual one."""
         is_funded = (name, currency) in self._funded
         return self.account(name if is_funded else self.owner(name, field), currency, field)
+
+    def cash_account(self, name: str, currency: str, field: str) -> Account:
+        """The account for the cash side of a deal in which ``name`` trades another asset. If
+        ``name`` is an account, the cash stays at its custodian."""
+        usual = self.usual_cash_account(name, currency, field)
+        if name in self.roles or self._share_custodian(name, usual.id):
+            return usual
+        named = self._accounts[name]
+        if named.cash_account:
+            return self._accounts[named.cash_account]
+        for id_ in self._owned[named.owner]:
+            if (id_, currency) in self._funded and self._share_custodian(name, id_):
+                return self._accounts[id_]
+        return named
+
+    def _share_custodian(self, first: str, second: str) -> bool:
+        return not self._custodians_of(first).isdisjoint(self._custodians_of(second))
+
+    def _custodians_of(self, id_: str) -> set[str]:
+        # An investor's account that states no custodian is covered by the investor's own.
+        keepers = self.keepers(self._accounts[id_])
+        return {self._first_custodians.get(keeper) or keeper for keeper in keepers}
 
     def with_role(self, role: str) -> str:
         """The first party with a ledger role."""

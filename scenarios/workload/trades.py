@@ -195,8 +195,8 @@ class _Market:
         cash = cost_of(units)
         try:
             target = names.account(buyer, series.id, "").id
-            payer = names.cash_account(buyer, cash.asset, "").id
-            payee = names.cash_account(source, cash.asset, "").id
+            payer = names.usual_cash_account(buyer, cash.asset, "").id
+            payee = names.usual_cash_account(source, cash.asset, "").id
         except VerbError:  # A party has several accounts, and none of them is the usual one.
             return None
         funds = self._free[payer, cash.asset]
