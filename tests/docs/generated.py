@@ -6,6 +6,7 @@ import re
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterable
+from functools import partial
 from pathlib import Path
 
 from chainsim.checks import CHECKS, ELECTIONS
@@ -31,6 +32,7 @@ from tests.docs import (
     settings,
     transaction_reference,
     trust,
+    verb_reference,
     workload_reference,
 )
 
@@ -219,6 +221,17 @@ def described(name: str) -> str:
     return table(("setting", "default", "meaning"), settings.of_table(name))
 
 
+def workload(summary: str, rows: Iterable[Iterable[str]]) -> str:
+    """The description of a workload, and the table of its fields."""
+    return f"{summary}\n\n{table(('field', 'type', 'default', 'meaning'), rows)}"
+
+
+def verb_fields() -> str:
+    """The fields that each verb takes, and the meaning of each field."""
+    by_verb = table(("verb", "required", "optional"), verb_reference.fields_by_verb())
+    return f"{by_verb}\n{table(('field', 'type', 'meaning'), verb_reference.meanings())}"
+
+
 def table(heading: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
     """A Markdown table."""
     heading = tuple(heading)
@@ -244,10 +257,12 @@ GENERATED: dict[str, Callable[[], str]] = {
         + ("\n" + table(("field", "type", "default", "remark"), rows) if rows else "")
         for name, summary, rows in transaction_reference.sections()
     ),
-    "workload-reference": lambda: "".join(
-        f"\n## {name}\n\n{summary}\n\n{table(('field', 'type', 'default', 'meaning'), rows)}"
-        for name, summary, rows in workload_reference.sections()
-    ),
+    **{
+        f"workload-{kind}": partial(workload, summary, rows)
+        for kind, summary, rows in workload_reference.sections()
+    },
+    "verb-senders": lambda: table(("verb", "transaction", "sent by"), verb_reference.senders()),
+    "verb-fields": verb_fields,
     "market-features": market_features,
     "shipped-scenarios": shipped_scenarios,
     "unsteady": unsteady,

@@ -1,4 +1,4 @@
-"""Compares the page of workload fields with the JSON Schema, which is derived separately."""
+"""Compares the pages of workloads and verbs with the JSON Schema, which is derived separately."""
 
 from __future__ import annotations
 
@@ -8,10 +8,12 @@ from typing import Any
 
 from scenarios.files.options import FileTable
 from scenarios.json_schema import json_schema
+from scenarios.verbs.spec import FIELDS
 from scenarios.workload import WORKLOADS
 from tests.docs.pages import ROOT, rows
 
 PAGE = "docs/reference/workloads.md"
+VERBS_PAGE = "docs/reference/verbs.md"
 
 
 def paths(schema: dict[str, Any], path: str, definitions: dict[str, Any]) -> Iterator[str]:
@@ -28,22 +30,21 @@ def paths(schema: dict[str, Any], path: str, definitions: dict[str, Any]) -> Ite
         yield from paths(field, inner, definitions)
 
 
-def documented_verbs() -> list[str]:
-    """The verbs of which the page on scenario files has an example, in its order."""
-    page = "docs/reference/scenario-files.md"
-    examples = " ".join(rows(page, "## Verbs") + rows(page, "### Governance"))
-    return list(dict.fromkeys(re.findall(r"\{ (\w+) =", examples)))
-
-
 def test_workloads_page_lists_every_field_of_every_workload_including_nested_ones() -> None:
     definitions = json_schema()["$defs"]
     text = (ROOT / PAGE).read_text("utf-8")
     for kind, workload in WORKLOADS.items():
+        if kind == "verbs":
+            continue
         shown = rows(PAGE, f"## {kind}")
         section = text.split(f"## {kind}\n")[1].split("\n#")[0]
         if "(#rate-fields)" in section:
             shown = rows(PAGE, "## Rate fields") + shown
-        if kind == "verbs":
-            after_time = shown.index("steps[].at") + 1
-            shown[after_time:after_time] = [f"steps[].{verb}" for verb in documented_verbs()]
         assert ["kind", *shown] == list(paths(definitions[workload.__name__], "", definitions))
+
+
+def test_verbs_page_has_an_example_of_every_verb_and_lists_every_other_field() -> None:
+    examples = " ".join(rows(VERBS_PAGE, "## Business") + rows(VERBS_PAGE, "## Governance"))
+    verbs = set(re.findall(r"\{ (\w+) =", examples))
+    shown = verbs | (set(rows(VERBS_PAGE, "## Fields")) - set(FIELDS) - {"field"})
+    assert shown == set(json_schema()["$defs"]["Verb"]["properties"])

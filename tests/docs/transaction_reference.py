@@ -46,7 +46,7 @@ def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
     for name, body in BODIES.items():
         summary = _remark(as_text((body.__doc__ or "").split("\n\n")[0]))
         since = f" Needs rules version {body.SINCE}." if body.SINCE > 1 else ""
-        description = f"{summary}{since} Sent by {_senders(name)}."
+        description = f"{summary}{since} Sent by {senders(name)}."
         rows = list(_rows(name, body, ""))
         first = first_with.setdefault(tuple(rows), name)
         if not rows:
@@ -70,7 +70,7 @@ def _merged(rows: list[tuple[str, ...]]) -> Iterator[tuple[str, ...]]:
         yield ", ".join(row[0] for row in group), *shared
 
 
-def _senders(transaction: str) -> str:
+def senders(transaction: str) -> str:
     """The roles that may send a transaction, grouped by the co-signers that they need."""
     groups: dict[str, list[str]] = {}
     for row in access.ROWS:

@@ -11,7 +11,6 @@ from msgspec import inspect
 from scenarios.syntax.conversion import struct_type
 from scenarios.syntax.descriptions import as_text, descriptions
 from scenarios.units import UNITS
-from scenarios.verbs.spec import FIELDS as FIELDS_OF_VERBS
 from scenarios.workload import WORKLOADS
 from scenarios.workload.steady import Steady
 
@@ -33,22 +32,21 @@ def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
 
     The fields that all steady workloads share come last, in a section of their own.
     """
-    shared = list(_rows(Steady, ""))
+    shared = list(field_rows(Steady, ""))
     for kind, workload in WORKLOADS.items():
+        if kind == "verbs":  # They have a page of their own.
+            continue
         description = as_text(workload.__doc__ or "")
-        rows = list(_rows(workload, ""))
+        rows = list(field_rows(workload, ""))
         if issubclass(workload, Steady):
             description += " It also has the [rate fields](#rate-fields)."
             rows = [row for row in rows if row not in shared]
-        if kind == "verbs":
-            description += " Each step also has one verb."
-            verbs = {f"`steps[].{verb}`" for verb in FIELDS_OF_VERBS}
-            rows = [row for row in rows if row[0] not in verbs]
         yield kind, description, rows
-    yield "Rate fields", "The workloads with a steady rate share these fields.", shared
+    yield "rate-fields", "The workloads with a steady rate share these fields.", shared
 
 
-def _rows(cls: type, prefix: str) -> Iterator[tuple[str, ...]]:
+def field_rows(cls: type, prefix: str) -> Iterator[tuple[str, ...]]:
+    """The name, type, default and meaning of each field of a table, nested ones included."""
     meanings = descriptions(cls)
     for field in struct_type(cls).fields:
         name = prefix + field.encode_name
@@ -57,7 +55,7 @@ def _rows(cls: type, prefix: str) -> Iterator[tuple[str, ...]]:
             default, meaning = '`"0s"`', meaning.removesuffix(STARTS_AT_ZERO)
         yield f"`{name}`", _kind(field.type), default, meaning
         for suffix, nested in _tables(field.type):
-            yield from _rows(nested, f"{name}{suffix}.")
+            yield from field_rows(nested, f"{name}{suffix}.")
 
 
 def _tables(type_: inspect.Type, suffix: str = "") -> Iterator[tuple[str, type]]:
