@@ -246,4 +246,6 @@ class _Planner:
         )
 
     def _to_deliver(self, day: datetime.date, account: str, series: str) -> int:
+        """The face value that stays free on ``day``. Securities that the bank expects to receive
+        are not deducted, since they may come late or never."""
         return min(self._outlook.deliveries[day][account, series], MAX_AMOUNT)

@@ -68,6 +68,8 @@ class Claims(Check):
         if type(record) is Claimed:
             self._rules[record.claim.rule] += 1
             if record.claim.rule in QUORUM_RULES:
+                # The trace may show a vote late if it merges real processes, and a committee late
+                # while the validators change. A claim that lacks its quorum is then judged last.
                 is_final = self.context.lossless and not self._epochs.is_changing
                 self._count_votes(record, is_final=is_final)
             else:

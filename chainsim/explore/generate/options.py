@@ -49,7 +49,8 @@ def with_drawn_rules(scenario: Scenario) -> Scenario:
 
 
 def with_drawn_cap(scenario: Scenario) -> Scenario:
-    """In half of the seeds, let time-outs double only once or twice. The network must be fast."""
+    """In half of the seeds, let time-outs double only once or twice. The network must be fast:
+    on a slow one, a capped time-out would stop even a correct protocol."""
     stream, consensus = Stream(scenario.seed, "explore/cap"), scenario.consensus
     rules = conduct(scenario)
     may_meet = rules.joins_early and rules.resends  # in capped rounds (QBFT rule 10)
