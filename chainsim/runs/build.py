@@ -200,7 +200,7 @@ class Simulation(Setup):
         quorum = self.scenario.consensus.quorum
         permissions = Permissions(Register.of(self.genesis), has_nodes=has_nodes, quorum=quorum)
         if has_nodes and not any(self.places):
-            return Dispatcher(self.world.settings, permissions=permissions)
+            return Dispatcher(self.world.settings, self.genesis, permissions=permissions)
         parties = {it.party for it, place in zip(self.plan, self.places, strict=True) if place}
         if any(step.cut_off_us for step in self.plan):  # Such a step waits for unordered ones too.
             parties = {step.party for step in self.plan}

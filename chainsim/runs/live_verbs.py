@@ -43,7 +43,9 @@ class SentVerb(msgspec.Struct):
     first: SentVerb | None = None
     """For a repetition: the verb whose outcome it gets."""
     run: VerbRun | None = None
-    """None until the verb is due."""
+    """None until the verb is due. Of a ``move`` that has ended, the lane that decided it."""
+    lanes: dict[str, VerbRun] = {}
+    """By customer: the lanes of a ``move`` that have ended."""
     outcome: VerbOutcome | None = None
     """None until the verb has ended, and has released all that it can for now."""
 
@@ -113,6 +115,8 @@ class LiveVerbs:
         for step in reversed(self._simulation.plan):
             if step.at_us < at_us:
                 return
+            if added[0].is_move and not step.is_typed:
+                raise NeedsNewPlan("", "later steps may have to use the new accounts")
             if step.verb and step.type == "VAULT_ATTEST" and step.type in types:
                 raise NeedsNewPlan("", "a later attestation must cover this metal too")
             if step.type in _MEMBERSHIP and types & _MEMBERSHIP and not step.is_typed:
@@ -148,22 +152,35 @@ class LiveVerbs:
                 self._settlements.setdefault(key, receipt)
 
     def _on_verb(self, run: VerbRun) -> None:
-        sent = self._followed.get(run.verb.id)
+        sent = self._followed.get(run.verb.id.partition("/")[0])
         if sent is None:
             return
         sent.run = run
-        if not run.has_outcome:
-            return
-        if sent.first:
-            sent.outcome = sent.first.outcome
-        else:
-            receipts = [self._receipt(step) for step in run.steps]
-            receipts += [None] * (run.verb.length - len(receipts))
-            clean_up = list(filter(None, map(self._receipt, run.clean_up)))
-            outcome = judge(receipts, clean_up, run.stop, run.skipped, run.verb.purchase)
-            sent.outcome = with_seat(outcome, run.verb.spec, run.seat)
+        if run.verb.spec.move:
+            self._on_lane(sent, run)
+        elif run.has_outcome:
+            sent.outcome = sent.first.outcome if sent.first else self._judge(run)
         if sent.on_done and sent.outcome:
             sent.on_done(sent.outcome)
+
+    def _on_lane(self, sent: SentVerb, run: VerbRun) -> None:
+        """Once all lanes have ended, the first that failed decides, or else the last receipt."""
+        if run.has_outcome:
+            sent.lanes[run.verb.parties[0]] = run
+        if not sent.lanes or len(sent.lanes) < len(sent.verb.lanes):
+            return
+        runs = (sent.lanes[lane.customer] for lane in sent.verb.lanes)
+        judged = [(lane, self._judge(lane)) for lane in runs]
+        failed = next((pair for pair in judged if not pair[1].ok), None)
+        last = max(judged, key=lambda pair: pair[1].receipt.height if pair[1].receipt else 0)
+        sent.run, sent.outcome = failed or last
+
+    def _judge(self, run: VerbRun) -> VerbOutcome:
+        receipts = [self._receipt(step) for step in run.steps]
+        receipts += [None] * (run.verb.length - len(receipts))
+        clean_up = list(filter(None, map(self._receipt, run.clean_up)))
+        outcome = judge(receipts, clean_up, run.stop, run.skipped, run.verb.purchase)
+        return with_seat(outcome, run.verb.spec, run.seat)
 
     def _receipt(self, step: DispatchStep) -> Receipt | None:
         answer, party = step.answer, step.plan.party

@@ -166,7 +166,7 @@ def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
     assert outcome is not None
     assert run is not None
     step = run.steps[outcome.position]
-    intent = _intent(stepper, step.plan.operation)
+    intent = _intent(stepper, step.operation or step.plan.operation)
     if (run.stop or run.seat) and not outcome.ok:
         reason = stop_reason(outcome, run.verb, step.plan)
         result = Result(code=outcome.code, detail=reason)

@@ -8,6 +8,8 @@ rounds of their own, at the start and the end of their instant (``PHASES``).
 
 From schema 5, a restrictive order comes unannounced. It waits for earlier rounds, but only these
 wait for it: its signers, later orders, steps that may undo it, and steps with ``wait = true``.
+A ``move`` holds up no round either. Only these wait for it: steps on its accounts, orders against
+its parties, and steps with ``wait = true``.
 
 ``chainsim.simulation.dispatch`` follows this order, and the check ``step-order`` verifies it.
 """
@@ -58,6 +60,8 @@ _UNDOES: Final = {
 _RESTRICTIONS: Final = frozenset({*_UNDOES.values(), "FORCED_TRANSFER"})
 ALL_ORDERS: Final = "all orders"
 """The group to which every unannounced order belongs."""
+ALL_MOVES: Final = "all moves"
+"""The group to which every step of a ``move`` belongs."""
 
 PHASES: Final[dict[Ordering, int]] = {"day-terms": -2, "day-start": -1, "day-end": 1}
 """The orderings whose steps come before (negative) or after the other steps of their instant."""
@@ -91,14 +95,14 @@ class Place(msgspec.Struct, frozen=True, gc=False):
     """Whether the ledger refuses the step unless its debits are funded, instead of queueing it.
     Such a step overlaps others only if the balances on the ledger cover it."""
     order_groups: tuple[str, ...] = ()
-    """The groups of an unannounced order, which holds up no round; empty for any other step."""
+    """The groups of an unannounced order or a move, which hold up no round; else empty."""
     awaited_groups: tuple[str, ...] = ()
     """The step waits for the unannounced orders of earlier rounds that are in these groups."""
 
 
 def restricts(step: Submission) -> bool:
     """Whether a step is a restrictive order that ``wait = true`` doesn't announce."""
-    if step.type not in _RESTRICTIONS or step.ordering == "round":
+    if step.type not in _RESTRICTIONS or step.ordering == "round" or step.is_move:
         return False
     body = body_of(step)
     return not isinstance(body, tx.LicenceSet) or body.state in ("SUSPENDED", "REVOKED", "LAPSED")
@@ -177,26 +181,38 @@ def places(
 def _among_orders(step: Submission, place: Place, groups: set[str]) -> Place:
     """Relate a step to the unannounced orders so far, whose ``groups`` an order adds to."""
     signers = [f"orders of {party}" for party in (step.party, *step.cosigners)]
-    if restricts(step):
-        own = (ALL_ORDERS, _target_group(step.type, step), *signers)
-        groups.update(own)
-        return replace(place, order_groups=own, awaited_groups=(ALL_ORDERS,))
-    if step.ordering == "round":
+    own: tuple[str, ...] = ()
+    if step.lane and step.verb:
+        parties = (step.lane.customer, step.verb.spec.to)
+        own = (ALL_MOVES, *(f"moves of {name}" for name in (*parties, *step.lane.accounts)))
         known = [ALL_ORDERS]
+    elif restricts(step):
+        own = (ALL_ORDERS, _target_group(step.type, step), *signers)
+        known = [ALL_ORDERS]
+    elif step.ordering == "round":
+        known = [ALL_ORDERS, ALL_MOVES]
     elif opens_day(step):  # or else all of the day's business would wait for the order
         known = []
     elif step.type in _UNDOES:
         known = [*signers, _target_group(_UNDOES[step.type], step)]
     else:
         known = signers
+    if ALL_MOVES in groups and (step.type in _UNDOES or restricts(step)):
+        body = body_of(step)
+        target = _target_of(body) or getattr(body, "account", "") or getattr(body, "source", "")
+        known.append(f"moves of {target}" if target else ALL_MOVES)
+    groups.update(own)
     awaited = tuple(group for group in known if group in groups)
-    return replace(place, awaited_groups=awaited) if awaited else place
+    return replace(place, order_groups=own, awaited_groups=awaited) if awaited or own else place
 
 
 def _target_group(type_: str, step: Submission) -> str:
     """The group of the orders of one type against the party that ``step`` names, if any."""
-    body = body_of(step)
-    return f"{type_} against {getattr(body, 'party', '') or getattr(body, 'subject', '')}"
+    return f"{type_} against {_target_of(body_of(step))}"
+
+
+def _target_of(body: tx.Body | None) -> str:
+    return getattr(body, "party", "") or getattr(body, "subject", "")
 
 
 class _Placer:
@@ -212,6 +228,8 @@ class _Placer:
         """The accounts that orders, bids, trades or queued payments have named."""
         self._trades: Final[dict[str, tuple[Debit, ...]]] = {}
         """The two legs of each proposed trade."""
+        self._moved_us: Final[dict[str, int]] = {}
+        """By account: the time of the last move that names it."""
 
     def instant(self, steps: list[Submission]) -> list[Place | None]:
         """Assign a ``Place`` to each of ``steps``, which are all planned for the same time."""
@@ -219,6 +237,8 @@ class _Placer:
         for step in steps:
             body = None if step.ordering == "none" else body_of(step)
             subjects = subjects_of(step.party, body) if body else None
+            if body and step.lane:
+                subjects = Subjects(step.lane.accounts)
             read.append((step, body, subjects))
             is_operators = subjects is None and step.ordering != "none" and step.type != "DAY_OPEN"
             is_own_round |= is_operators or step.ordering == "round" or step.ordering in PHASES
@@ -232,6 +252,9 @@ class _Placer:
         self._is_round_open = step.type != "DAY_OPEN"
         if subjects is None:
             return Place(self._round, None)
+        if step.is_move:
+            self._moved_us.update(dict.fromkeys(subjects.accounts, step.at_us))
+            return Place(self._round, subjects)
         overlaps = step.ordering == "overlapping"
         if isinstance(body, tx.Transfer):
             overlaps |= self._in_business.isdisjoint(subjects.accounts)
@@ -241,6 +264,9 @@ class _Placer:
             accounts = self._deals.setdefault(subjects.deal, subjects.accounts)
             subjects = subjects._replace(accounts=subjects.accounts or accounts)
         overlap_us = self._overlap_us if overlaps else 0
+        for account in subjects.accounts:
+            if account in self._moved_us:  # The account may not even be open before the move ends.
+                overlap_us = min(overlap_us, max(0, step.at_us - self._moved_us[account] - 1))
         needs_funds = isinstance(body, tx.Transfer | tx.DvpAccept)
         return Place(self._round, subjects, overlap_us, self._debits(body), needs_funds)
 

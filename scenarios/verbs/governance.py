@@ -1,4 +1,4 @@
-"""Expands onboard, license, suspend, revoke, admit and expel into ordinary transactions.
+"""Expands onboard, license, suspend, revoke, move, admit and expel into ordinary transactions.
 
 The planner can't know which earlier verbs will fail. So a verb gets every stage that its subject
 may lack, and every co-signer that may have a seat. When a stage is due, ``is_needless`` decides
@@ -20,7 +20,8 @@ from scenarios.errors import did_you_mean, quoted
 from scenarios.market.genesis_spec import plain_role
 from scenarios.syntax.shorthands import city_key
 from scenarios.table import SELECTOR_WORDS
-from scenarios.verbs.names import Names
+from scenarios.verbs.moves import move_parts
+from scenarios.verbs.names import Move, Names
 from scenarios.verbs.parts import Part, authority
 from scenarios.verbs.register import PlannedChange, Register, licensing, withdrawal
 from scenarios.verbs.spec import ANY_CODE, NEW_ROLES, Verb, VerbError
@@ -59,6 +60,13 @@ class Governance:
 
     def on_planned(self, verb: Verb, parts: Iterable[Part], at_us: int) -> None:
         """Take account of a verb that begins at ``at_us``."""
+        if verb.move:
+            move = self._move(verb, at_us)
+            # A firm without a licence can open no account, so the customers' names stay.
+            is_bank = self._names.roles[move.to] == "dealer"
+            if is_bank or self._predict(at_us).licence(move.to) == "LICENSED":
+                self._names.add_move(move)
+            return
         # A newcomer may fail only after the vote, and then has its seat all the same.
         may_succeed = verb.expect_code in (None, "", OK, ANY_CODE, E_DEADLINE)
         if verb.admit and verb.admit in self._predict(at_us).members:
@@ -85,6 +93,8 @@ class Governance:
         match verb.kind:
             case "onboard":
                 return self._onboarding(verb)
+            case "move":
+                return move_parts(self._names, verb, self._move(verb, at_us))
             case "license":
                 return self._licence(verb)
             case "suspend" | "revoke":
@@ -145,6 +155,10 @@ class Governance:
             country=verb.country or surroundings.country,
         )
         return Part(sender, body, cosigners)
+
+    def _move(self, verb: Verb, at_us: int) -> Move:
+        subject, to = self._party(verb.subject, "move"), self._party(str(verb.to), "to")
+        return Move(at_us, subject, to, self._names.roles[subject] in CUSTODIANS)
 
     # Licences
 

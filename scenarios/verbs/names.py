@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Iterable
-from typing import Final
+from itertools import count
+from operator import attrgetter
+from typing import Final, NamedTuple
 
 from nodes.ledger.conventions.currencies import CURRENCIES, OUNCES, commodity_unit, places_of
 from nodes.ledger.genesis import Genesis
@@ -28,8 +31,17 @@ class UnknownName(VerbError):
         self.name: Final = name
 
 
+class Move(NamedTuple):
+    """A planned ``move`` of an investor, or of all customers of a firm."""
+
+    at_us: int
+    subject: str
+    to: str
+    is_of_firm: bool
+
+
 class Names:
-    """The names of a genesis, and those that are added later. An addition never changes what a name
+    """The names of a genesis, and those that are added later. Only a ``move`` changes what a name
     means. Methods raise ``VerbError`` for the given ``field`` of the verb."""
 
     def __init__(self, genesis: Genesis, later_series: Iterable[Series] = ()) -> None:
@@ -56,6 +68,14 @@ class Names:
         """For each account outside genesis, the parties that are planned to open it."""
         self._early_accounts: Final[dict[str, list[tuple[str, str]]]] = {}
         """By owner: the ids and openers of the accounts that were planned before it was known."""
+        self._all_accounts: Final[dict[str, list[str]]] = defaultdict(list)
+        """By owner: its accounts, except those that moves open."""
+        for account in genesis.accounts:
+            self._all_accounts[account.owner].append(account.id)
+        self._moves: Final[dict[str, list[Move]]] = defaultdict(list)
+        """By investor: its own moves. Those of firms have the empty key."""
+        self.at_us = 0
+        """The time for which an investor's name is resolved."""
 
     def is_taken(self, name: str) -> bool:
         return name in self.roles or name in self._accounts or name in self.series
@@ -92,6 +112,33 @@ class Names:
             custodian = "" if opened_by == owner else opened_by
             self._accounts[id_] = Account(id=id_, owner=owner, custodian=custodian)
             self._new_accounts[id_] = [opened_by]
+            self._all_accounts[owner].append(id_)
+
+    def add_move(self, move: Move) -> None:
+        self._moves["" if move.is_of_firm else move.subject].append(move)
+
+    def home(self, party: str, at_us: int) -> str:
+        """The account to which an investor has last moved by a time; empty if there is none."""
+        return self.custody(party, at_us)[1] if self._moves else ""
+
+    def custody(self, party: str, at_us: int, *further: Move) -> tuple[dict[str, str], str]:
+        """The custodian of each of an investor's accounts, and its ``home``, after the moves up to
+        a time and any ``further`` ones. Moves may be planned out of order, so they are replayed."""
+        if self.roles.get(party) != "investor":
+            return {}, ""
+        kept = {id_: min(self._custodians_of(id_)) for id_ in self._all_accounts[party]}
+        home, current = "", set(kept.values())
+        planned = (*self._moves.get("", ()), *self._moves.get(party, ()), *further)
+        for move in sorted(planned, key=attrgetter("at_us")):
+            is_in_time = self.joins_us.get(party, 0) <= move.at_us <= at_us
+            if not is_in_time or move.subject not in (party, *current) or current <= {move.to}:
+                continue
+            # Only the opening of an account changes the custodian, so a return needs another id.
+            ids = (f"{party}/{move.to}" + (f"-{n}" if n > 1 else "") for n in count(1))
+            home = next(id_ for id_ in ids if id_ not in kept)
+            kept[home], current = move.to, {move.to}
+            self._accounts.setdefault(home, Account(id=home, owner=party, custodian=move.to))
+        return kept, home
 
     def keepers(self, account: Account) -> tuple[str, ...]:
         """An account's custodian, or else its owner. There are several if several parties try to
@@ -147,6 +194,8 @@ class Names:
         ``sends`` is the type of the transaction that its owner must send, if any."""
         if self.owner(name, field) != name:
             return self._accounts[name]
+        if home := self.home(name, self.at_us):
+            return self._accounts[home]
         owned = self._owned[name]
         if not owned and sends and row_for(sends, self.roles[name]) is None:
             # An account would not help, because the ledger would then refuse the role.

@@ -13,7 +13,7 @@ from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.units import ten_thousandths
 from scenarios.verbs.names import Names
 from scenarios.verbs.prices import PAR
-from scenarios.verbs.spec import DEADLINE_US, Need, Verb, VerbError
+from scenarios.verbs.spec import DEADLINE_US, Lane, Need, Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
 
 FREEZE_ORDER: Final = "freeze"
@@ -33,6 +33,7 @@ class Part(msgspec.Struct, frozen=True):
     need: Need | None = None
     """The funds that the transaction takes, where its body doesn't state them as a debit."""
     reference: str = ""
+    lane: Lane | None = None
 
 
 def payment(names: Names, verb: Verb) -> list[Part]:

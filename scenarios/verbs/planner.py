@@ -92,6 +92,7 @@ class Planner:
         verb.check_fields()
         at_us = default_us if verb.at is None else verb.at
         self._pass_foreseen(at_us)
+        self.names.at_us = at_us
         id_ = f"{verb.kind}-{self._counts[verb.kind] + 1}"
         planned = PlannedVerb(id_, verb, self._owner(verb), verb.wait)
         first = self._referenced.get((planned.owner, verb.reference or ""))
@@ -127,6 +128,7 @@ class Planner:
             parties=self._parties(verb),
             commodity=self._commodity(untimed),
             purchase=self._purchase(verb, untimed),
+            lanes=tuple(dict.fromkeys(part.lane for part in untimed if part.lane)),
         )
         timed = self._timed(planned, untimed, at_us)
         if self.names.joins_us:
@@ -187,7 +189,7 @@ class Planner:
         if verb.onboard and verb.by and verb.as_ in (None, "investor"):
             return verb.onboard, verb.by
         if verb.is_governance:
-            return (verb.subject,)
+            return (verb.subject, verb.to) if verb.to else (verb.subject,)
         named = filter(None, (verb.from_, verb.to, verb.freeze, verb.unfreeze))
         return tuple(dict.fromkeys(self.names.owner(name, "") for name in named))
 
@@ -227,6 +229,9 @@ class Planner:
             if untimed[0].at_us > at_us:
                 self._postponed_us = untimed[0].at_us
             at_us = self._after_delivery_us(planned.spec, max(at_us, self._postponed_us))
+        if planned.spec.move:  # Its lanes begin together, and each keeps its own order.
+            at_us = self._take_instant(at_us) if is_ordered else at_us
+            return [replace(part, at_us=at_us) for part in untimed]
         timed = []
         for part in untimed:
             at_us = max(at_us, part.at_us)

@@ -32,6 +32,7 @@ FIELDS: Final[dict[str, tuple[tuple[str, ...], tuple[str, ...]]]] = {
     "license": ((), ("as_", "by")),
     "suspend": ((), ("by",)),
     "revoke": ((), ("by",)),
+    "move": (("to",), ("by",)),
     "admit": ((), ("by", "city")),
     "expel": ((), ("by",)),
 }
@@ -41,7 +42,7 @@ OWN_FIELDS: Final = (
     "travel_data",
 )  # fmt: skip
 """The fields that only some verbs have."""
-GOVERNANCE: Final = ("onboard", "license", "suspend", "revoke", "admit", "expel")
+GOVERNANCE: Final = ("onboard", "license", "suspend", "revoke", "move", "admit", "expel")
 """The verbs that change who takes part."""
 NEW_ROLES: Final[dict[str, Role]] = {
     "investor": "investor",
@@ -74,7 +75,7 @@ class VerbError(ValueError):
 
 
 class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "for", "as_": "as"}):
-    """One piece of business. It has exactly one of the twelve verbs."""
+    """One piece of business. It has exactly one of the thirteen verbs."""
 
     at: Time | None = None
     """When the verb begins. Left out: after the verb above it, or early on the first day."""
@@ -99,6 +100,9 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     """The exchange whose licence is suspended."""
     revoke: str | None = None
     """The exchange that loses its licence for good, and its seat once four others have one."""
+    move: str | None = None
+    """The investor, or the bank or exchange whose customers all go to the custodian ``to``. With
+    ``by``, the licensor orders the transfers, and the customers send nothing."""
     admit: Name | None = None
     """The party, observer or new name that becomes a validator."""
     expel: str | None = None
@@ -159,7 +163,7 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
 
     @property
     def is_governance(self) -> bool:
-        """Whether the verb changes parties, licences or seats."""
+        """Whether the verb changes parties, custodians, licences or seats."""
         return self.kind in GOVERNANCE
 
     def check_fields(self) -> None:
@@ -203,6 +207,16 @@ class Purchase(NamedTuple):
     securities_account: str
 
 
+class Lane(NamedTuple):
+    """One customer's share of a ``move``."""
+
+    customer: str
+    accounts: tuple[str, ...]
+    """The accounts that it empties, and last the one that it fills."""
+    length: int
+    """The number of its transactions."""
+
+
 class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):
     """Links the transactions of one verb, and tells their executor what it must know."""
 
@@ -225,6 +239,8 @@ class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):
     """The commodity that it issues, if any."""
     purchase: Purchase | None = None
     """The debt that it issues, if any."""
+    lanes: tuple[Lane, ...] = ()
+    """For a ``move``, the share of each customer."""
     first: PlannedVerb | None = None
     """The earlier verb that has its reference. If there is one, this verb sends nothing."""
     is_conflict: bool = False

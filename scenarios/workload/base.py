@@ -27,7 +27,7 @@ from scenarios.meanings import Meanings
 from scenarios.rng import Stream
 from scenarios.units import HOUR_US, show_duration
 from scenarios.verbs.register import PlannedChange
-from scenarios.verbs.spec import Need, PlannedVerb
+from scenarios.verbs.spec import Lane, Need, PlannedVerb
 from scenarios.verbs.surroundings import Topology
 from scenarios.workload.auction_book import Book, Decision
 
@@ -259,6 +259,8 @@ class Submission(msgspec.Struct, frozen=True):
     other with one type, the second is sent only if the first is refused."""
     need: Need | None = None
     """The funds that a verb's step takes, where its body doesn't state them as a debit."""
+    lane: Lane | None = None
+    """For a step of a ``move``: the customer and the accounts."""
 
     @classmethod
     def of(
@@ -272,6 +274,11 @@ class Submission(msgspec.Struct, frozen=True):
     def is_typed(self) -> bool:
         """Whether it was added to a running network, so that nothing earlier may depend on it."""
         return self.verb is not None and bool(self.verb.spec.typed)
+
+    @property
+    def is_move(self) -> bool:
+        """Whether it belongs to a ``move``, so that its planned amount is only a placeholder."""
+        return self.lane is not None
 
     def for_fault(self, index: int) -> Submission:
         """A copy of the submission that carries out fault ``index`` and waits for no step."""

@@ -243,7 +243,7 @@ def _planned_changes(context: Context) -> Iterator[tuple[int, Holding, int]]:
         series_of: dict[str, str] = {}
         for step in steps:
             transaction = tx.decode(step.operation)
-            if transaction is None or step.expect_code not in ("", OK):
+            if transaction is None or step.expect_code not in ("", OK) or step.is_move:
                 continue
             if step.is_typed:  # The trades were planned before anybody typed it.
                 continue

@@ -4,7 +4,7 @@ For example, a step waits for its day's opening, and for earlier steps on its tr
 need not wait for an earlier step whose party is absent, whose client lost it, or whose verb has
 failed. An earlier step also counts as done if Byzantine nodes have confirmed it, or if another
 branch of a fork has executed it. Unordered cash transfers, and the steps of a script with
-`wait = false`, are exempt. Business need not wait for another party's restrictive order.
+`wait = false`, are exempt. Business need not wait for another party's restrictive order or move.
 """
 
 from __future__ import annotations
@@ -133,7 +133,7 @@ class StepOrder(BlockProperty):
                 if count and before[count - 1].height >= own.height:
                     overtaken = before[count - 1]
             if place.order_groups:  # only the steps that know of an order must follow it
-                shared = [(group, place.round, place.round) for group in place.order_groups]
+                shared[:1] = [(group, place.round, place.round) for group in place.order_groups]
             if step not in self._excused and step not in self._dropped:
                 for subject, rank, _ in shared:
                     before = latest[subject]

@@ -22,7 +22,7 @@ from scenarios.verbs.typed import AMOUNT_KEYS
 
 _PLACEHOLDERS: Final = {
     **dict.fromkeys(AMOUNT_KEYS, "AMOUNT"),
-    **dict.fromkeys(("from", "to", "by", "freeze", "unfreeze"), "PARTY"),
+    **dict.fromkeys(("from", "to", "by", "freeze", "unfreeze", "move"), "PARTY"),
     **dict.fromkeys(("license", "suspend", "revoke"), "EXCHANGE"),
     "onboard": "NAME",
     "admit": "CANDIDATE",

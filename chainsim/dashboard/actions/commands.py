@@ -169,13 +169,14 @@ def _result(run: LiveRun, sent: SentVerb, *, is_paused: bool) -> tuple[str, str]
 
 
 def _ending(run: LiveRun, sent: SentVerb, outcome: VerbOutcome) -> str:
-    step = sent.original.submissions[outcome.position]
+    assert sent.original.run is not None
+    step = sent.original.run.steps[outcome.position]
     if outcome.receipt is None:
         if outcome.ok:
             return "✓ no transaction was needed"
         if not outcome.code:
             return "its sender got no receipt"
-        return f"✗ {stop_reason(outcome, sent.original.verb, step)} ({outcome.code})"
+        return f"✗ {stop_reason(outcome, sent.original.verb, step.plan)} ({outcome.code})"
     block = f"block {outcome.receipt.height}"
     if outcome.ok and sent.first:
         return f"already done under this reference, in {block}"

@@ -53,6 +53,7 @@ _VERBS: Final = {
     "license": "licensing",
     "suspend": "suspension",
     "revoke": "revocation",
+    "move": "move",
     "admit": "admission",
     "expel": "expulsion",
 }

@@ -14,6 +14,7 @@ from chainsim.simulation.dispatch.funds import Funds
 from chainsim.simulation.dispatch.interface import Alarm, Effect, Netted
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Queues, Sender
+from chainsim.simulation.dispatch.sweeps import Sweeps
 from chainsim.simulation.dispatch.waiting import Waiting
 from consensus.types import Digest, NodeId
 from nodes.block import Block
@@ -31,6 +32,7 @@ class Attempts:
         waiting: Waiting,
         resending: Resending,
         funds: Funds,
+        sweeps: Sweeps,
         auctions: Auctions | None,
         arrears: Arrears | None,
         answer_us: int,
@@ -44,6 +46,7 @@ class Attempts:
         self._waiting: Final = waiting
         self._resending: Final = resending
         self._funds: Final = funds
+        self._sweeps: Final = sweeps
         self._auctions: Final = auctions
         self._arrears: Final = arrears
         self._answer_us: Final = answer_us
@@ -69,6 +72,8 @@ class Attempts:
         self._unexecuted[digest] = step
 
     def _operation(self, step: DispatchStep) -> bytes:
+        if step.plan.is_move:
+            return self._sweeps.operation(step)
         if step.plan.verb:  # Its close follows its bid, so there is nothing to fit.
             return step.plan.operation
         if self._arrears and (operation := self._arrears.operation(step)):
@@ -76,8 +81,7 @@ class Attempts:
         return self._auctions.operation(step) if self._auctions else step.plan.operation
 
     def on_block(self, now_us: int, block: Block) -> None:
-        """Follow the results, bids and money of a new block."""
-        self._funds.on_block(block)
+        """Follow the results, bids and money of a new block, which ``funds`` has seen."""
         if self._arrears:
             self._arrears.on_block(block)
         positions = {}

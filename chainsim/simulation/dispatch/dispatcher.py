@@ -32,6 +32,7 @@ from chainsim.simulation.dispatch.patience import Patience
 from chainsim.simulation.dispatch.permissions import Permissions
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Probe, Queues, Sender
+from chainsim.simulation.dispatch.sweeps import Sweeps
 from chainsim.simulation.dispatch.verbs import Verbs
 from chainsim.simulation.dispatch.waiting import Waiting
 from chainsim.simulation.settings import WorldSettings
@@ -40,7 +41,7 @@ from chainsim.trace.records import Awaited, Held, Offered, Submitted
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.codes import OK
-from scenarios.plan.order import Holding, opens_day
+from scenarios.plan.order import ALL_ORDERS, Holding, opens_day
 from scenarios.verbs.register import Register
 
 
@@ -60,8 +61,8 @@ class Dispatcher:
     ) -> None:
         """``senders`` are the clients that have ordered steps, and ``honest`` all honest clients.
         ``link_us`` is the delay of the slowest link without faults, and ``reconnect_us`` the time
-        that links may need after a fault. A plan without ordered steps needs only ``settings``
-        and ``permissions``."""
+        that links may need after a fault. A plan without ordered steps needs only ``settings``,
+        ``genesis`` and ``permissions``."""
         self._settings: Final = settings
         self._link_us: Final = link_us
         self._patience: Final = Patience(
@@ -71,12 +72,17 @@ class Dispatcher:
         self._tickets: Final[Counter[NodeId]] = Counter()
         self._queues: Final = Queues()
         self._funds: Final = Funds(genesis.balances if genesis else ())
+        self._sweeps: Final = Sweeps(self._funds)
         self._day_end: Final = DayEnd()
         self._permissions: Final = permissions or Permissions(Register((), genesis))
         self._newcomers: Final = Newcomers(self._permissions.register)
-        self._auctions: Final = Auctions(genesis, settings.answer_us) if genesis else None
+        self._auctions: Final = (
+            Auctions(genesis, settings.answer_us) if genesis and self._senders else None
+        )
         self._arrears: Final = (
-            Arrears(genesis) if genesis and genesis.rules.intraday_credit else None
+            Arrears(genesis)
+            if self._senders and genesis and genesis.rules.intraday_credit
+            else None
         )
         self._congested_until_us = 0
         """The time by which clients have sent again what the last full block left waiting."""
@@ -94,6 +100,7 @@ class Dispatcher:
             resending,
             self._funds,
             self._effects,
+            sweeps=self._sweeps,
             permissions=self._permissions,
             settings=settings,
         )
@@ -102,6 +109,7 @@ class Dispatcher:
             waiting=self._waiting,
             resending=resending,
             funds=self._funds,
+            sweeps=self._sweeps,
             auctions=self._auctions,
             arrears=self._arrears,
             answer_us=settings.answer_us,
@@ -166,6 +174,8 @@ class Dispatcher:
         if isinstance(event, Netted):
             self._attempts.on_netted(now_us, event)
             return
+        self._funds.on_block(event.block)
+        self._sweeps.on_block(event.block)
         if self._senders:
             self._attempts.on_block(now_us, event.block)
         self._verbs.candidates.on_block(now_us, event.block.header.height)
@@ -220,7 +230,7 @@ class Dispatcher:
             if step in self._verbs.held and step.index >= 0:
                 self._effects.append(Held(now_us, step.client, step.index, step.waited_for))
             return
-        if step.place.order_groups and step.plan.type == "FORCED_TRANSFER":
+        if ALL_ORDERS in step.place.order_groups and step.plan.type == "FORCED_TRANSFER":
             self._waiting.is_disturbed = True  # A step that needs the seized money may overtake it.
         self._queues.enter(step)
         self._funds.on_due(step)
@@ -235,6 +245,8 @@ class Dispatcher:
     def _review_unordered(self, now_us: int, step: DispatchStep) -> None:
         """Send or drop a verb's step that has no order, unless it must still wait."""
         if step not in self._verbs.held or self._verbs.awaited(now_us, step):
+            return
+        if self._verbs.rival(step):
             return
         self._verbs.held.remove(step)
         if self._verbs.drops(now_us, step):
@@ -265,6 +277,9 @@ class Dispatcher:
             absent = (
                 ""  # The market can't go on without this step, and the censors may let it pass.
             )
+        if rival := self._verbs.rival(step):
+            self._waiting.defer(now_us, step, rival.absent or absent)
+            return None
         if step.plan.verb:
             if awaited := self._verbs.awaited(now_us, step):
                 self._waiting.defer(now_us, step, awaited.absent or absent)
@@ -354,6 +369,7 @@ class Dispatcher:
         ticket = self._tickets[client] = self._tickets[client] + 1
         self._attempts.begin(now_us, step)
         self._verbs.on_offered(ticket, step)
+        self._sweeps.on_offered(step)
         if sender := self._senders.get(client):
             sender.offered(ticket, step)
             for closing in self._waiting.closings.values():

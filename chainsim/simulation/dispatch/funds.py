@@ -59,6 +59,9 @@ class Funds:
         """Whether the ledger would find a step's funds now."""
         return all(self._free[holding] >= amount for holding, amount in step.debits)
 
+    def free(self, account: str, asset: str) -> int:
+        return self._free[account, asset]
+
     def has(self, need: Need) -> bool:
         """Whether an account has an amount free now."""
         return self._free[need.account, need.asset] >= need.amount

@@ -1,6 +1,7 @@
 """Finds the governance that a verb waits for, even with ``wait = false``.
 
 - Every verb follows the onboarding and the licensing of the parties that it needs.
+- A verb with ``wait = false`` follows the moves of its parties, unless it is a freeze.
 - The changes of one licence keep their order.
 - A ``revoke`` follows its firm's admission if either is strict, until the new node is absent.
 - ``admit`` and ``expel`` keep their order, because each decides whether the next leaves a quorum.
@@ -35,7 +36,8 @@ class GovernanceOrder:
     def enter(self, run: VerbRun) -> None:
         """Note that a verb begins, and give it its ``prerequisites`` and ``registrations``."""
         verb, spec = run.verb, run.verb.spec
-        for party in dict.fromkeys((*verb.parties, *verb.newcomers)):
+        custodians = [str(spec.to)] if spec.move else []
+        for party in dict.fromkeys((*verb.parties, *verb.newcomers, *custodians)):
             earlier = self._by_subject.get(party, ())
             run.prerequisites += (other for other in earlier if _follows(verb, other.verb))
             if party in verb.newcomers:
@@ -46,11 +48,12 @@ class GovernanceOrder:
             run.prerequisites += (it for it in self._of_seats if _may_wait_for(verb, it.verb))
             self._of_seats.append(run)
         if spec.is_governance:
-            self._by_subject[spec.subject].append(run)
+            self._by_subject[verb.parties[0]].append(run)
 
     def leave(self, run: VerbRun) -> None:
         """Forget a verb that is over."""
-        for runs in (self._of_seats, self._by_subject.get(run.verb.spec.subject, [])):
+        subject = run.verb.parties[0] if run.verb.parties else ""
+        for runs in (self._of_seats, self._by_subject.get(subject, [])):
             if run in runs:
                 runs.remove(run)
         run.prerequisites.clear()
@@ -102,6 +105,8 @@ def _follows(verb: PlannedVerb, earlier: PlannedVerb) -> bool:
         return bool(verb.wait or earlier.wait)
     if spec.admit:  # Only with a second transaction does it register its party.
         return earlier.length > 1 and not (verb.spec.admit or verb.spec.expel)
+    if spec.move:
+        return verb.wait is False and not verb.spec.freeze
     if spec.onboard:
         return True
     return not verb.spec.expel and (bool(spec.license) or verb.spec.is_governance)

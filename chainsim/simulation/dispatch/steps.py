@@ -13,7 +13,7 @@ from consensus.types import NodeId
 from nodes.ledger.transactions import Body
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Receipt
-from scenarios.plan.order import ALL_ORDERS, Debit, Place, body_of
+from scenarios.plan.order import ALL_MOVES, ALL_ORDERS, Debit, Place, body_of
 from scenarios.plan.probe import PROBE
 from scenarios.workload.base import Submission
 
@@ -251,8 +251,11 @@ class Queues:
     def first(self) -> DispatchStep | None:
         """The earliest step of the plan that is due, and neither done nor deferred."""
         step = self._rounds.first()
-        order = self._orders[ALL_ORDERS].first() if self._orders else None
-        return order if order and (step is None or order.index < step.index) else step
+        if self._orders:
+            for other in (self._orders[ALL_ORDERS].first(), self._orders[ALL_MOVES].first()):
+                if other and (step is None or other.index < step.index):
+                    step = other
+        return step
 
     def enter(self, step: DispatchStep) -> None:
         """Add a step that has become due to the queues of its round, accounts and deal."""
@@ -268,8 +271,8 @@ class Queues:
         step.queues = step.joined = tuple(queues)
         if place.awaited_groups:
             step.queues += self._of_orders(place.awaited_groups, place.round)
-        if place.order_groups:
-            step.joined = self._of_orders(place.order_groups, place.round)
+        if place.order_groups:  # They take the place of the round.
+            step.joined = (*self._of_orders(place.order_groups, place.round), *queues[1:])
         for queue, rank, _ in step.joined:
             queue.join(step, rank)
 

@@ -13,6 +13,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.trace import records
 from consensus.types import NodeId
@@ -23,7 +25,7 @@ from scenarios.workload.base import Submission
 
 
 class VerbRun:
-    """The state of a verb whose first step is due."""
+    """The state of a verb, or of one lane of a ``move``, whose first step is due."""
 
     def __init__(self, verb: PlannedVerb) -> None:
         self.verb: Final = verb
@@ -137,10 +139,27 @@ class VerbRun:
             self.undo.clear()  # The rest could deliver what the verb has reported as failed.
 
 
+def run_id(step: Submission) -> str:
+    """The id of the verb, or of the lane of a ``move``, that a step belongs to."""
+    assert step.verb is not None
+    return f"{step.verb.id}/{step.lane.customer}" if step.lane else step.verb.id
+
+
+def lane_verb(verb: PlannedVerb, step: Submission) -> PlannedVerb:
+    """The lane of a step as a verb of its own, which needs none of the other customers."""
+    assert step.lane is not None
+    customer, _, length = step.lane
+    newcomers = tuple(party for party in (customer, step.party) if party in verb.newcomers)
+    own = replace(verb, id=run_id(step), parties=(customer,), newcomers=newcomers)
+    return replace(own, length=length, binding=length - 1)
+
+
 def _code_of(step: DispatchStep) -> str:
     """The code by which a verb goes on after a step, or the reason why its client gave it up."""
     if isinstance(step.answer, records.Refused) and not step.code:
         return step.answer.reason
+    if step.plan.is_move and step.plan.type != "ACCOUNT_OPEN" and step.code:
+        return OK  # A refused transfer fails the verb, but holds back no other asset.
     if is_harmless(step.plan.type, step.code):
         return OK
     return step.code or "unreadable"  # Only Byzantine validators send a reply without a code.

@@ -28,8 +28,9 @@ from chainsim.simulation.dispatch.permissions import Permissions, changes_seats
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.seat_changes import SeatChanges
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Sender
+from chainsim.simulation.dispatch.sweeps import Sweeps
 from chainsim.simulation.dispatch.verb_order import VerbOrder
-from chainsim.simulation.dispatch.verb_run import VerbRun
+from chainsim.simulation.dispatch.verb_run import VerbRun, lane_verb, run_id
 from chainsim.simulation.dispatch.waiting import Waiting
 from chainsim.simulation.settings import WorldSettings
 from chainsim.trace import records
@@ -38,13 +39,15 @@ from nodes.ledger.request_checks.references import REPEAT
 from nodes.ledger.transactions import type_of
 from nodes.ledger.values.codes import E_DEADLINE, E_DUP, E_PAUSED, E_STATE, E_UNVERIFIED, OK
 from scenarios.plan.order import body_of
-from scenarios.plan.remedies import has_reference
+from scenarios.plan.remedies import UNFUNDED, has_reference
 from scenarios.verbs.governance import is_needless
 from scenarios.verbs.register import REGISTERED_TYPES
 from scenarios.verbs.spec import DEADLINE_US, NEEDLESS, Seat
 
 _OPENING: Final = ("DAY_OPEN", "FX_FIX", "PRICE_FIX")
 """The steps of other workloads without which an issue may be refused."""
+_AWAITED: Final = REGISTERED_TYPES | {"FREEZE"}
+"""The steps of other workloads that a verb may wait for even if they have no order."""
 
 
 class Verbs:
@@ -58,6 +61,7 @@ class Verbs:
         funds: Funds,
         effects: list[Effect],
         *,
+        sweeps: Sweeps,
         permissions: Permissions,
         settings: WorldSettings,
     ) -> None:
@@ -71,6 +75,7 @@ class Verbs:
         self._waiting: Final = waiting
         self._resending: Final = resending
         self._funds: Final = funds
+        self._sweeps: Final = sweeps
         self._effects: Final = effects
         self.held: Final[set[DispatchStep]] = set()
         """The due and unsent steps that have no place in the plan's order."""
@@ -91,8 +96,7 @@ class Verbs:
         self._clients: Final[dict[NodeId, Sender]] = defaultdict(lambda: Sender(client_queue=0))
 
     def _run_of(self, step: DispatchStep) -> VerbRun:
-        assert step.plan.verb is not None
-        return self._runs[step.plan.verb.id]
+        return self._runs[run_id(step.plan)]
 
     def on_due(self, now_us: int, step: DispatchStep) -> None:
         """Enter a step into its verb, which begins with its first."""
@@ -102,7 +106,9 @@ class Verbs:
                 self._opening[step] = None
             self._governance.on_due(step)
             return
-        if (run := self._runs.get(verb.id)) is None:
+        if (run := self._runs.get(run_id(step.plan))) is None:
+            if step.plan.is_move:
+                verb = lane_verb(verb, step.plan)
             run = self._runs[verb.id] = VerbRun(verb)
             self._effects.append(run)
             self._governance.enter(run)
@@ -230,6 +236,12 @@ class Verbs:
             step.waited_for = provider.index
         return provider
 
+    def rival(self, step: DispatchStep) -> DispatchStep | None:
+        """The order whose result a step must await, so that no move takes what is frozen."""
+        if rival := self._sweeps.rival(step):
+            _follow(rival, step)
+        return rival
+
     def drops(self, now_us: int, step: DispatchStep) -> bool:
         """Whether a step that waits for no other must end unsent. If so, record that."""
         run = self._run_of(step)
@@ -251,10 +263,13 @@ class Verbs:
         return True
 
     def _is_needless(self, run: VerbRun, step: DispatchStep) -> bool:
-        if step.plan.type not in REGISTERED_TYPES or (body := body_of(step.plan)) is None:
+        is_registered = step.plan.type in REGISTERED_TYPES
+        if not (is_registered or step.plan.is_move) or (body := body_of(step.plan)) is None:
             return False
         if step.place and step.wait_in_queues(may_overlap=False):
             return False  # Earlier steps may still change the register; it is examined again.
+        if not is_registered:
+            return not self._sweeps.operation(step)
         register = self._permissions.register
         run.had_seat = run.verb.spec.subject in register.members
         if self._expels_failed_candidate(run, step):
@@ -298,15 +313,15 @@ class Verbs:
         if (step := client.on_result(answer)) is None:
             return
         code = answer.code if isinstance(answer, records.Final) else ""
-        if step.plan.type in REGISTERED_TYPES:
-            if code == OK:
-                party = step.plan.party
-                self._permissions.on_accepted(answer.at_us, party, answer.number, step.operation)
-            if step.place is None and step.plan.verb is None:
-                self.on_done(answer.at_us, step)
+        if step.plan.type in REGISTERED_TYPES and code == OK:
+            party = step.plan.party
+            self._permissions.on_accepted(answer.at_us, party, answer.number, step.operation)
+        if step.place is None and step.plan.verb is None and step.plan.type in _AWAITED:
+            step.state = "done"
+            self.on_done(answer.at_us, step)
         if step.plan.verb:
             step.answer = answer
-            if code == E_STATE and self._was_overtaken(step):
+            if self._was_overtaken(step, code):
                 step.code = code
                 self._hold(answer.at_us, step)
             elif step.place is None:
@@ -318,9 +333,13 @@ class Verbs:
                 self._clean_up(answer.at_us, run)
             self._paused.clear()
 
-    def _was_overtaken(self, step: DispatchStep) -> bool:
-        """Whether a fault or a revocation changed the seats while a verb's change was under way."""
-        return changes_seats(step) and self._permissions.ordered_us > step.sent_us
+    def _was_overtaken(self, step: DispatchStep, code: str) -> bool:
+        """Whether a refusal is due to a change of the seats, or of the balance that a move takes,
+        while the step was under way."""
+        if step.plan.is_move and step.place is None and code in UNFUNDED:
+            return step.operation != self._sweeps.operation(step)
+        is_outdated = changes_seats(step) and self._permissions.ordered_us > step.sent_us
+        return code == E_STATE and is_outdated
 
     def _hold(self, now_us: int, step: DispatchStep) -> None:
         if step.place is None:

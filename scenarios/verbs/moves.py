@@ -1,0 +1,46 @@
+"""Expands ``move`` into a *lane* for each customer, which waits for no other customer's lane.
+
+A lane opens the new account, and then has a transfer for each old account and asset. The plan can't
+know what will be free, so their amounts are placeholders, which the dispatcher replaces.
+"""
+
+from __future__ import annotations
+
+from itertools import product
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.compliance.parties import CUSTODIANS
+from scenarios.verbs.names import Move, Names
+from scenarios.verbs.parts import Part, travel_hash
+from scenarios.verbs.spec import Lane, Verb, VerbError
+
+
+def move_parts(names: Names, verb: Verb, move: Move) -> list[Part]:
+    """The transactions of all lanes, one lane after the other. Raises ``VerbError``."""
+    if names.roles[move.to] not in CUSTODIANS or move.to == move.subject:
+        raise VerbError("to", "expected another bank or exchange, which takes the holdings over")
+    if verb.by and names.roles[verb.by] != "pvara":
+        raise VerbError("by", "expected the licensor; without `by`, the customers act themselves")
+    cosigners = (names.with_role("sbp"),) if verb.by else ()
+    assets, parts = (*names.currencies, *names.series), []
+    for investor in names.roles if move.is_of_firm else [move.subject]:
+        kept, home = names.custody(investor, move.at_us, move)
+        sources = [
+            id_ for id_, at in kept.items() if id_ != home and move.subject in (investor, at)
+        ]
+        if not (home and sources):
+            continue
+        lane = Lane(investor, (*sources, home), 1 + len(sources) * len(assets))
+        # A repetition has this step too, since the ledger may have refused it the first time.
+        opening = tx.AccountOpen(id=home, owner=investor)
+        parts.append(Part(kept[home], opening, (investor,), lane=lane))
+        seal = travel_hash(f"{investor} moves to {home}")  # The travel rule covers a move too.
+        for source, asset in product(sources, assets):
+            amount = tx.Money(asset, 1)
+            own = tx.Transfer(source=source, target=home, amount=amount, travel_hash=seal)
+            order = tx.ForcedTransfer(source=source, target=home, amount=amount, order="move")
+            parts.append(Part(verb.by or investor, order if verb.by else own, cosigners, lane=lane))
+    if not parts:
+        expected = "an investor at another custodian, or a bank or exchange with customers"
+        raise VerbError("move", f"{move.subject} has no accounts to move; expected {expected}")
+    return parts
