@@ -6,6 +6,7 @@ import datetime
 import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from itertools import groupby
 from typing import Final
 
 from msgspec.structs import replace
@@ -69,7 +70,11 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
     summary.rows = len(records)
     summary.hidden_lines &= {record.line for record in records}
     found = replace(found, records=tuple(records))
-    for index in account_for(found, _COLUMNS, options, harmless=_NAMES):
+    harmless = [_NAMES]
+    naming = [header for index, header in found.unread.items() if _names_holidays(found, index)]
+    if len(naming) == 1:  # A second such column may name regions.
+        harmless.append(re.escape(words(naming[0])))
+    for index in account_for(found, _COLUMNS, options, harmless="|".join(harmless)):
         _doubt_flag(found, index, options)
 
     def days_of(record: Record) -> Days:
@@ -100,6 +105,23 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
             question = "list only holidays, or select them with where; if the market does close"
             options.warn(cause, question, line, lines={str(line): "record"})
     return days
+
+
+def _names_holidays(found: Table, index: int) -> bool:
+    """Whether an unread column has the holidays' names, in any language. Most names occur once a
+    year, perhaps on several days in a row, whereas kinds and regions recur."""
+    header, rows = found.unread[index], list(_dated(found, list(found.records), index))
+    cells = [cell for cell, _ in rows]
+    if _OF_KIND.search(words(header)) or regions.names_regions(header, cells):
+        return False
+    for cell in cells:
+        if not any(map(str.isalpha, cell)) or regions.is_code(cell) or regions.is_all(cell):
+            return False
+    in_year = [(cell.casefold(), day.year) for cell, day in rows]
+    is_flag = len(set(cells)) <= 2 and len(set(in_year)) < len(rows)
+    if is_flag or all(map(weekdays_named, cells)):
+        return False
+    return 4 * len(set(in_year)) >= 3 * len(list(groupby(in_year)))
 
 
 def _doubt_flag(found: Table, index: int, options: Reading) -> None:

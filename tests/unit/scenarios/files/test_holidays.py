@@ -98,3 +98,35 @@ def test_end_dates_may_be_exclusive(more: str, options: str, closed: int, warns:
 def test_exclusive_end_on_the_first_day_is_refused() -> None:
     with pytest.raises(ScenarioErrors, match="must end after its first day"):
         summary_of(SPANS + "2026-06-01,2026-06-01", "ends = 'exclusive'")
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        holiday_table("nombre", "Viernes Santo", "Fiesta nacional", "Día festivo"),
+        holiday_table("Feiertag", "Karneval", "Karneval", "Ostern", "Pfingsten"),
+        holiday_table("节日", "春节", "春节", "春节", "清明节", "劳动节"),
+        "fecha,nombre\n2021-01-01,Año Nuevo\n2021-12-25,Navidad\n2022-01-01,Año Nuevo\n",
+    ],
+    ids=range(4),
+)
+def test_column_of_holiday_names_needs_no_explanation(tmp_path: Path, text: str) -> None:
+    assert len(closed_in_march(tmp_path, text)) == text.count("\n") - 1
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        holiday_table("mercado", "abierto", "abierto", "cerrado", "cerrado"),
+        holiday_table("tipo", "Feriado", "Puente", "Media jornada"),
+        holiday_table("provincia", "Salta", "Jujuy", "Chaco"),
+        holiday_table("rige", "Salta", "Jujuy", "Chaco", "Salta", "Jujuy"),
+        holiday_table("rige", "Salta", "nacional", "Chaco"),
+        holiday_table("rige", "Salta", "", "Chaco"),
+        "fecha,nombre,rige\n2021-03-10,Carnaval,Salta\n2021-03-11,Éxodo,Jujuy\n",
+    ],
+    ids=range(7),
+)
+def test_column_that_may_select_holidays_is_not_taken_for_names(tmp_path: Path, text: str) -> None:
+    with pytest.raises(ScenarioErrors, match="nothing accounts for"):
+        closed_in_march(tmp_path, text)
