@@ -9,7 +9,9 @@ from typing import Any, NamedTuple
 import msgspec
 
 from chainsim.chain.database import Database, opened
+from chainsim.chain.origin import read_origin
 from chainsim.chain.queries import decoded_body, final_balances
+from scenarios.market.party_names import obscured_names
 
 
 class ChainEntry(msgspec.Struct, frozen=True):
@@ -79,6 +81,9 @@ def read_chain(path: Path | None) -> Chain:
 
 
 def _names(database: Database) -> dict[str, str]:
+    """The table ``party_names`` is unsigned, so it counts only in a run without its genesis."""
+    if origin := read_origin(database):
+        return obscured_names(origin.genesis.parties)
     return dict(database.rows("party_names")) if database.columns("party_names") else {}
 
 

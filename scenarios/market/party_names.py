@@ -13,6 +13,7 @@ from collections.abc import Iterable, Mapping
 from itertools import accumulate
 from typing import Final
 
+from nodes.ledger.values.records import Party
 from scenarios.errors import quoted
 from scenarios.market.genesis_spec import PartySpec
 
@@ -42,7 +43,7 @@ def derived_id(name: str, fallback: str = "party") -> str:
     return "-".join(parts)[:_LONGEST_ID].strip("-") or fallback
 
 
-def obscured_names(parties: Iterable[PartySpec]) -> dict[str, str]:
+def obscured_names(parties: Iterable[PartySpec | Party]) -> dict[str, str]:
     """By id, the names whose derived id lost some of their letters or got a number."""
     return {
         it.id: " ".join(it.name.split())

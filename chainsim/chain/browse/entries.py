@@ -30,6 +30,8 @@ TYPE_LISTS: Final[dict[str, tuple[str, ...]]] = {
     "bids": types_of("bid", effect="opens"),
 }
 """The types of transaction in each list that has a name."""
+_NUMBERED_ROW: Final = "log+"
+"""The start of the id that the workload ``log`` gives a row whose reference is no valid id."""
 _REASONS: Final[dict[Outcome, str]] = {
     "expired": "it had not settled by its deadline",
     "unfilled": "it was allotted nothing",
@@ -103,6 +105,13 @@ class Entries:
             wait_us=request.wait_us if request else None,
             queued_us=queued_us,
         )
+
+    def log_reference(self, receipt: ReceiptRow) -> str:
+        """A transaction's reference in a replayed log, or "". The table ``log`` is unsigned, so it
+        counts only if the transaction has no reference, or just a number in place of one."""
+        if not all(name.startswith(_NUMBERED_ROW) for name in references_of(receipt)):
+            return ""
+        return self.source.log_references.get((receipt.height, receipt.position), "")
 
     def request(self, receipt: ReceiptRow) -> RequestRow | None:
         """The client's record of a transaction; None for a further copy in the chain."""

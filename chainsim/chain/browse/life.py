@@ -121,7 +121,7 @@ class Lives:
             )
             # The ledger knows a log's row by another id if its reference is no valid one.
             steps = (stage.receipt for stage in self._entries.outcomes.stages(receipt))
-            logged = [self._source.log_references.get((it.height, it.position)) for it in steps]
+            logged = map(self._entries.log_reference, steps)
             references = filter(None, (*logged, *references_of(receipt)))
             fields["references"] = tuple(dict.fromkeys(references))
             fields["cosigners"] = tuple(receipt.cosigners.split(",")) if receipt.cosigners else ()

@@ -42,7 +42,7 @@ class Statements:
             if any(skipped not in source.headers for skipped in range(height + 1, receipt.height)):
                 book.date = None  # a missing block may have opened another day
             height, place = receipt.height, (receipt.height, receipt.position)
-            book.add(receipt, postings.pop(place, ()), source.log_references.get(place, ""))
+            book.add(receipt, postings.pop(place, ()), self._entries.log_reference(receipt))
         return book
 
     @cached_property
