@@ -130,6 +130,7 @@ def _rate(step: Callable[[RequestRow], int | None], tables: Tables) -> Value:
     span_us = counted.within(rows[0].due_us, last_us)
     if span_us < MIN_VERB_GAP_US * len(rows) and any(row.plan and row.plan.verb for row in rows):
         return None
+    # Counting the intervals between requests gives a steady load exactly its own rate.
     steps = max(0, sum(at_us in counted for at_us in times_us) - 1)
     return Fraction(steps * HOUR_US, span_us) if span_us > 0 else None
 
