@@ -10,7 +10,7 @@ import msgspec
 from chainsim.chain import queries
 from chainsim.chain.browse.layout import Section
 from chainsim.chain.browse.programme import programme_of
-from chainsim.chain.browse.programme_screen import programme_screen
+from chainsim.chain.browse.programme_screen import custody_section, programme_screen
 from chainsim.chain.database import Database, Unreadable, opened
 from chainsim.chain.origin import read_origin
 from chainsim.chain.state import LedgerState, NoState, read_state
@@ -39,6 +39,8 @@ class LedgerMeasures(msgspec.Struct, frozen=True):
     """Total number of balances, including those that aren't listed."""
     programme: Sequence[Section] = ()
     """Empty without any series, or if the ledger's state is unknown."""
+    custody: Sequence[Section] = ()
+    """For a market without any series: the only part of the programme that it needs."""
 
 
 EMPTY = LedgerMeasures((), (), (), 0)
@@ -65,6 +67,9 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
             total, accounts = totals.get(asset, (0, set()))
             accounts.add(account)
             totals[asset] = total + minor, accounts
+    custody = []
+    if programme and not tokens and any(firm.customers for firm in programme.custody):
+        custody.append(custody_section(programme.custody, {}, None))
     return LedgerMeasures(
         receipts=tuple((type_ or "(not executed)", code, count) for type_, code, count in receipts),
         totals=tuple(
@@ -77,6 +82,7 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
         ),
         holdings=len(rows),
         programme=programme_screen(programme, None).sections if programme and tokens else (),
+        custody=custody,
     )
 
 

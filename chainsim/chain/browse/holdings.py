@@ -7,22 +7,32 @@ they are derived independently, and a note says if they differ.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from functools import cached_property
 from typing import Any, Final
 
 import msgspec
-from msgspec.structs import replace
+from msgspec.structs import astuple, replace
 
 from chainsim.chain import lookup
 from chainsim.chain.browse.entries import Entries
+from chainsim.chain.browse.programme import custody_in
 from chainsim.chain.browse.restrictions import Restrictions
 from chainsim.chain.browse.statements import Statements
-from chainsim.chain.browse.values import Account, Amount, Asset, Balances, Holding, Statement
+from chainsim.chain.browse.values import (
+    Account,
+    Amount,
+    Asset,
+    Balances,
+    CustomerHolding,
+    Holding,
+    Statement,
+)
 from nodes.ledger.instruments.presets import conventions
+from nodes.ledger.outcomes.custody import Custody, custodian_of
 from nodes.ledger.store import kinds
 from nodes.ledger.succession import opening_balances
-from nodes.ledger.values.records import Series
+from nodes.ledger.values.records import Series, by_partition
 
 _MISMATCH: Final = "The stored balances don't follow from the blocks; chainsim verify checks them."
 
@@ -71,6 +81,7 @@ class Holdings:
             notes += (
                 f'The "account {name}" belongs to {owners[name]}, not to the "party {name}".',
             )
+        custody = self._custody(name) if is_party else None
         return Account(
             (*notes, *self._restrictions.of(owner or name, accounts)),
             id=name,
@@ -79,7 +90,30 @@ class Holdings:
             statements=tuple(statements),
             transactions=tuple(sent),
             licence=self._licence(owner or name),
+            custody=custody,
+            customer_holdings=tuple(self._customer_holdings(name)) if custody else (),
         )
+
+    def _custody(self, id_: str) -> Custody[Amount] | None:
+        state = self._source.state
+        party = state.get(kinds.PARTY, id_) if state else None
+        if not (state and party) or party.role == "investor":  # This saves a scan of all balances.
+            return None
+        return next((firm for firm in custody_in(state) if firm.custodian == id_), None)
+
+    def _customer_holdings(self, firm: str) -> Iterator[CustomerHolding]:
+        state = self._source.state
+        assert state is not None
+        parties = {party.id: party for party in state.entries(kinds.PARTY).values()}
+        accounts = state.entries(kinds.ACCOUNT)
+        kept = []
+        for (_, id_, asset), balance in state.entries(kinds.BALANCE).items():
+            if custodian_of(accounts[kinds.ACCOUNT, id_], parties) == firm:
+                kept.append((id_, asset, balance))
+        for holding in self._holdings(by_partition(kept)):
+            order = state.get(kinds.FROZEN, "account", holding.account)
+            order = order or state.get(kinds.FROZEN, "party", holding.owner or "")
+            yield CustomerHolding(*astuple(holding), is_frozen=order is not None)
 
     def _licence(self, id_: str) -> str | None:
         """The state of an exchange's licence; None for other parties, or if it is unknown."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from decimal import Decimal
+from functools import partial
 
 import msgspec
 
@@ -11,6 +12,7 @@ from chainsim.chain.browse.values import Amount, Shown
 from chainsim.chain.state import LedgerState
 from chainsim.support.text.amounts import unit_of
 from nodes.ledger.conventions.currencies import USD, places_of
+from nodes.ledger.outcomes.custody import Custody, custody_of
 from nodes.ledger.store import kinds
 from nodes.ledger.values.records import UNKNOWN_COUNTRY, Series, Supply
 
@@ -54,6 +56,7 @@ class Programme(Shown, frozen=True, kw_only=True):
     cap_unused: Amount | None
     tokens: tuple[Token, ...]
     exchanges: tuple[Exchange, ...]
+    custody: tuple[Custody[Amount], ...]
 
 
 class _Sums:
@@ -87,7 +90,19 @@ def programme_of(state: LedgerState, notes: tuple[str, ...] = ()) -> Programme:
         cap_unused=unused,
         tokens=tuple(_token(state, series, sums[series.id]) for series in listed),
         exchanges=tuple(Exchange(firm.id, firm.name, firm.licence) for firm in firms),
+        custody=custody_in(state),
     )
+
+
+def custody_in(state: LedgerState) -> tuple[Custody[Amount], ...]:
+    """What the exchanges and banks keep for investors."""
+    parties = {party.id: party for party in state.entries(kinds.PARTY).values()}
+    accounts = state.entries(kinds.ACCOUNT)
+    balances = (
+        (accounts[kinds.ACCOUNT, account], asset, balance.total)
+        for (_, account, asset), balance in state.entries(kinds.BALANCE).items()
+    )
+    return custody_of(parties, balances, partial(_amount, state))
 
 
 def _sums(state: LedgerState) -> dict[str, _Sums]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 
 from chainsim.chain.browse.layout import Screen, Section, TableRow
@@ -11,10 +11,11 @@ from chainsim.chain.browse.values import Amount
 from chainsim.chain.browse.wording import cut, link
 from chainsim.support.text.prose import first_few
 from chainsim.support.text.quantities import plural
+from nodes.ledger.outcomes.custody import Custody
 
 
 def programme_screen(value: Programme, limit: int | None) -> Screen:
-    """The cap, the tokens and the exchanges, without the value's notes."""
+    """The cap, the tokens, the exchanges and custody, without the value's notes."""
     tokens, omitted = cut(value.tokens, limit)
     columns = ("token", ">outstanding", ">of cap", ">holders", ">abroad", "turnover")
     remarks = [(remark,) for remark in _remarks(value)]
@@ -26,8 +27,33 @@ def programme_screen(value: Programme, limit: int | None) -> Screen:
         Section("", remarks),
         Section("Exchanges", licences, ("exchange", "licence", "name"), further),
     ]
+    if any(firm.customers for firm in value.custody):
+        units = {token.id: token.unit for token in value.tokens}
+        sections.append(custody_section(value.custody, units, limit))
     title = f"Programme after block {value.height:,}: {plural(len(value.tokens), 'token')}"
     return Screen(title, [section for section in sections if section.rows])
+
+
+def custody_section(
+    custody: Sequence[Custody[Amount]], units: Mapping[str, str], limit: int | None
+) -> Section:
+    """A row for each custodian and asset, the stranded ones first. ``units`` are by series."""
+    rows: list[TableRow] = []
+    for firm in sorted(custody, key=lambda firm: not firm.is_stranded):
+        head: TableRow = firm.custodian, firm.licence or "-", f"{firm.customers:,}"
+        if not firm.holdings:
+            rows.append((*head, "none", ""))
+        for amount in firm.holdings:
+            asset = amount.asset
+            if asset in units:
+                asset = f"{units[asset]} of {asset}"
+            if firm.is_stranded:
+                asset += "; stranded"
+            rows.append((*head, f"{amount.major:,f}", asset))
+            head = "", "", ""  # The number of customers is the firm's, and not the asset's.
+    shown, omitted = cut(rows, limit)
+    columns = ("custodian", "licence", ">customers", ">holdings", "asset")
+    return Section("Kept for investors", shown, columns, omitted)
 
 
 def _cap(value: Programme) -> str:

@@ -61,7 +61,7 @@ class Chain:
         return self._drawn(self._one(asset, "asset", values.Asset))
 
     def programme(self) -> Programme:
-        """The use of the cap, each token's holders and turnover, and the exchanges' licences."""
+        """The use of the cap, each token's holders and turnover, licences and custody."""
         source = self._source
         with source.reading():
             if source.state is None:

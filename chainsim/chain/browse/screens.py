@@ -13,7 +13,7 @@ from chainsim.chain.browse.layout import Cell, Link, Screen, Section, TableRow
 from chainsim.chain.browse.life import WAITS
 from chainsim.chain.browse.overview import overview
 from chainsim.chain.browse.programme import Programme
-from chainsim.chain.browse.programme_screen import programme_screen
+from chainsim.chain.browse.programme_screen import custody_section, programme_screen
 from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.statement_screen import statement_sections
 from chainsim.chain.browse.wording import (
@@ -181,7 +181,16 @@ def _account(value: values.Account, source: Source, limit: int | None) -> Screen
         limit = max(1, limit // 2)
     sections = statement_sections(value.statements, source, limit)
     sections = sections or [Section("", [("It has never had a balance.",)])]
+    if value.custody:
+        totals = custody_section([value.custody], source.subjects.units.series, None)
+        sections = [totals, _customer_holdings(value, source, limit), *sections]
     return Screen(title, [*sections, entry_table("Sent", value.transactions, limit)])
+
+
+def _customer_holdings(value: values.Account, source: Source, limit: int | None) -> Section:
+    shown, omitted = cut(value.customer_holdings, limit)
+    rows = [_holding_row(each, source, is_frozen=each.is_frozen) for each in shown]
+    return Section("Customers' accounts", rows, ("account", ">balance", "asset"), omitted)
 
 
 def _asset(asset: values.Asset, source: Source, limit: int | None) -> Screen:
@@ -223,9 +232,23 @@ def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
             yield "coupon", f"{_percent(terms['coupon_e4'])} a year, in {schedule}"
         else:
             yield "coupon", "none"
-    yield "countries", ", ".join(terms["rules"]["countries"])
-    yield "holders need", ", ".join(terms["rules"]["topics"])
+    yield from _holder_rules(asset.id, terms["rules"], source)
     yield from _rates(terms.get("terms", {}))
+
+
+def _holder_rules(series: str, rules: dict[str, Any], source: Source) -> Iterator[tuple[str, Cell]]:
+    text = source.subjects.units.text
+    yield "countries", ", ".join(rules["countries"])
+    yield "holders need", ", ".join(rules["topics"])
+    if limit := rules["max_balance"]:
+        yield "holding limit", f"{text(limit, series)} for each holder"
+    if limit := rules["window_limit"]:
+        period = plural(rules["window_days"], "day")
+        yield "transfer limit", f"{text(limit, series)} for each holder in {period}"
+    if rules["approval"]:
+        yield "transfers need", "an approval each"
+    if limit := rules["supply_limit"]:
+        yield "supply limit", text(limit, series)
 
 
 def _maturity(asset: values.Asset, source: Source) -> str:
@@ -255,16 +278,17 @@ def _percent(rate_e4: int) -> str:
     return f"{Decimal(rate_e4).scaleb(-4).normalize():f} %"
 
 
+def _holding_row(holding: values.Holding, source: Source, *, is_frozen: bool = False) -> TableRow:
+    balance = holding.balance
+    limits = "all frozen" if is_frozen else restricted(holding.partitions)
+    text = "; ".join(filter(None, (unit(source, balance.asset), limits)))
+    asset = Link(text, f"asset {balance.asset}")
+    return _account_link(holding.account, source), f"{balance.major:,f}", asset
+
+
 def _balances(value: values.Balances, source: Source, limit: int | None) -> Screen:
     shown, omitted = cut(value.holdings, limit)
-    rows = []
-    for holding in shown:
-        balance = holding.balance
-        text = "; ".join(
-            filter(None, (unit(source, balance.asset), restricted(holding.partitions)))
-        )
-        asset = Link(text, f"asset {balance.asset}")
-        rows.append((_account_link(holding.account, source), f"{balance.major:,f}", asset))
+    rows = [_holding_row(holding, source) for holding in shown]
     moment = f"after block {value.height}" if value.height else "in the genesis"
     title = f"{plural(len(value.holdings), 'balance')} {moment}"
     return Screen(title, [Section("", rows, ("account", ">balance", "asset"), omitted)])

@@ -16,6 +16,7 @@ import msgspec
 
 from chainsim.chain.browse.layout import Screen, notebook_html, text_lines
 from chainsim.chain.browse.statement_values import Amount, Statement
+from nodes.ledger.outcomes.custody import Custody
 
 ROWS: Final = 20
 """The number of rows to which a screen cuts a long list."""
@@ -207,6 +208,13 @@ class Holding(msgspec.Struct, frozen=True):
     partitions: dict[str, Amount]
 
 
+class CustomerHolding(Holding, frozen=True):
+    """An investor's holding at a custodian."""
+
+    is_frozen: bool
+    """Whether an order freezes its whole account or its owner, which no partition shows."""
+
+
 class Account(Shown, frozen=True, kw_only=True):
     """The statements of an account, or of all accounts of a party."""
 
@@ -219,6 +227,10 @@ class Account(Shown, frozen=True, kw_only=True):
     """For a party, everything that it sent."""
     licence: str | None = None
     """The state of the owner's licence, if it is an exchange."""
+    custody: Custody[Amount] | None = None
+    """For an exchange, or a bank that keeps anything for investors: the totals."""
+    customer_holdings: tuple[CustomerHolding, ...] = ()
+    """The holdings that ``custody`` adds up."""
 
 
 class Asset(Shown, frozen=True, kw_only=True):

@@ -30,11 +30,11 @@ from chainsim.results.money.table import SettlementTable
 from chainsim.results.run_result import Receipts, RunResult
 from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.summary_parts.highlight_values import (
+    AssetTotal,
     Attack,
     AttackWaits,
     Completion,
     Divergence,
-    Frozen,
     Highlights,
     LicenceChange,
     Move,
@@ -47,6 +47,7 @@ from chainsim.results.validators.membership_votes import contested_votes
 from nodes.byzantine import is_users
 from nodes.hostile_clients import ATTACKS
 from nodes.ledger import transactions as tx
+from nodes.ledger.outcomes.custody import Custody, custody_of
 from nodes.ledger.values.codes import E_DEADLINE, E_DUP, E_NONCE, OK
 from nodes.ledger.values.receipts import NETTING
 from scenarios.faults.byzantine import ByzantineFault
@@ -79,10 +80,11 @@ def highlights_of(result: RunResult) -> Highlights:
     held = held_back(result.scenario, requests, table) if result.scenario else None
     fates = (order_fate(escape, steps, table) for escape in result.money.escapes or ())
     completion, omits_blocked = _completion(result)
+    licence_changes = _licence_changes(result)
     return Highlights(
         receipts=tuple(Tally(*key, count) for key, count in results.items()),
         licences=_licences(steps),
-        licence_changes=tuple(_licence_changes(result)) or UNSET,
+        licence_changes=tuple(licence_changes) or UNSET,
         frozen=_frozen(steps, table),
         abandoned=_abandoned(steps),
         moved=_moved(table),
@@ -106,6 +108,7 @@ def highlights_of(result: RunResult) -> Highlights:
         verb_business=verb_business(result) or UNSET,
         early_refusals=early_refusals(result) or UNSET,
         failed_issues=failed_issues(requests, Receipts(result.chain)) or UNSET,
+        custody=_custody(licence_changes, table) or UNSET,
     )
 
 
@@ -175,14 +178,16 @@ def _licences(steps: Sequence[RequestRow]) -> dict[str, tuple[str, ...]]:
     return {state: tuple(dict.fromkeys(ids)) for state, ids in firms.items()}
 
 
-def _frozen(steps: Sequence[RequestRow], table: SettlementTable) -> tuple[Frozen, ...]:
+def _frozen(steps: Sequence[RequestRow], table: SettlementTable) -> tuple[AssetTotal, ...]:
     sums = Counter[str]()
     for step in steps:
         if step.plan and step.succeeded and step.type == "FREEZE":
             order = body_of(step.plan)
             if isinstance(order, tx.FreezeOrder) and order.amount:
                 sums[order.amount.asset] += order.amount.amount
-    return tuple(Frozen(asset, table.units.get(asset, ""), total) for asset, total in sums.items())
+    return tuple(
+        AssetTotal(asset, table.units.get(asset, ""), total) for asset, total in sums.items()
+    )
 
 
 def _abandoned(steps: Sequence[RequestRow]) -> dict[str, int]:
@@ -230,6 +235,25 @@ def _licence_changes(result: RunResult) -> list[LicenceChange]:
             if row and row.batch and row.batch.executed_us is not None:
                 licences.add(row.batch.executed_us, receipt, body, row.plan)
     return licences.changes
+
+
+def _custody(
+    changes: Sequence[LicenceChange], table: SettlementTable
+) -> tuple[Custody[AssetTotal], ...]:
+    firms = {each.party for each in changes if each.state in ("SUSPENDED", "REVOKED", "LAPSED")}
+    if not firms:
+        return ()
+
+    def total(minor: int, asset: str) -> AssetTotal:
+        return AssetTotal(asset, table.units.get(asset, ""), minor)
+
+    balances = (
+        (table.accounts[account], asset, minor)
+        for (account, asset, _), minor in table.closing.items()
+        if account in table.accounts  # A broken ledger may post to an account that nobody opened.
+    )
+    custody = custody_of(table.parties, balances, total)
+    return tuple(firm for firm in custody if firm.custodian in firms)
 
 
 def _completion(result: RunResult) -> tuple[Completion, bool]:

@@ -45,7 +45,7 @@ from chainsim.support.text.amounts import tokens_of, unit_of
 from chainsim.support.text.moments import clock_of
 from consensus.lazy import lazy
 from consensus.types import Digest
-from nodes.ledger.values.records import Account, BalanceKey
+from nodes.ledger.values.records import Account, BalanceKey, Party
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario, is_cut
 from scenarios.workload import Submission
@@ -65,6 +65,7 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     sales_us: Mapping[str, int] = {}
     """When each auction or offer was planned to settle."""
     accounts: Mapping[str, Account] = {}
+    parties: Mapping[str, Party] = {}
     currencies: Sequence[str] = ()
     units: Mapping[str, str] = {}
     """For each series: the currency of its face value, or a commodity's unit."""
@@ -87,6 +88,8 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The draws of credit less the repayments, by (account, currency)."""
     opening: Mapping[BalanceKey, int] = {}
     """The balances of genesis."""
+    closing: Mapping[BalanceKey, int] = {}
+    """The balances after the latest block."""
     unconverted: Valued | None = None
     """The figures of money in ``sole_currency``, if that is not the home currency."""
 
@@ -244,6 +247,7 @@ class SettlementLog:
             end_us=max(requests.end_us, self._scenario.duration if is_idle else 0),
             sales_us=planned_sales(steps),
             accounts=books.accounts,
+            parties=books.parties,
             currencies=books.genesis.currencies,
             units={id_: unit_of(security.terms) for id_, security in books.securities.items()},
             decimals=dict(tokens_of(books.genesis)),
@@ -251,6 +255,7 @@ class SettlementLog:
             credit=self._credit_days(requests.end_us, is_idle),
             lent=dict(self.credit.lent),
             opening=self._opening,
+            closing=books.balances,
         )
 
     def _credit_days(self, now_us: int, is_idle: bool) -> Sequence[CreditDay]:

@@ -26,7 +26,7 @@ from chainsim.results.story.membership_votes import vote_clauses
 from chainsim.results.story.names import Names, party_names
 from chainsim.results.story.network import aftermath, defences
 from chainsim.results.story.parties import PartyTable, party_tables
-from chainsim.results.story.permissions import permissions
+from chainsim.results.story.permissions import permissions, stranded
 from chainsim.results.story.recovery import Recovery, interruptions, recovery_of
 from chainsim.results.story.setbacks import named_setbacks
 from chainsim.results.story.sites import (
@@ -148,13 +148,17 @@ def story_of(
         stopped_at = moment(summary, longest.from_us)
     escapes = (replace(each, order=names.in_order(each.order)) for each in money.escapes or ())
     highlights = summary.highlights or Highlights()
+    # What is stranded follows the revocation, which the paragraph on the faults may tell.
+    after_rulings, after_faults = list(stranded(summary, names)), []
+    if any(fault.kind == "revoke-licence" for fault in summary.effective_faults):
+        after_rulings, after_faults = [], after_rulings
     return Story(
         outcome=outcome,
         clock=summary.clock,
         alarms=tuple(alarms(summary, outcome, names)),
         is_cut_short=summary.is_cut_short,
         business=tuple(settled(summary, outcome)),
-        rulings=(*permissions(summary, names), *rulings(summary)),
+        rulings=(*permissions(summary, names), *rulings(summary), *after_rulings),
         reversals=tuple(reversals(summary)),
         faults=tuple(clause for _, clause in events),
         links=unreliable_links(scenario),
@@ -167,6 +171,7 @@ def story_of(
             delay(summary, outcome),
             *extended_sales(summary),
             *aftermath(summary, outcome, names),
+            *after_faults,
         ),
         has_faulty_leader=any(line.leader and line.behaviour for line in summary.effective_faults),
         has_planned_faults=bool(summary.faults),

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Iterator
 from itertools import groupby
 from typing import Final
 
+from chainsim.results.fork.wording import scope
 from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
@@ -16,8 +17,9 @@ from chainsim.results.summary_parts.highlight_values import (
     LicenceChange,
     Reconfiguration,
 )
-from chainsim.support.text.prose import listed
+from chainsim.support.text.prose import MAX_NAMED, first_few, listed
 from chainsim.support.text.quantities import plural
+from chainsim.support.text.scales import spoken
 from nodes.ledger.values.codes import OK
 from scenarios.client_ids import party_of
 
@@ -52,6 +54,22 @@ def permissions(summary: RunSummary, names: Names) -> list[str]:
     seats = list(membership(summary, names)) if are_seats_business(summary) else []
     events = [*_licences(summary, names, sorted(at_us for at_us, _ in seats)), *seats]
     return [clause for _, clause in sorted(events, key=lambda event: event[0])]
+
+
+def stranded(summary: RunSummary, names: Names) -> Iterator[str]:
+    """Yield clauses on what investors still have at the exchanges that lost their licences."""
+    firms = (summary.highlights or Highlights()).custody or ()
+    decimals = summary.money.details.decimals
+    end = f"at the end, {scope(summary.fork)}" if summary.fork else "at the end"
+    keeping = [firm for firm in firms if firm.is_stranded]
+    for firm in keeping[:MAX_NAMED]:
+        amounts = (spoken(each.amount, each.asset, each.unit, decimals) for each in firm.holdings)
+        who, where = plural(firm.customers, "customer"), names.party(firm.custodian)
+        yield f"{end}, {who} had {listed(first_few(amounts))} stranded at {where}"
+    if rest := keeping[MAX_NAMED:]:
+        yield f"holdings were also stranded at {names.of(firm.custodian for firm in rest)}"
+    if empty := [firm.custodian for firm in firms if not firm.is_stranded]:
+        yield f"{end}, no customer had anything stranded at {names.of(empty)}"
 
 
 def _licences(summary: RunSummary, names: Names, seats_us: list[int]) -> Iterator[tuple[int, str]]:

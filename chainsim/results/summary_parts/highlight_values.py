@@ -8,6 +8,7 @@ import msgspec
 
 from chainsim.results.money.summary.obligations import Kind
 from chainsim.results.summary_parts.work_values import Wait
+from nodes.ledger.outcomes.custody import Custody
 from nodes.ledger.values.codes import OK
 
 OrderFate = Literal["unsent", "lifted", "other"]
@@ -40,8 +41,8 @@ class VerbBusiness(msgspec.Struct, frozen=True):
     reference: str = ""
 
 
-class Frozen(msgspec.Struct, frozen=True):
-    """The total of the freezes that state an amount of one asset."""
+class AssetTotal(msgspec.Struct, frozen=True):
+    """An amount of one asset in minor units. ``unit`` is empty for a currency."""
 
     asset: str
     unit: str
@@ -183,7 +184,8 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """The results, by first occurrence, except attackers' and a verb's further refusals."""
     licences: dict[str, tuple[str, ...]] = {}
     """For each state of a licence, the firms that were put into it."""
-    frozen: tuple[Frozen, ...] = ()
+    frozen: tuple[AssetTotal, ...] = ()
+    """The totals of the freezes that state an amount."""
     abandoned: dict[str, int] = {}
     """The number of trades that were cancelled after a refusal, by the code of their first."""
     moved: dict[Kind, int] = {}
@@ -226,3 +228,6 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """Each asset and code with which settlements failed only before the first fault."""
     failed_issues: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The sales whose ``issue`` step has not succeeded. Unset if empty, and up to 0.13.0."""
+    custody: tuple[Custody[AssetTotal], ...] | msgspec.UnsetType = msgspec.UNSET
+    """The final custody, stranded or not, of each exchange whose licence the run suspended or
+    ended. Unset if there is none, and up to release 0.13.0."""

@@ -94,6 +94,15 @@ def _holders(folder):
     return owners, countries
 
 
+def _investors(run):
+    with block_source(run.folder) as source:
+        parties = list(source.origin.genesis.parties)
+    query = "SELECT body FROM transactions NATURAL JOIN receipts WHERE code = 'OK' AND type = ?"
+    for (text,) in execute(run.folder, query, "PARTY_REGISTER"):
+        parties.append(stored_transaction(text, "PARTY_REGISTER").body)
+    return {party.id for party in parties if party.role == "investor"}
+
+
 @pytest.mark.parametrize("seed", sized([3, 4], range(50)))
 def test_a_generated_market_with_faults_agrees_with_its_exported_tables(tmp_path, seed):
     halves = [["v0", "v1"], ["v2", "v3"]]
@@ -123,6 +132,23 @@ def test_a_generated_market_with_faults_agrees_with_its_exported_tables(tmp_path
         )
         paid = execute(run.folder, query, token.id)
         assert [(cash.asset, cash.minor) for cash in token.turnover] == paid
+
+    investors = _investors(run)
+    exported, kept = Counter(), Counter()
+    for row in balances:
+        if owners[row["account"]] in investors:
+            exported[row["asset"]] += int(row["amount"])
+    for firm in programme.custody:
+        kept.update({amount.asset: amount.minor for amount in firm.holdings})
+        listed = Counter()
+        for holding in run.chain.account(firm.custodian).customer_holdings:
+            listed[holding.balance.asset] += holding.balance.minor
+        assert listed == {amount.asset: amount.minor for amount in firm.holdings}
+    assert kept == +exported != {}
+    for firm in run.summary.highlights.custody or ():
+        shown = run.chain.account(firm.custodian).custody
+        assert [each.amount for each in firm.holdings] == [each.minor for each in shown.holdings]
+        assert (firm.customers, firm.is_stranded) == (shown.customers, shown.is_stranded)
 
     # These markets may end paused or without a rate, so ask the step that every issue takes.
     with block_source(run.folder) as source:
