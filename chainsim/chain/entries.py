@@ -11,6 +11,8 @@ import msgspec
 from chainsim.chain.database import Database, opened
 from chainsim.chain.origin import read_origin
 from chainsim.chain.queries import decoded_body, final_balances
+from chainsim.support.text.transactions import stored_transaction
+from nodes.ledger.outcomes.custody import is_move
 from scenarios.market.party_names import obscured_names
 
 
@@ -30,6 +32,8 @@ class ChainEntry(msgspec.Struct, frozen=True):
     minted: tuple[tuple[str, int], ...]
     postings: tuple[tuple[str, str, str, int], ...]
     """(account, asset, partition, change)"""
+    is_move: bool = False
+    """Whether it takes a holding to its owner's new custodian."""
 
 
 class Taxed(NamedTuple):
@@ -100,7 +104,8 @@ def _entries(database: Database) -> Iterator[ChainEntry]:
         "SELECT height, position, account, asset, partition, delta FROM postings ORDER BY rowid"
     ):
         postings.setdefault((height, position), []).append(tuple(posting))
-    day = ""
+    day, origin = "", read_origin(database)
+    owners = {account.id: account.owner for account in origin.genesis.accounts} if origin else {}
     # Trades expire before a block's transactions, but all system receipts are stored after them.
     rows = database.select(
         "SELECT r.height, r.position, r.sender, r.number, r.type, r.code, r.minted, t.body "
@@ -111,6 +116,9 @@ def _entries(database: Database) -> Iterator[ChainEntry]:
         body = decoded_body(content)
         if (type_name, code) == ("DAY_OPEN", "OK"):
             day = body["date"]
+        elif (type_name, code) == ("ACCOUNT_OPEN", "OK"):
+            owners[body["id"]] = body["owner"]
+        transaction = stored_transaction(content, type_name) if "target" in body else None
         yield ChainEntry(
             height=height,
             position=position,
@@ -122,4 +130,5 @@ def _entries(database: Database) -> Iterator[ChainEntry]:
             body=body,
             minted=tuple((asset, amount) for asset, amount in msgspec.json.decode(minted)),
             postings=tuple(postings.get((height, position), ())),
+            is_move=transaction is not None and is_move(transaction.body, owners.get),
         )

@@ -10,8 +10,9 @@ from itertools import product
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.parties import CUSTODIANS
+from nodes.ledger.outcomes.custody import MOVE_ORDER, move_hash
 from scenarios.verbs.names import Move, Names
-from scenarios.verbs.parts import Part, travel_hash
+from scenarios.verbs.parts import Part
 from scenarios.verbs.spec import Lane, Verb, VerbError
 
 
@@ -34,11 +35,11 @@ def move_parts(names: Names, verb: Verb, move: Move) -> list[Part]:
         # A repetition has this step too, since the ledger may have refused it the first time.
         opening = tx.AccountOpen(id=home, owner=investor)
         parts.append(Part(kept[home], opening, (investor,), lane=lane))
-        seal = travel_hash(f"{investor} moves to {home}")  # The travel rule covers a move too.
+        seal = move_hash(investor, home)  # The travel rule covers a move too.
         for source, asset in product(sources, assets):
             amount = tx.Money(asset, 1)
             own = tx.Transfer(source=source, target=home, amount=amount, travel_hash=seal)
-            order = tx.ForcedTransfer(source=source, target=home, amount=amount, order="move")
+            order = tx.ForcedTransfer(source=source, target=home, amount=amount, order=MOVE_ORDER)
             parts.append(Part(verb.by or investor, order if verb.by else own, cosigners, lane=lane))
     if not parts:
         expected = "an investor at another custodian, or a bank or exchange with customers"

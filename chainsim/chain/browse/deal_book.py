@@ -18,6 +18,7 @@ from nodes.block import Block
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.issuance.series import from_body
+from nodes.ledger.outcomes.custody import is_move
 from nodes.ledger.outcomes.deals import orderer, step_of
 from nodes.ledger.outcomes.settled_deals import SettledDeal, settled_deals
 from nodes.ledger.store import kinds
@@ -80,7 +81,10 @@ class DealBook:
         series = self.series.get(self.subjects.asset_of(receipt.body))
         # An auction notes the cost of each bid that it fills, in the order of their deals.
         bids = (name for name, cost in data.items() if name.startswith("bid.") and cost.isdigit())
-        deals = settled_deals(receipt.type, data, postings, series, self._cash_accounts)
+        moves = is_move(receipt.body, self.subjects.owners.get)
+        deals = settled_deals(
+            receipt.type, data, postings, series, self._cash_accounts, is_move=moves
+        )
         booked = []
         for number, deal in enumerate(deals):
             own = deal.orderer and self._references.get((*key, next(bids, deal.orderer)))

@@ -97,12 +97,9 @@ def programme_of(state: LedgerState, notes: tuple[str, ...] = ()) -> Programme:
 def custody_in(state: LedgerState) -> tuple[Custody[Amount], ...]:
     """What the exchanges and banks keep for investors."""
     parties = {party.id: party for party in state.entries(kinds.PARTY).values()}
-    accounts = state.entries(kinds.ACCOUNT)
-    balances = (
-        (accounts[kinds.ACCOUNT, account], asset, balance.total)
-        for (_, account, asset), balance in state.entries(kinds.BALANCE).items()
-    )
-    return custody_of(parties, balances, partial(_amount, state))
+    accounts = {account.id: account for account in state.entries(kinds.ACCOUNT).values()}
+    balances = ((key[1], key[2], held.total) for key, held in state.entries(kinds.BALANCE).items())
+    return custody_of(parties, accounts, balances, partial(_amount, state))
 
 
 def _sums(state: LedgerState) -> dict[str, _Sums]:

@@ -66,7 +66,8 @@ def journal(
 
 def _transaction(entry: ChainEntry, day: str, names: _Names) -> Iterator[str]:
     who = entry.sender or "the ledger"
-    yield f'{day} * "{_quoted(who)}" "{entry.type}"'
+    what = "move to another custodian" if entry.is_move else entry.type
+    yield f'{day} * "{_quoted(who)}" "{what}"'
     yield f"  height: {entry.height}"
     yield f"  position: {entry.position}"
     for account, asset, partition, delta in entry.postings:

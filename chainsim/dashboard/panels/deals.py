@@ -16,6 +16,7 @@ from chainsim.support.text.receipts import explained
 from chainsim.support.text.transactions import refusal_line, system_line, transaction_line
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import USD
+from nodes.ledger.outcomes.custody import is_move
 from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.outcomes.settled_deals import SettledDeal, settled_deals
 from nodes.ledger.values import details
@@ -49,8 +50,9 @@ def _lines(scene: Scene, receipt: Receipt, body: tx.Body | None, width: int) -> 
         yield span(f"✗ {system_line(receipt.type, data, subjects)}", "bad")
     else:
         series = register.series.get(subjects.asset_of(body))
+        moves = is_move(body, subjects.owners.get)
         for deal in settled_deals(
-            receipt.type, data, receipt.postings, series, register.cash_accounts
+            receipt.type, data, receipt.postings, series, register.cash_accounts, is_move=moves
         ):
             line = _purchase(scene, deal, width)
             yield span(line or deal_line(deal, receipt.client, subjects, scene.info.party))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import get_args
 
 from msgspec import UNSET
@@ -108,7 +108,8 @@ def highlights_of(result: RunResult) -> Highlights:
         verb_business=verb_business(result) or UNSET,
         early_refusals=early_refusals(result) or UNSET,
         failed_issues=failed_issues(requests, Receipts(result.chain)) or UNSET,
-        custody=_custody(licence_changes, table) or UNSET,
+        custody=tuple(_left_behind(licence_changes, table)) or UNSET,
+        taken_over=tuple(_taken_over(table)) or UNSET,
     )
 
 
@@ -237,23 +238,27 @@ def _licence_changes(result: RunResult) -> list[LicenceChange]:
     return licences.changes
 
 
-def _custody(
+def _left_behind(
     changes: Sequence[LicenceChange], table: SettlementTable
-) -> tuple[Custody[AssetTotal], ...]:
+) -> Iterator[Custody[AssetTotal]]:
     firms = {each.party for each in changes if each.state in ("SUSPENDED", "REVOKED", "LAPSED")}
-    if not firms:
-        return ()
+    if firms:
+        balances = ((account, asset, minor) for (account, asset, _), minor in table.closing.items())
+        yield from (firm for firm in _custody(balances, table) if firm.custodian in firms)
 
+
+def _taken_over(table: SettlementTable) -> Iterator[Custody[AssetTotal]]:
+    arrivals = ((leg.target, leg.asset, leg.amount) for leg in table.moves)
+    return (firm for firm in _custody(arrivals, table) if firm.holdings)
+
+
+def _custody(
+    amounts: Iterable[tuple[str, str, int]], table: SettlementTable
+) -> Sequence[Custody[AssetTotal]]:
     def total(minor: int, asset: str) -> AssetTotal:
         return AssetTotal(asset, table.units.get(asset, ""), minor)
 
-    balances = (
-        (table.accounts[account], asset, minor)
-        for (account, asset, _), minor in table.closing.items()
-        if account in table.accounts  # A broken ledger may post to an account that nobody opened.
-    )
-    custody = custody_of(table.parties, balances, total)
-    return tuple(firm for firm in custody if firm.custodian in firms)
+    return custody_of(table.parties, table.accounts, amounts, total)
 
 
 def _completion(result: RunResult) -> tuple[Completion, bool]:

@@ -19,7 +19,7 @@ from chainsim.results.money.credit import CreditMeter
 from chainsim.results.money.deadlines import Deadlines
 from chainsim.results.money.ending import Ending
 from chainsim.results.money.liquidity import LiquidityMeter, Peaks
-from chainsim.results.money.movement import Movement
+from chainsim.results.money.movement import Leg, Movement
 from chainsim.results.money.rows.attempts import Attempts, payouts_without_day, planned_sales
 from chainsim.results.money.rows.intentions import Intentions, refusal_of
 from chainsim.results.money.rows.planned import Trades, linked, missing_rows
@@ -86,6 +86,8 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     credit: Sequence[CreditDay] = ()
     lent: Mapping[tuple[str, str], int] = {}
     """The draws of credit less the repayments, by (account, currency)."""
+    moves: Sequence[Leg] = ()
+    """The transfers to their owners' new custodians, which are no settlements."""
     opening: Mapping[BalanceKey, int] = {}
     """The balances of genesis."""
     closing: Mapping[BalanceKey, int] = {}
@@ -148,13 +150,16 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         )
 
     def moved(self) -> dict[tuple[str, str], int]:
-        """The net amounts that the settled rows and credit moved, by (account, asset)."""
+        """The net amounts that the settled rows, credit and moves took to each (account, asset)."""
         net = defaultdict[tuple[str, str], int](int, self.lent)
         for row in self.rows:
             for account in row.amounts if row.settled_us is not None else ():
                 for source, target, asset, amount in row.legs(account):
                     net[source, asset] -= amount
                     net[target, asset] += amount
+        for source, target, asset, amount in self.moves:
+            net[source, asset] -= amount
+            net[target, asset] += amount
         return {key: amount for key, amount in net.items() if key[0]}
 
 
@@ -254,6 +259,7 @@ class SettlementLog:
             liquidity=dict(self.liquidity.peaks),
             credit=self._credit_days(requests.end_us, is_idle),
             lent=dict(self.credit.lent),
+            moves=self._requested.moves,
             opening=self._opening,
             closing=books.balances,
         )

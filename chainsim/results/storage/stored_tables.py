@@ -78,7 +78,7 @@ def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
 
 def _payment(plan: Submission | None) -> Row:
     """The receiving account, the amount and the asset of a planned payment."""
-    body = body_of(plan) if plan and plan.type in PAYMENTS else None
+    body = body_of(plan) if plan and plan.type in PAYMENTS and not plan.is_move else None
     if isinstance(money := getattr(body, "amount", None), Money):
         return getattr(body, "target", None), money.amount, money.asset
     return None, None, None

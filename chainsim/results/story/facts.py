@@ -26,7 +26,7 @@ from chainsim.results.story.membership_votes import vote_clauses
 from chainsim.results.story.names import Names, party_names
 from chainsim.results.story.network import aftermath, defences
 from chainsim.results.story.parties import PartyTable, party_tables
-from chainsim.results.story.permissions import permissions, stranded
+from chainsim.results.story.permissions import custody, permissions
 from chainsim.results.story.recovery import Recovery, interruptions, recovery_of
 from chainsim.results.story.setbacks import named_setbacks
 from chainsim.results.story.sites import (
@@ -148,8 +148,8 @@ def story_of(
         stopped_at = moment(summary, longest.from_us)
     escapes = (replace(each, order=names.in_order(each.order)) for each in money.escapes or ())
     highlights = summary.highlights or Highlights()
-    # What is stranded follows the revocation, which the paragraph on the faults may tell.
-    after_rulings, after_faults = list(stranded(summary, names)), []
+    # What moved or is stranded follows the revocation, which the paragraph on the faults may tell.
+    after_rulings, after_faults = list(custody(summary, names)), []
     if any(fault.kind == "revoke-licence" for fault in summary.effective_faults):
         after_rulings, after_faults = [], after_rulings
     return Story(

@@ -13,13 +13,15 @@ from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import (
+    AssetTotal,
     Highlights,
     LicenceChange,
     Reconfiguration,
 )
-from chainsim.support.text.prose import MAX_NAMED, first_few, listed
+from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.scales import spoken
+from nodes.ledger.outcomes.custody import Custody
 from nodes.ledger.values.codes import OK
 from scenarios.client_ids import party_of
 
@@ -56,20 +58,28 @@ def permissions(summary: RunSummary, names: Names) -> list[str]:
     return [clause for _, clause in sorted(events, key=lambda event: event[0])]
 
 
-def stranded(summary: RunSummary, names: Names) -> Iterator[str]:
-    """Yield clauses on what investors still have at the exchanges that lost their licences."""
-    firms = (summary.highlights or Highlights()).custody or ()
+def custody(summary: RunSummary, names: Names) -> Iterator[str]:
+    """Yield clauses on what investors moved, and on what lost licences have left stranded."""
+    highlights = summary.highlights or Highlights()
     decimals = summary.money.details.decimals
-    end = f"at the end, {scope(summary.fork)}" if summary.fork else "at the end"
-    keeping = [firm for firm in firms if firm.is_stranded]
-    for firm in keeping[:MAX_NAMED]:
+
+    def holdings(firm: Custody[AssetTotal]) -> str:
         amounts = (spoken(each.amount, each.asset, each.unit, decimals) for each in firm.holdings)
+        return listed(first_few(amounts))
+
+    branch = f" {scope(summary.fork)}" if summary.fork else ""
+    clauses = []
+    for firm in highlights.taken_over or ():
         who, where = plural(firm.customers, "customer"), names.party(firm.custodian)
-        yield f"{end}, {who} had {listed(first_few(amounts))} stranded at {where}"
-    if rest := keeping[MAX_NAMED:]:
-        yield f"holdings were also stranded at {names.of(firm.custodian for firm in rest)}"
-    if empty := [firm.custodian for firm in firms if not firm.is_stranded]:
-        yield f"{end}, no customer had anything stranded at {names.of(empty)}"
+        clauses.append(f"{who} moved to {where}{branch}, with {holdings(firm)}")
+    for firm in sorted(highlights.custody or (), key=lambda firm: not firm.is_stranded):
+        what = "nothing was"
+        if firm.is_stranded:
+            what = f"{plural(firm.customers, 'customer')} had {holdings(firm)}"
+        clauses.append(f"at the end{branch}, {what} stranded at {names.party(firm.custodian)}")
+    yield from clauses[:MAX_SENTENCES]
+    if clauses[MAX_SENTENCES:]:
+        yield "the programme's table of custody has the other firms"
 
 
 def _licences(summary: RunSummary, names: Names, seats_us: list[int]) -> Iterator[tuple[int, str]]:

@@ -231,3 +231,5 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     custody: tuple[Custody[AssetTotal], ...] | msgspec.UnsetType = msgspec.UNSET
     """The final custody, stranded or not, of each exchange whose licence the run suspended or
     ended. Unset if there is none, and up to release 0.13.0."""
+    taken_over: tuple[Custody[AssetTotal], ...] | msgspec.UnsetType = msgspec.UNSET
+    """By new custodian: what the verb ``move`` brought to it. Unset if that is nothing."""

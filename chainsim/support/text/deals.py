@@ -20,6 +20,7 @@ DEAL_LINES: Final[dict[SettledKind, str]] = {
     "coupon": "{taker} pays {giver} a coupon of {cash} on {asset}",
     "credit": "{taker} draws {quantity} of credit",
     "mint": "{sender} mints {quantity} for {taker}",
+    "move": "{sender} moves {quantity} from {giver} to {taker}",
     "other": "the ledger posts {quantity}",
     "payment": "{giver} pays {taker} {quantity} through the queue",
     "redemption": "{taker} redeems {quantity} from {giver} for {cash}",

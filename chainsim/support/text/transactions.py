@@ -21,6 +21,7 @@ from chainsim.support.text.quantities import plural
 from chainsim.support.text.subjects import DEFINING, Subjects
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import OUNCES
+from nodes.ledger.outcomes.custody import is_move
 from nodes.ledger.request_checks.references import shown_code
 from nodes.ledger.values import receipts
 from nodes.ledger.values.codes import OK
@@ -113,6 +114,8 @@ unset, and any other word is the noun of a count.
 """
 _DELIVERY: Final = "transfer {amount}[ from {source:foreign}] to {target:owner}"
 """The template of a TRANSFER of securities."""
+_MOVE: Final = "move {amount} from {source} to {target}"
+"""The template of a transfer to its owner's new custodian."""
 _LOTS: Final = "attest {bars:lot} of {series}"
 """The template of a VAULT_ATTEST of anything but ounces of metal."""
 
@@ -155,6 +158,8 @@ def transaction_line(
     template = LINES[tx.TYPES[type(body)]]
     if isinstance(body, tx.Transfer) and body.amount.asset in subjects.units.series:
         template = _DELIVERY
+    if is_move(body, subjects.owners.get):
+        template = _MOVE
     if isinstance(body, tx.VaultAttest) and subjects.units.series.get(body.series) != OUNCES:
         template = _LOTS
     verb, parts = _parsed(template)

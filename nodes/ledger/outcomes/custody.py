@@ -1,4 +1,4 @@
-"""Sums what each bank and exchange keeps for investors.
+"""Sums what each bank and exchange keeps for investors, and recognises moves between them.
 
 A holding counts at the custodian of its account, even if its owner has moved on. A firm's own
 accounts are no custody.
@@ -8,13 +8,17 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping
-from typing import Generic, TypeVar
+from hashlib import sha256
+from typing import Final, Generic, TypeVar
 
 import msgspec
 
+from nodes.ledger import transactions as tx
 from nodes.ledger.values.records import Account, Party
 
 A = TypeVar("A")
+MOVE_ORDER: Final = "move"
+"""The order that the forced transfers of a move cite."""
 
 
 class Custody(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
@@ -41,15 +45,17 @@ def custodian_of(account: Account, parties: Mapping[str, Party]) -> str:
 
 def custody_of(
     parties: Mapping[str, Party],
-    balances: Iterable[tuple[Account, str, int]],
+    accounts: Mapping[str, Account],
+    balances: Iterable[tuple[str, str, int]],
     amount: Callable[[int, str], A],
 ) -> tuple[Custody[A], ...]:
     """The custody of every exchange, and of each other firm that keeps anything, in order of id.
     ``balances`` are (account, asset, minor units), and ``amount`` takes minor units and asset."""
     customers: dict[str, set[str]] = defaultdict(set)
     totals: dict[str, Counter[str]] = defaultdict(Counter)
-    for account, asset, minor in balances:
-        if minor and (custodian := custodian_of(account, parties)):
+    for id_, asset, minor in balances:
+        account = accounts.get(id_)  # A broken ledger may post to an account that nobody opened.
+        if minor and account and (custodian := custodian_of(account, parties)):
             customers[custodian].add(account.owner)
             totals[custodian][asset] += minor
     licences = {id_: party.licence for id_, party in parties.items() if party.role == "vasp"}
@@ -63,3 +69,20 @@ def custody_of(
         )
         for id_ in sorted({*licences, *totals})
     )
+
+
+def move_hash(investor: str, target: str) -> bytes:
+    """The travel-rule hash of the transfers with which an investor moves to an account."""
+    return sha256(f"{investor} moves to {target}".encode(errors="surrogatepass")).digest()
+
+
+def is_move(body: tx.Body | None, owner_of: Callable[[str], str | None]) -> bool:
+    """Whether a transaction is a transfer of the verb ``move``. Any sender can imitate the mark,
+    so it counts only between accounts of one owner."""
+    if isinstance(body, tx.ForcedTransfer):
+        is_marked = body.order == MOVE_ORDER
+    elif isinstance(body, tx.Transfer) and body.travel_hash:
+        is_marked = body.travel_hash == move_hash(owner_of(body.source) or "", body.target)
+    else:
+        return False
+    return is_marked and owner_of(body.source) == owner_of(body.target) is not None

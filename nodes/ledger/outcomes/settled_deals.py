@@ -20,7 +20,7 @@ from nodes.ledger.values.records import Series
 
 SettledKind: TypeAlias = Literal[
     "transfer", "seizure", "mint", "burn", "credit", "repayment", "payment", "trade", "allotment",
-    "buy-back", "coupon", "redemption", "claim", "tax", "other",
+    "buy-back", "coupon", "redemption", "claim", "tax", "move", "other",
 ]  # fmt: skip
 
 
@@ -50,11 +50,15 @@ def settled_deals(
     postings: Sequence[Posting],
     series: Series | None = None,
     cash_accounts: Mapping[str, str] | None = None,
+    *,
+    is_move: bool = False,
 ) -> Iterator[SettledDeal]:
     """Yields the deals of a receipt. A coupon or a redemption needs its ``series``, and the cash
     account of each account that has one."""
     step = step_of(type_name)
     match step.kind:
+        case _ if is_move:
+            yield from _one_way("move", postings)
         case "netting":
             return
         case "payment" if step.effect == "settles":

@@ -41,6 +41,8 @@ class Item(NamedTuple):
     def is_routine(self) -> bool:
         """Whether the item is listed only if it waits."""
         step = self.step
+        if step and step.plan and step.plan.is_move and not step.code:
+            return True  # Most transfers of a move find nothing, and are never sent.
         return step is not None and step.type in ROUTINE and (step.succeeded or not step.code)
 
 

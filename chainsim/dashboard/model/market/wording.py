@@ -16,6 +16,7 @@ from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.refusals import REFUSALS
 from chainsim.support.text.scales import spoken
 from chainsim.support.text.transactions import transaction_line
+from nodes.ledger.transactions import ForcedTransfer, Transfer
 from nodes.ledger.values.codes import OK
 from scenarios.client_ids import party_of
 from scenarios.plan.order import body_of
@@ -88,6 +89,9 @@ def _step(market: Market, step: RequestRow) -> str:
     if step.plan is None:
         return f"{market.name(sender)} sends {step.type}"
     body, name = body_of(step.plan), market.name(sender)
+    if step.plan.is_move and isinstance(body, Transfer | ForcedTransfer):
+        # The plan has only a placeholder for the amount.
+        return f"move of {body.amount.asset} from {body.source} to {body.target}"
     return transaction_line(sender, body, market.subjects, is_accepted=step.succeeded, name=name)
 
 

@@ -18,7 +18,7 @@ from chainsim.checks.money.eligibility import valid_claims
 from chainsim.checks.results import body_in
 from chainsim.results.money.movement import Leg, Movement
 from chainsim.results.money.rows.deals import leg_of
-from chainsim.results.money.rows.requested import row_of
+from chainsim.results.money.rows.requested import changes_custodian, row_of
 from chainsim.results.money.summary.orders import ORDER_NOUNS, AuthorityOrder
 from consensus.messages import Request
 from consensus.types import Digest
@@ -73,6 +73,8 @@ class Blocking:
             self._note_refusal(receipt, request)
 
     def _note_order(self, receipt: Receipt, body: tx.Body | None) -> None:
+        if changes_custodian(self._books, body):  # It takes nothing from its owner.
+            return
         order = AuthorityOrder(receipt.type, receipt.client, getattr(body, "order", ""))
         target = getattr(body, "party", "")
         if isinstance(body, tx.ForcedTransfer):

@@ -37,6 +37,8 @@ def missing_rows(
 ) -> Iterator[Movement]:
     """Yield the rows of the payments and proposals among steps that have none on the ledger."""
     for step in steps:
+        if step.plan and step.plan.is_move:
+            continue
         body = body_of(step.plan) if step.plan and step.plan.type in REQUESTING else None
         if row := row_of(books, body, step.due_us):
             row = replace(linked(row, step), ending=refusal_of(step))

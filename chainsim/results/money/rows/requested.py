@@ -16,6 +16,7 @@ from chainsim.trace.records import Executed
 from consensus.messages import Request
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
+from nodes.ledger.outcomes.custody import is_move
 from nodes.ledger.request_checks.references import shown_code
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Receipt
@@ -35,6 +36,11 @@ def row_of(books: Books, body: tx.Body | None, at_us: int) -> Movement | None:
         return replace(deals.payment(body.id or "", body, body.deadline_us, at_us), is_owed=False)
     stated = _kind_and_leg(body)
     return stated and deals.immediate(books, *stated, at_us)
+
+
+def changes_custodian(books: Books, body: tx.Body | None) -> bool:
+    """Whether a transaction belongs to a ``move``, which changes no owner and so has no row."""
+    return is_move(body, lambda id_: books.accounts[id_].owner if id_ in books.accounts else None)
 
 
 def _kind_and_leg(body: tx.Body | None) -> tuple[Kind, Leg] | None:
@@ -62,12 +68,19 @@ class Requested:
         self.settled: Final[list[Movement]] = []
         self.refused: Final[dict[Digest, Movement]] = {}
         """The first refusal of each request. A copy of the request may still have succeeded."""
+        self.moves: Final[list[Leg]] = []
+        """The transfers to their owners' new custodians."""
 
     def on_receipt(self, record: Executed, receipt: Receipt, request: Request | None) -> None:
         types = IMMEDIATE if receipt.code == OK else REQUESTING
         if request is None or receipt.type not in types or receipt.code in ENVELOPE_CODES:
             return
-        if not (row := row_of(self._books, body_in(request), record.at_us)):
+        body = body_in(request)
+        if not (row := row_of(self._books, body, record.at_us)):
+            return
+        if changes_custodian(self._books, body):
+            if receipt.code == OK:
+                self.moves.extend(leg for account in row.amounts for leg in row.legs(account))
             return
         if receipt.code == OK:
             ending = Ending("settled", at_us=record.at_us)

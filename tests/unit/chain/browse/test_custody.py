@@ -60,7 +60,7 @@ def test_the_story_says_what_a_suspension_left_stranded(run):
 
 def test_a_reinstated_licence_leaves_nothing_stranded():
     run = chainsim.run(market(*STEPS, {"license": "fir"}, schema=6))
-    assert "At the end, no customer had anything stranded at fir." in told(run)
+    assert "At the end, nothing was stranded at fir." in told(run)
     assert "stranded" not in repr(run.chain.programme())
 
 

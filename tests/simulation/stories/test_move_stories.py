@@ -1,0 +1,77 @@
+"""Every output tells a move as a move, and counts it as no payment, seizure or turnover."""
+
+import pytest
+
+import chainsim
+from chainsim.chain.entries import read_chain
+from chainsim.chain.export.beancount import journal
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
+from nodes.ledger import transactions as tx
+from nodes.ledger.outcomes.custody import MOVE_ORDER, is_move, move_hash
+from tests.unit.chain.browse.market import market
+from tests.unit.chain.edits import execute
+
+BEFORE = (
+    {"onboard": "joy", "by": "fir"},
+    {"pay": "70 USD", "from": "ash", "to": "joy"},
+    {"pay": "300 USD NOTE", "from": "ash/cash", "to": "ivy"},
+    {"freeze": "joy"},
+    {"revoke": "fir"},
+)
+MOVES = {"own": {"expect_code": "E_FROZEN"}, "ordered": {"by": "reg"}}
+
+
+@pytest.fixture(scope="module", params=MOVES)
+def run(request, tmp_path_factory):
+    move = {"move": "fir", "to": "elm"} | MOVES[request.param]
+    late = {"pay": "5 USD", "from": "ivy/cash", "to": "ash", "expect_code": "any"}
+    return chainsim.run(market(*BEFORE, move, late, schema=6), out=tmp_path_factory.mktemp("move"))
+
+
+def told(run):
+    return " ".join(sentences_of(story_of(run.summary, run.scenario)))
+
+
+def test_the_story_says_what_moved_and_what_stayed(run):
+    assert run.ok
+    assert "1 customer moved to Elm Bank, with 300.00 USD of NOTE and 5.00 USD." in told(run)
+    assert "At the end, 1 customer had 70.00 USD stranded at fir." in told(run)
+    assert "seiz" not in told(run)
+    assert not run.summary.money.blocked  # No order has emptied the old account.
+
+
+def test_a_move_is_no_settlement_payment_or_turnover(run):
+    settlements = execute(run.folder, "SELECT kind, payer, payee FROM settlements")
+    assert settlements == [
+        ("transfer", "ash", "joy"),
+        ("transfer", "ash", "ivy"),
+        ("transfer", "ivy", "ash"),
+    ]
+    payees = execute(run.folder, "SELECT payee FROM requests WHERE payee IS NOT NULL")
+    assert payees == [("joy/cash",), ("ivy/cash",), ("ash/cash",)]
+    assert [token.turnover for token in run.chain.programme().tokens] == [(), ()]
+    assert "ivy" not in {need.party for need in run.summary.money.liquidity}
+
+
+def test_statements_and_the_journal_name_the_move(run):
+    deals = [deal for each in run.chain.account("ivy/elm").statements for deal in each.deals]
+    assert [(deal.kind, deal.change.major) for deal in deals] == [("move", 300), ("move", 5)]
+    line = run.chain.transaction(deals[1].transaction).line
+    assert line.endswith(" moves 5.00 USD from ivy/cash to ivy/elm")
+    text = journal(
+        read_chain(run.folder / "chain.sqlite"), "", run.scenario.calendar.start, ["USD"]
+    )
+    assert (text.count('"move to another custodian"'), text.count("TRANSFER")) == (2, 2)
+
+
+@pytest.mark.parametrize(
+    ("target", "expected"), [("ivy/elm", True), ("joy/cash", False), ("x", False)]
+)
+def test_the_mark_of_a_move_counts_only_between_accounts_of_one_owner(target, expected):
+    owner_of = {"ivy/cash": "ivy", "ivy/elm": "ivy", "joy/cash": "joy"}.get
+    leg = {"source": "ivy/cash", "target": target, "amount": tx.Money("USD", 1)}
+    assert is_move(tx.Transfer(**leg, travel_hash=move_hash("ivy", target)), owner_of) is expected
+    assert is_move(tx.ForcedTransfer(**leg, order=MOVE_ORDER), owner_of) is expected
+    assert not is_move(tx.Transfer(**leg), owner_of)
+    assert not is_move(tx.ForcedTransfer(**leg, order="writ"), owner_of)
