@@ -23,6 +23,6 @@ def rows() -> list[tuple[str, str]]:
                 assert power in shown[group], f"the page says that {group} can {label}"
             elif power in shown[group] and not any(set(each) < set(group) for each in able):
                 able.append(group)
-        who = "; ".join(" + ".join(group).replace("-", " ") for group in able)
+        who = ", or ".join(" with ".join(group).replace("-", " ") for group in able)
         table.append((label, who or "only two authorities"))
     return table
