@@ -149,7 +149,7 @@ class Party(_DeployedParty):
         return self._send(None, ())
 
     def balance(self, account: str | None = None) -> reading.Balance:
-        """The holdings of an account; by default, of the party's cash account. Raises
+        """The holdings of an account, or of a party's cash account; by default, of its own. Raises
         ``TimeoutError`` unless enough validators agree."""
         read = partial(reading.balance, account=self._account(account), timeout_us=self._timeout_us)
         return self._read(read)

@@ -411,7 +411,7 @@ def _show_balance(folder: Path, account: str, timeout_us: int, as_json: bool) ->
     if as_json:
         output.write_json({**msgspec.to_builtins(found), "exit_code": 0})
         return ExitCode.OK
-    output.write(f"{account} at height {found.height}:{'' if found.holdings else ' empty'}\n")
+    output.write(f"{found.account} at height {found.height}:{'' if found.holdings else ' empty'}\n")
     units = genesis_units(party.spec.genesis)
     for it in found.holdings:
         parts = {

@@ -20,9 +20,11 @@ from scenarios.places.cities import latency_cities
 from scenarios.plan.openings import hours_of, planned_timetable, real_weeks_of
 from scenarios.schema import Scenario, declared, ledger_nodes, light_observers
 from scenarios.syntax.conversion import entries, whole
+from scenarios.verbs.names import Names
 from scenarios.verbs.register import PlannedChange, withdrawal
 from scenarios.verbs.surroundings import Topology
 from scenarios.workload.base import Context, Workload
+from scenarios.workload.verbs import planner_after
 
 
 def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0) -> Context:
@@ -51,6 +53,12 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
         topology=_topology(scenario),
         fault_changes=tuple(fault_changes(scenario)),
     )
+
+
+def planned_names(scenario: Scenario, genesis: Genesis) -> Names:
+    """The parties and accounts of a genesis, and those that the scenario's workloads add."""
+    context = context_of(scenario, genesis, Keys(scenario.seed, "fast"))
+    return planner_after(context, len(context.workloads)).names
 
 
 def _prices(scenario: Scenario) -> dict[str, Decimal]:

@@ -2,25 +2,22 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Iterable
 from itertools import count
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from nodes.ledger.conventions.currencies import CURRENCIES, OUNCES, commodity_unit, places_of
+from nodes.ledger.conventions.currencies import CURRENCIES, commodity_unit
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.request_checks.access import row_for
 from nodes.ledger.transactions import Money, Transfer
 from nodes.ledger.values.records import MAX_AMOUNT, Account, Role, Series
 from scenarios.errors import did_you_mean, quoted
+from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.market.genesis_spec import plain_role
-from scenarios.units import Amount, UnitError, parse_amount, parse_face, parse_major, with_point
+from scenarios.units import UnitError
 from scenarios.verbs.spec import VerbError
-
-WEIGHT: Final = re.compile(r"([0-9]+)(\.[0-9]+)? oz (\S+)")
-"""Ounces of a metal. They count as plain notation, so that messages keep the unit."""
 
 
 class UnknownName(VerbError):
@@ -50,6 +47,8 @@ class Names:
         self._first_custodians: Final = {party.id: party.custodian for party in genesis.parties}
         self.currencies: Final = genesis.currencies
         self._accounts: Final = {account.id: account for account in genesis.accounts}
+        self.account_ids: Final = set(self._accounts)
+        """The ids of all accounts that exist or are planned, even if no verb can name them."""
         self._funded: Final = {(balance.account, balance.asset) for balance in genesis.balances}
         self._owned: Final[dict[str, list[str]]] = {party: [] for party in self.roles}
         for account in genesis.accounts:
@@ -60,6 +59,7 @@ class Names:
             id_: commodity_unit(series.metal, series.unit) or series.currency
             for id_, series in self.series.items()
         }
+        self._amounts: Final = TypedAmounts(self.currencies, self.tokens, self.units)
         self.joins_us: Final[dict[str, int]] = {}
         """For each party outside genesis, the planned time of its first registration."""
         self.keyless: Final[set[str]] = set()
@@ -97,6 +97,7 @@ class Names:
     def add_account(self, id_: str, owner: str, opened_by: str) -> None:
         """Learn of an account that is opened during the run. Only a party's first account goes by
         the party's name, so that a new one never diverts its payments."""
+        self.account_ids.add(id_)
         if owner not in self.roles:
             self._early_accounts.setdefault(owner, []).append((id_, opened_by))
             return
@@ -137,6 +138,7 @@ class Names:
             ids = (f"{party}/{move.to}" + (f"-{n}" if n > 1 else "") for n in count(1))
             home = next(id_ for id_ in ids if id_ not in kept)
             kept[home], current = move.to, {move.to}
+            self.account_ids.add(home)
             self._accounts.setdefault(home, Account(id=home, owner=party, custodian=move.to))
         return kept, home
 
@@ -154,7 +156,7 @@ class Names:
     def money(self, text: str, field: str) -> Money:
         """An amount in plain notation; ``scenarios.verbs.typed`` rewrites the others."""
         try:
-            amount = self._amount(text)
+            amount = self._amounts.amount(text)
         except UnitError as error:
             raise VerbError(field, f"{error}, got {quoted(text)}") from None
         if amount.asset not in self.currencies and amount.asset not in self.series:
@@ -163,22 +165,6 @@ class Names:
         if not 0 < amount.minor <= MAX_AMOUNT:
             raise VerbError(field, "expected an amount above zero, of at most 10^17 minor units")
         return Money(amount.asset, amount.minor)
-
-    def _amount(self, text: str) -> Amount:
-        if (weight := WEIGHT.fullmatch(text)) and self.units.get(weight[3]) == OUNCES:
-            text = f"{weight[1]}{weight[2] or '.0'} {weight[3]}"
-        if face := parse_face(text, self.tokens):
-            amount, currency = face
-            if self.units.get(amount.asset, currency) != currency:
-                raise UnitError(f"expected {amount.asset} in {self.units[amount.asset]}")
-            return amount
-        asset = text.split()[-1] if text.strip() else ""
-        if asset not in self.units:
-            return parse_amount(text, self.tokens)
-        if asset in CURRENCIES and not with_point(text):
-            raise UnitError(f"expected a decimal point, because {asset} is a series here")
-        places = {asset: places_of(self.units[asset], self.tokens)}
-        return parse_major(text, places) or parse_amount(text)
 
     def owner(self, name: str, field: str) -> str:
         """The party with this id, or the owner of the account with this id."""
@@ -217,6 +203,14 @@ class Names:
         if len(owned) > 1:
             raise VerbError(field, f'"{name}" has several accounts; name one, like "{owned[0]}"')
         return self._accounts[owned[0]]
+
+    def balance_account(self, name: str, asset: str, at_us: int) -> str:
+        """The id of the account that ``name`` means in a question about a balance at a time. Unlike
+        in a verb, an account's own id goes before a party's."""
+        if name in self.account_ids or name not in self.roles:
+            return name
+        self.at_us = at_us
+        return self.account(name, asset, "").id
 
     def usual_cash_account(self, name: str, currency: str, field: str) -> Account:
         """The named account if it starts with the currency, or else its owner's usual one."""

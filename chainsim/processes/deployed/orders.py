@@ -40,7 +40,6 @@ from scenarios.units import (
     as_loaded,
     parse_duration,
     parse_face,
-    parse_major,
     places_of,
     plain_words,
     show_amount,
@@ -154,20 +153,17 @@ def _plain_amount(genesis: Genesis, warnings: list[str], typed: str, tokens: Dec
     has_decimals = RuleSet(genesis.rules_version).currency_decimals
     if not is_plain and not has_decimals and LATER_CODES.intersection(text.split()):
         raise UnitError("expected whole minor units, because the chain began under rules version 1")
-    if face := parse_face(text, tokens):
+    face = parse_face(text, tokens)
+    if last in series and (face or not is_plain):  # such as "1.500 fine ounces of GOLD"
+        return show_amount(amounts.amount(text)) if face or with_point(text) else text
+    if face:
         amount, currency = face
-        if amount.asset not in series:
-            unknown = f"{amount.asset} is not in the genesis, so its currency can't be checked"
-            if len({places_of(it, tokens) for it in (currency, *genesis.currencies)}) > 1:
-                raise UnitError(f'{unknown}; if it is {currency}, write "{show_amount(amount)}"')
-            if {*genesis.currencies} != {currency}:
-                warnings.append(unknown)
-        elif series[amount.asset] != currency:
-            raise UnitError(f"{amount.asset} is in {series[amount.asset]}, not {currency}")
+        unknown = f"{amount.asset} is not in the genesis, so its currency can't be checked"
+        if len({places_of(it, tokens) for it in (currency, *genesis.currencies)}) > 1:
+            raise UnitError(f'{unknown}; if it is {currency}, write "{show_amount(amount)}"')
+        if {*genesis.currencies} != {currency}:
+            warnings.append(unknown)
         return show_amount(amount)
-    if not is_plain and last in series:  # such as "1.500 fine ounces of GOLD"
-        major = parse_major(text, {last: places_of(series[last], tokens)})
-        return show_amount(major) if major else text
     if (asset := with_point(text)) and asset not in CURRENCIES and asset not in tokens:
         raise UnitError(
             "expected a series in minor units, such as cents of face value or thousandths of a "

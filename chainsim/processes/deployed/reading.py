@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import datetime
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from typing import Literal, TypeVar
 
 import msgspec
@@ -18,6 +19,8 @@ from chainsim.support import event_loop
 from nodes.ledger.request_checks import references
 from nodes.ledger.transactions import decode
 from nodes.ledger.versions import RULES_V1
+from scenarios.verbs.names import Names
+from scenarios.verbs.spec import VerbError
 
 T = TypeVar("T")
 FoundBy = Literal["", "reference", "number"]
@@ -58,9 +61,15 @@ def once(
 
 
 async def balance(client: OperatorClient, account: str, timeout_us: int) -> Balance:
-    """Reads an account's balances. Raises ``Unusable`` if not allowed, and ``TimeoutError``."""
+    """Reads an account, or a party's cash account. Raises ``Unusable`` and ``TimeoutError``."""
     folder = client.folder
     answer = await _ask(client, "balance", account, timeout_us)
+    genesis = folder.spec.genesis
+    if answer.holdings is None and account in genesis.roles:
+        # Only now is it certain that no later account has the party's id.
+        with suppress(VerbError):  # The party has no usual account.
+            account = Names(genesis).balance_account(account, genesis.currency, 0)
+            answer = await _ask(client, "balance", account, timeout_us)
     if answer.holdings is None:
         raise Unusable(
             f"at height {answer.height} there is no account {account} that {folder.id} may read: "

@@ -22,6 +22,7 @@ from chainsim.results.transactions.requests import Requests
 from chainsim.results.transactions.roots import Roots
 from consensus.lazy import lazy
 from consensus.types import Committee
+from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.receipts import Receipt
 from scenarios.schema import Scenario, last_planned_us
 from scenarios.workload import Submission
@@ -54,6 +55,7 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     value_date: ValueDate = ValueDate()
     parties: Collection[str] = ()
     """The parties that the ledger has at the end."""
+    genesis: Genesis | None = None
     interrupted: bool = False
     money: Settlements = Settlements()
     """The figures of money in every asset; ``figures`` has those in the home currency."""

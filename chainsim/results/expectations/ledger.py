@@ -22,6 +22,7 @@ from nodes.ledger.values.codes import E_CALENDAR, OK
 from scenarios.errors import did_you_mean
 from scenarios.expect_spec import ExpectReceipts
 from scenarios.plan.censoring import ROUTINE
+from scenarios.plan.context import planned_names
 from scenarios.schema import Scenario
 from scenarios.units import parse_amount, show_amount
 from scenarios.workload import Submission
@@ -110,14 +111,19 @@ def balances(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     if not scenario.expect.balance:
         return
     units = scenario_units(scenario)
+    names = None
     for row in scenario.expect.balance:
-        wanted = parse_amount(row.amount)
-        held = facts.balance(row.account, wanted.asset, row.partition)
+        wanted, account = parse_amount(row.amount), row.account
+        if account in facts.parties and facts.genesis and facts.requests:
+            # Verbs that were typed during the run may have moved the party, so it is resolved now.
+            names = names or planned_names(scenario, facts.genesis)
+            account = names.balance_account(account, wanted.asset, facts.requests.end_us)
+        held = facts.balance(account, wanted.asset, row.partition)
         got = show_amount(msgspec.structs.replace(wanted, minor=held), units.decimals)
         where = "" if row.partition == "free" else f" ({row.partition})"
         text = show_amount(wanted, units.decimals)
         readable = Shown(*(units.text(it, wanted.asset) for it in (wanted.minor, held)))
-        name = f"balance {row.account}{where}"
+        name = f"balance {account}{where}"
         covered = f"the {row.partition} part, at height {facts.count('height'):,}"
         verdict = line(name, held == wanted.minor, text, got, covered, readable)
         yield facts.unless_early(verdict) if facts.ahead.difference(ROUTINE) else verdict

@@ -189,6 +189,7 @@ async def test_a_tokens_amounts_are_read_and_shown_with_its_decimals(
     assert (code, "amount = 1.625000 USDC" in text) == (0, True)
     assert "has 0.375000 USDC" in (await submit(party, "TRANSFER", "--body", body))[1]
     assert "0.375000 USDC free" in (await submit(party, "--balance", "dealer-a/cash"))[1]
+    assert "dealer-a/cash at height" in (await submit(party, "--balance", "dealer-a"))[1]
     request = str(tmp_path / "request.json")
     assert (
         "1.625000 USDC"
