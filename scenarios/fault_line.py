@@ -16,11 +16,15 @@ from nodes.byzantine import BEHAVIOURS
 from scenarios.errors import ScenarioError, ScenarioErrors, by_group, quoted, typing_hint
 from scenarios.faults import FAULTS, Fault, client
 from scenarios.notation import Notation, written
-from scenarios.plan.newcomers import newcomers, without_business
+from scenarios.plan.newcomers import without_business
+from scenarios.plan.node_names import KEYWORDS, SELECTING, NodeNames
+from scenarios.plan.selectors import with_owners_resolved
 from scenarios.schema import Scenario
-from scenarios.syntax.conversion import Converter
+from scenarios.syntax.conversion import Converter, Plain
+from scenarios.syntax.field_remedies import for_kind
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.typed_line import STRING, split_line
+from scenarios.validation.placement import occupied_cities
 from scenarios.validation.rules import problems
 
 EXAMPLES: Final = {
@@ -31,7 +35,7 @@ EXAMPLES: Final = {
     **dict.fromkeys(("slow", "slow-fsync"), "node=primary factor=20 for=10s"),
     **dict.fromkeys(("skew", "jump"), "node=exchange-a by=2s"),
     "partition": "groups=ministry,central-bank/exchange-a,exchange-b for=10s",
-    "link": "loss=10% latency=200ms for=10s",
+    "link": "node=exchange-a loss=10% latency=200ms for=10s",
     "clog": "from=ministry to=exchange-a for=10s",
     "flapping": "from=ministry down=1s up=2s for=10s",
     "mangle": "from=primary type=commit drop=true for=10s",
@@ -47,9 +51,6 @@ EXAMPLES: Final = {
 
 _SPACED: Final = re.compile(rf"({STRING})|\s*([=/]|,(?!\s+[\w.]+\s*=))\s*")
 """A string, or a separator within a field with its spaces. A comma before a field is none."""
-_SELECTING: Final = ("node", "nodes", "from", "to", "groups", "impersonates")
-_NAMING: Final = ("bridge", "receivers", "order", "isolated", "spared", "proposer", "by")
-_SYNONYMS: Final = {"leader": "primary", "all": "all:validators", "random": "random:1"}
 _KEYS: Final = {"behavior": "behaviour", "duration": "for", "nodes": "node"}
 
 
@@ -58,16 +59,21 @@ def read_fault_line(text: str, scenario: Scenario, now_us: int) -> Fault:
     left to ``changed_by_hand``. Raises ``ScenarioErrors``."""
     validators = [validator.id for validator in scenario.validators]
     table = fault_table(text, f"{now_us}us", validators)
-    table = with_ids(table, positions_of(scenario))
-    converter = Converter({Fault: FAULTS}, Notation(written(scenario), {}, ()).plain)
-    fault = converter.struct(Fault, table, table["kind"])
-    if converter.errors:
-        raise ScenarioErrors(text, converter.errors)
-    assert isinstance(fault, Fault)
+    fault = read_fault(table, scenario, Notation(written(scenario), {}, ()).plain)
     expect = replace(scenario.expect, safety="ignore")
     if errors := problems_alone(fault, replace(scenario, expect=expect)):
         raise ScenarioErrors(text, errors)
     return fault
+
+
+def read_fault(table: dict[str, Any], scenario: Scenario, plain: Plain) -> Fault:
+    """Read a raw table as the loader reads those of ``scenario``. Raises ``ScenarioErrors``."""
+    table = NodeNames.of(scenario, occupied_cities(scenario)).in_fault(table)
+    converter = Converter({Fault: FAULTS}, plain)
+    fault = converter.struct(Fault, table, table["kind"])
+    if converter.errors:
+        raise ScenarioErrors(table["kind"], converter.errors)
+    return with_owners_resolved(replace(scenario, faults=(fault,))).faults[0]
 
 
 def problems_alone(fault: Fault, scenario: Scenario) -> list[ScenarioError]:
@@ -85,7 +91,7 @@ def unknown_kind(kind: str, also_valid: Iterable[str] = ()) -> str:
     families: dict[str, list[str]] = {}
     for name, fault in FAULTS.items():
         families.setdefault(fault.__module__.rpartition(".")[2], []).append(name)
-    hint = typing_hint(kind, [*FAULTS, *also_valid]) or "."
+    hint = for_kind(kind, FAULTS) or typing_hint(kind, [*FAULTS, *also_valid]) or "."
     listed = "; ".join(by_group(families))
     return f"unknown kind of fault {quoted(kind)}{hint} The kinds by family are {listed}"
 
@@ -127,33 +133,11 @@ def fault_table(text: str, default_at: str, validators: list[str]) -> dict[str, 
     if kind == "partition":
         half = len(validators) // 2
         table.setdefault("groups", [validators[:half], validators[half:]])
-    if kind == "link" and "to" not in table:
+    if kind == "link" and "to" not in table and "node" not in table:
         table.setdefault("from", validators)
     if "when" not in table and kind != "stage":  # a stage follows the previous one
         table.setdefault("at", default_at)
     return table
-
-
-def positions(validators: list[str], taken: list[str]) -> dict[str, str]:
-    """The validators that ``v0``, ``v1`` and so on stand for, unless such a name is ``taken``."""
-    return {f"v{place}": id_ for place, id_ in enumerate(validators) if f"v{place}" not in taken}
-
-
-def positions_of(scenario: Scenario) -> dict[str, str]:
-    """The ``positions`` of a loaded scenario."""
-    taken = [node.id for node in (*scenario.validators, *scenario.observers)]
-    taken += (party.id for party in scenario.genesis.parties)
-    taken += newcomers(scenario).parties
-    return positions([node.id for node in scenario.validators], taken)
-
-
-def with_ids(value: Any, ids: dict[str, str], key: str = "") -> Any:
-    """A raw table, or the value of its ``key``, with ids in place of ``positions``."""
-    if isinstance(value, dict):
-        return {name: with_ids(item, ids, name) for name, item in value.items()}
-    if isinstance(value, list):
-        return [with_ids(item, ids, key) for item in value]
-    return ids.get(value, value) if key in _SELECTING + _NAMING else value
 
 
 def _fields(text: str, words: list[str], types: dict[str, Any]) -> dict[str, str]:
@@ -200,8 +184,8 @@ def _value(key: str, text: str, depth: int) -> Any:
         separators = "/|" if depth > 1 and not is_array else ", "
         items = split_line(text[1:-1] if is_array else text, separators)
         return [_value(key, item, depth - 1) for item in items]
-    if key in _SELECTING:  # a node with such an id needs quotes
-        return f"random:{text}" if text.isdigit() else _SYNONYMS.get(text, value)
+    if key in SELECTING:  # a node with such an id needs quotes
+        return f"random:{text}" if text.isdigit() else KEYWORDS.get(text, value)
     return value
 
 

@@ -50,6 +50,7 @@ from scenarios.notation import Notation, rewrite_early, written
 from scenarios.overridden import lost_city_warnings, override_warnings
 from scenarios.places.city_names import unify_cities
 from scenarios.plan import needed_days
+from scenarios.plan.node_names import resolve_nodes
 from scenarios.plan.selectors import with_owners_resolved
 from scenarios.plan.submissions import context_of
 from scenarios.programmes.expansion import Programmes
@@ -217,7 +218,7 @@ def _load(
     if not_text := setting.undecodable(document, settings):
         raise ScenarioErrors(source, [*errors, *not_text])
     short.complete_validators()
-    unify_cities(document)
+    resolve_nodes(document, cities=unify_cities(document))
     files = [it for it in read if isinstance(it, FileSummary)]
     imported = tuple(it.field for it in files)
     # Data files can add scripts that define series.

@@ -26,6 +26,7 @@ from consensus.types import max_byzantine, max_faulty, quorum_size
 from scenarios.errors import did_you_mean, join
 from scenarios.places.cities import city_matrix, matrix_names
 from scenarios.places.sites import standby_cities
+from scenarios.plan.node_names import NodeNames
 from scenarios.plan.owners import named_owners, owner_of
 from scenarios.reliability_spec import ADDED_PREFIX, OVERRIDES, Reliability
 from scenarios.schema import Scenario, Validator, declared, seats
@@ -149,6 +150,7 @@ def _changed(
 ) -> list[Validator]:
     """The validators after ``--add``, ``--remove`` and ``--move``. Raises ``Refused``."""
     members = {validator.id: validator for validator in seats(scenario)}
+    names = NodeNames.of(scenario)
     cities = [validator.city for validator in members.values()]
     cities += standby_cities(scenario)
     if scenario.reliability is not None:
@@ -170,12 +172,13 @@ def _changed(
         id_, _, city = text.partition(":")
         if not city:
             raise Refused(f'--move requires ID:CITY, like "sbp:lahore", got "{text}"')
-        moved = members[_known(id_, members)]
+        id_ = _known(names.selector(id_), members)
+        moved = members[id_]
         members[id_] = replace(moved, city=spelled(city))
         if moved.second_site and moved.second_site.city == spelled(city):
             raise Refused(f"{id_} has its standby in {moved.second_site.city}; name another city")
     for id_ in remove:
-        del members[_known(id_, members)]
+        del members[_known(names.selector(id_), members)]
     for number, text in enumerate(add, 1):
         role, _, city = text.partition(":")
         if not role or not city:

@@ -26,6 +26,7 @@ from chainsim.runs.replay import UNREADABLE, replay
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.text.foreign import harmless
 from chainsim.support.text.moments import parse_time
+from scenarios.plan.node_names import NodeNames
 from scenarios.units import UnitError
 
 LINES: Final = 56
@@ -52,6 +53,7 @@ def show_timeline(
     steps = timeline.steps
     # A timeline that is cut may have no step of some validators.
     lanes = sorted({step.lane for step in steps} - {""} | {it.id for it in scenario.validators})
+    nodes = tuple(map(NodeNames.of(scenario).selector, nodes))
     if unknown := set(nodes).difference(lanes):
         raise Refused(f'--node: unknown validator "{min(unknown)}"; choose from {", ".join(lanes)}')
     wanted = selection.Filter(nodes, index, since_us, until_us, everything)

@@ -46,6 +46,7 @@ from nodes.ledger.memo import ExecutionMemo, GuardedMemo, Memo
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ALTER, ByzantineFault
 from scenarios.faults.client import ClientFault
+from scenarios.faults.membership import LASTING
 from scenarios.market.genesis import has_assets
 from scenarios.plan.attackers import hostile_parties
 from scenarios.plan.clients import active_parties
@@ -163,7 +164,7 @@ class Simulation(Setup):
         """Whether the checks and the plan of this run stay valid with a further, future fault."""
         # In a large market, an idle party has a client from the start only if a fault names it.
         clients = active_parties(replace(self.scenario, faults=(fault,)), ())
-        if not all(map(self.starts_with_client, clients)):
+        if fault.kind in LASTING or not all(map(self.starts_with_client, clients)):
             return False
         if not (isinstance(fault, ByzantineFault) and self._follows_turns and fault.when is None):
             return not (fault.makes_hostile() or isinstance(fault, ClientFault))

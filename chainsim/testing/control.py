@@ -42,6 +42,7 @@ from scenarios.errors import did_you_mean
 from scenarios.faults import Fault
 from scenarios.faults.membership import VERB_OF, verb_table
 from scenarios.loader import resolved_toml
+from scenarios.plan.node_names import NodeNames
 from scenarios.schema import Scenario
 from scenarios.units import UnitError, parse_duration, show_duration
 from scenarios.verbs.spec import FIELDS, Verb
@@ -178,6 +179,8 @@ class Cluster(Readings):
 
     def _send_verb(self, verb: Verb) -> None:
         self._require_running()
+        if verb.expel:
+            verb = replace(verb, expel=self._id(verb.expel))
         senders = (verb.from_, verb.by, None if verb.pay else verb.to)
         self._check_not_attackers(set(filter(None, senders)))
         at_us = self._stepper.now_us + 1
@@ -211,7 +214,7 @@ class Cluster(Readings):
         """
         if kind in VERB_OF:
             with as_wrong_use():
-                table = verb_table(kind, fields)
+                table = verb_table(kind, NodeNames.of(self._recording.whole()).in_fault(fields))
                 if "admit" in table:  # Protocols are tested with a member that starts behind.
                     table["at_once"] = True
                 self._send_verb(read_table(Verb, table, kind))
@@ -337,7 +340,7 @@ class Cluster(Readings):
             if event not in events:
                 raise WrongUse(f'unknown event "{event}"{did_you_mean(event, events)}')
             if node is not None:
-                self._host(node)
+                node = self._host(node).id
             watch = Watch(event, node, view, sequence, count)
         else:
             _require_function(event)

@@ -12,19 +12,18 @@ from typing import Annotated, ClassVar, Final, Literal
 import msgspec
 
 from consensus.declaration import LEADER_ELECTED, Declaration
-from scenarios.faults.primitives import EVERYBODY, Primitive
+from scenarios.faults.primitives import BOTH_WAYS, EVERYBODY, Primitive
 from scenarios.units import Duration, Time
 
 Selector = Annotated[
     str,
     msgspec.Meta(
-        pattern="^([a-z0-9]+([.-][a-z0-9]+)*|random:(f|[1-9][0-9]*)|role:[a-z-]+|"
-        "(city|owner):.+|all:validators)$",
+        pattern="^([^:]+|random:(f|[1-9][0-9]*)|role:[a-z-]+|(city|owner):.+|all:validators)$",
         max_length=80,
         description="an id, primary, random:f, random:1, role:exchange, city:karachi or owner:NAME",
     ),
 ]
-"""Picks nodes at the moment when the fault begins: a node's id; ``primary``, of the highest
+"""Picks nodes at the moment when the fault begins: a node's id or name; ``primary``, of the highest
 active view; ``random:f`` or ``random:N`` validators; all of a role; all of a city; the
 validators and clients of an owner; ``all:validators``."""
 
@@ -257,31 +256,38 @@ fields share a union of constrained strings."""
 
 
 class LineFault(Fault, frozen=True, kw_only=True):
-    """Base class of faults on the directed links ``from`` some nodes ``to`` others."""
+    """Base class of faults on the directed links ``from`` some nodes ``to`` others, or on all links
+    of a ``node``."""
 
     from_: Ends = ()
     """The affected senders (for relayed messages, the relay). Left out: all other nodes."""
     to: Ends = ()
     """The affected receivers. Left out: all other nodes."""
+    node: Ends | None = None
+    """The nodes whose links are affected in both directions, instead of ``from`` and ``to``."""
 
     def __post_init__(self) -> None:
         super().__post_init__()
-        if not self.from_ and not self.to and not self._may_be_everywhere():
-            raise ValueError("expected the field `from`, the field `to`, or both")
+        if self.node and (self.from_ or self.to):
+            raise ValueError(
+                "the field `node` means both directions; remove it, or `from` and `to`"
+            )
+        if not self.selectors() and not self._may_be_everywhere():
+            raise ValueError("expected the field `node`, or `from`, `to` or both")
 
     def _may_be_everywhere(self) -> bool:
         return False
 
     def selectors(self) -> tuple[str, ...]:
-        return (*several(self.from_), *several(self.to))
+        return several(self.node or (*several(self.from_), *several(self.to)))
 
     def sources(self) -> tuple[str, ...]:
         """The selectors of the affected senders; all nodes if ``from`` is left out."""
-        return several(self.from_) or (EVERYBODY,)
+        return several(self.node or self.from_) or (EVERYBODY,)
 
     def targets(self) -> tuple[str, ...]:
         """The selectors of the affected receivers; all nodes if ``to`` is left out."""
-        return several(self.to) or (EVERYBODY,)
+        return BOTH_WAYS if self.node else several(self.to) or (EVERYBODY,)
 
 
 def several(ends: Ends) -> tuple[str, ...]:

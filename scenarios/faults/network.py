@@ -75,8 +75,8 @@ class Isolate(NodeFault, frozen=True, kw_only=True, tag="isolate"):
 
 
 class Link(LineFault, frozen=True, kw_only=True, tag="link"):
-    """Degraded links between nodes. Only the direction ``from`` some nodes ``to`` others is
-    affected."""
+    """Degraded links between nodes. It affects all links of a ``node``, or only the direction
+    ``from`` some nodes ``to`` others."""
 
     PHRASE = "some connections were bad"
     STEADY = True
@@ -97,8 +97,6 @@ class Link(LineFault, frozen=True, kw_only=True, tag="link"):
     """The probability that one field is corrupted in transit, invalidating the signature."""
 
     def check(self) -> None:
-        if not self.from_ and not self.to:
-            raise ValueError("expected the field `from`, the field `to`, or both")
         if all(getattr(self, name) is None for name in _CHANGES):
             raise ValueError(f"expected at least one of the fields {', '.join(_CHANGES)}")
 
@@ -155,13 +153,15 @@ class Flapping(LineFault, frozen=True, kw_only=True, tag="flapping"):
     def check(self) -> None:
         if not self.down or not self.up:
             raise ValueError("the fields `down` and `up` must be above zero")
+        if self.node and self.one_way:
+            raise ValueError("the field `one_way` needs `from` or `to` instead of `node`")
 
     def primitives(self) -> tuple[Primitive, ...]:
         there = Flap(
             sources=self.sources(), targets=self.targets(), down_us=self.down, up_us=self.up
         )
         back = replace(there, sources=there.targets, targets=there.sources)
-        return (there,) if self.one_way else (there, back)
+        return (there,) if self.one_way or self.node else (there, back)
 
 
 class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):

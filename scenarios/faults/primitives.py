@@ -14,6 +14,8 @@ import msgspec
 EVERYBODY = "*"
 """The selector for all nodes. A node has no link to itself."""
 _COUNTS_ALL = "it counts the messages of all links, and no process sees them all"
+BOTH_WAYS: tuple[str, ...] = ()
+"""The ``targets`` of an action on all links of its ``sources``, in both directions."""
 
 
 class Primitive(msgspec.Struct, frozen=True, kw_only=True):

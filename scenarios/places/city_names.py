@@ -9,7 +9,7 @@ from scenarios.market.raw_genesis import Raw, RawGenesis, tables
 from scenarios.meanings import Meanings
 from scenarios.places.cities import city_matrix, matrix_names
 from scenarios.schema import Network
-from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key, spell_cities, spell_selectors
+from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key, spell_cities
 
 
 def shipped_cities(document: Raw) -> tuple[str, ...]:
@@ -23,11 +23,11 @@ def spellings(document: Raw) -> dict[str, str]:
     return {city_key(holder[key]): holder[key] for holder, key in reversed([*_places(document)])}
 
 
-def unify_cities(document: Raw) -> None:
-    """Respell the cities, in place. Before schema 4, those of nodes and parties stay as written."""
+def unify_cities(document: Raw) -> list[str]:
+    """Respell the cities in place, and return the spellings for selectors. Before schema 4, those
+    of nodes and parties stay as written."""
     if not Meanings.of(document).stated_cities:
-        spell_cities(document)
-        return
+        return spell_cities(document)
     # Defaults and shipped files can't be respelled, so their spelling wins.
     fixed = (
         str(DEFAULT_NODE_CITY),
@@ -37,12 +37,12 @@ def unify_cities(document: Raw) -> None:
     spelled = spellings(document) | {city_key(city): city for city in fixed}
     for holder, key in _places(document):
         holder[key] = spelled[city_key(holder[key])]
-    spell_selectors(document.get("faults"), list(spelled.values()))
     times = _table(document, "reliability", "cities")
     for name in list(times):
         city = spelled.get(city_key(name), name)
         if city not in times:
             times[city] = times.pop(name)
+    return list(spelled.values())
 
 
 def _places(document: Raw) -> Iterator[tuple[Any, str | int]]:

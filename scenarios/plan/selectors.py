@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from scenarios.client_ids import client_id
 from scenarios.faults import Fault, NodeFault
+from scenarios.faults.base import LineFault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.process import Diverge
 from scenarios.plan.attackers import client_parties
@@ -41,11 +42,13 @@ def with_owners_resolved(scenario: Scenario) -> Scenario:
     unknown owner stays, for validation to report."""
 
     def resolved(fault: Fault) -> Fault:
-        if not isinstance(fault, NodeFault):
+        if not isinstance(fault, NodeFault) and not (isinstance(fault, LineFault) and fault.node):
             return fault
         nodes = [node for name in fault.selectors() for node in _hit(scenario, fault, name)]
         if nodes == list(fault.selectors()):
             return fault
+        if isinstance(fault, LineFault):
+            return replace(fault, node=tuple(dict.fromkeys(nodes)))
         return replace(fault, node=None, nodes=tuple(dict.fromkeys(nodes)))
 
     return replace(scenario, faults=tuple(map(resolved, scenario.faults)))

@@ -102,7 +102,7 @@ class Converter:
         if kind is None:
             return self.reject(join(path, "kind"), f"missing; one of {', '.join(sorted(family))}")
         if not isinstance(kind, str) or kind not in family:
-            hint = did_you_mean(str(kind), family)
+            hint = remedies.for_kind(str(kind), family) or did_you_mean(str(kind), family)
             known = "" if hint.startswith("; known") else f" (known: {', '.join(sorted(family))})"
             return self.reject(join(path, "kind"), f"unknown kind {quoted(kind)}{hint}{known}")
         return self._fields(family[kind], value, path, skip="kind")

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Mapping
 from decimal import Decimal
-from typing import Any, get_args
+from typing import Any, Final, get_args
 
 from msgspec import inspect
 
@@ -18,6 +18,16 @@ from scenarios.table import REGULATORS, means_regulator
 
 Homes = Mapping[str, list[str]]
 """Field name -> the paths of the tables that have such a field; "" is the top level."""
+_SYNONYMS: Final = {
+    "crash": ("kill", "stop", "outage", "down", "amnesia"),
+    "restart": ("reboot",),
+    "partition": ("split",),
+    "isolate": ("disconnect", "offline"),
+    "link": ("lag", "delay", "jitter", "packet-loss", "network"),
+    "log": ("csv", "xlsx", "excel", "file"),
+    "transfers": ("payments",),
+}
+"""Other words for some kinds of faults and workloads."""
 
 
 def homes_of(root: inspect.StructType) -> Homes:
@@ -44,6 +54,17 @@ def for_unknown_key(key: str, value: Any, known: Collection[str], homes: Homes) 
     if isinstance(value, dict) and len(value.keys() & known) > 1:
         return "; remove this header, and write its keys one level up"
     return hint
+
+
+def for_kind(word: str, family: Mapping[str, type]) -> str:
+    """Name the kind in ``family`` of which ``word`` is a synonym, or the few with such a field."""
+    word = word.lower()
+    kinds = [kind for kind in family if word in _SYNONYMS.get(kind, ())]
+    if not kinds:
+        for kind, table in family.items():
+            if word in getattr(table, "__struct_encode_fields__", ()):
+                kinds.append(kind)
+    return f"; did you mean {' or '.join(map(quoted, kinds))}?" if 1 <= len(kinds) <= 3 else ""
 
 
 def for_array(item: inspect.Type, value: Any, path: str) -> str:

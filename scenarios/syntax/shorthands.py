@@ -58,9 +58,9 @@ def city_key(name: str) -> str:
     return re.sub(r"[\s_-]+", " ", name.casefold())
 
 
-def spell_cities(document: dict[str, Any]) -> None:
-    """Respell the cities of a custom latency matrix, and of the faults' selectors, to match those
-    of nodes and parties."""
+def spell_cities(document: dict[str, Any]) -> list[str]:
+    """Respell the cities of a custom latency matrix to match those of nodes and parties, and
+    return those of the nodes."""
     placed = (("validators",), ("observers",), ("genesis", "parties"))
     cities: list[Any] = [str(DEFAULT_NODE_CITY)]
     cities += [one.get("city") for path in placed for one in items_at(document, dict, *path)]
@@ -73,19 +73,7 @@ def spell_cities(document: dict[str, Any]) -> None:
             if isinstance(pair.get(end), str):
                 pair[end] = spelled.get(city_key(pair[end]), pair[end])
     nodes = [one.get("city") for path in placed[:2] for one in items_at(document, dict, *path)]
-    spell_selectors(document.get("faults"), [it for it in nodes if isinstance(it, str)])
-
-
-def spell_selectors(value: Any, cities: list[str]) -> None:
-    """Respell each ``city:NAME`` in nested tables and arrays as in ``cities``."""
-    if not isinstance(value, dict | list):
-        return
-    for key, item in list(value.items() if isinstance(value, dict) else enumerate(value)):
-        if not isinstance(item, str):
-            spell_selectors(item, cities)
-        elif item.startswith("city:") and (name := item.removeprefix("city:")) not in cities:
-            like = (it for it in (*cities, DEFAULT_NODE_CITY) if city_key(it) == city_key(name))
-            value[key] = f"city:{next(like, name)}"
+    return [city for city in nodes if isinstance(city, str)]
 
 
 def items_at(value: Any, kind: type, *path: str) -> list[Any]:

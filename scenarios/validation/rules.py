@@ -18,7 +18,6 @@ from consensus.protocol import is_withheld
 from consensus.types import Bound, max_faulty
 from nodes.ledger.genesis import Genesis
 from scenarios.calendar.opening_hours import OpeningHours
-from scenarios.client_ids import client_id
 from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unknown
 from scenarios.faults import Fault
 from scenarios.faults.membership import ProactiveRecovery
@@ -34,10 +33,11 @@ from scenarios.places.cities import (
     own_matrix,
 )
 from scenarios.places.sites import standby_cities, stated_standbys
-from scenarios.plan.attackers import busy_problems, client_parties, client_problems
+from scenarios.plan.attackers import busy_problems, client_problems
 from scenarios.plan.clients import fault_selectors
 from scenarios.plan.membership import council_secretary
 from scenarios.plan.newcomers import all_ledger_nodes, newcomers
+from scenarios.plan.node_names import NodeNames
 from scenarios.plan.owners import ALL_VALIDATORS, OWNER, owners
 from scenarios.plan.selectors import group_selectors
 from scenarios.plan.submissions import context_of, revocation_problems, submissions
@@ -335,12 +335,14 @@ def _times(scenario: Scenario) -> Iterator[ScenarioError]:
                 )
 
 
-def _selector_problem(selector: str, scenario: Scenario, names: list[str]) -> str:
+def _selector_problem(selector: str, scenario: Scenario, names: NodeNames) -> str:
     """An error message if a selector cannot be satisfied, otherwise ""."""
     validators = seats(scenario)
     kind, _, rest = selector.partition(":")
-    if selector == "primary" or selector in names:
+    if selector == "primary" or selector in names.ids:
         return ""
+    if ids := names.called(selector):
+        return f"{quoted(selector)} is the name of {' and '.join(ids)}; give one id"
     if kind == "city" and rest in standby_cities(scenario):
         return ""
     if any(selector in group_selectors(node) for node in newcomers(scenario).nodes.values()):
@@ -365,10 +367,13 @@ def _selector_problem(selector: str, scenario: Scenario, names: list[str]) -> st
         for kind in ("role", "city")
         for it in validators
     }
-    hint = nearest(selector, [*known, *groups]) or nearest(selector, names)
+    hint = nearest(selector, [*known, *groups]) or nearest(selector, names.ids)
     for name, group in groups.items():
         hint = hint if name in known else hint.replace(f'"{name}"', f'"{group}"')
-    hint = hint or did_you_mean(selector, names if what == "node" else known)
+    hint = hint or nearest(selector, dict(names.named).values())
+    hint = hint or did_you_mean(selector, names.ids if what == "node" else known)
+    if "," in selector or selector.isdecimal():  # as in a typed fault
+        hint = '; for several, write nodes = ["a", "b"] or node = "random:2"'
     return f'unknown {what} "{selector}"{hint}'
 
 
@@ -382,10 +387,7 @@ def _random_problem(count: str, n: int, fault_model: Bound) -> str:
 
 
 def _fault_nodes(scenario: Scenario) -> Iterator[ScenarioError]:
-    nodes = (*ledger_nodes(scenario), *light_observers(scenario))
-    names = [*(node.id for node in nodes), *client_parties(scenario)]
-    late = newcomers(scenario)
-    names += (*late.parties, *late.nodes, *(client_id(id_, late.nodes) for id_ in late.nodes))
+    names = NodeNames.of(scenario)
     for path, selector in fault_selectors(scenario):
         if not selector.startswith((OWNER, ALL_VALIDATORS)):
             if problem := _selector_problem(selector, scenario, names):

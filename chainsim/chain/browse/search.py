@@ -123,12 +123,12 @@ class Search:
             "transaction": (self._numbered, self._reference, self._hash, self._list),
             "reference": (self._reference, self._numbered, self._hash, self._list),
             "account": (self._account,),
-            "party": (self._named_party, self._account),
+            "party": (self._named_party, self._account, self._validator),
             "asset": (self._asset,),
             "list": (self._list, self._account),
         }
         finders[""] = (self._height, self._account, self._asset, self._numbered, self._block_word)
-        finders[""] += (self._list, self._reference, self._hash)
+        finders[""] += (self._list, self._reference, self._hash, self._validator)
         for finder in finders[kind]:
             if (found := finder(name)) is not None:
                 return found
@@ -162,6 +162,16 @@ class Search:
         if len(ids) == 1:
             return self._holdings.account(ids[0], is_party=ids[0] in self._source.parties)
         return self._matches(name, (Match(id_, self._source.parties.get(id_, "")) for id_ in ids))
+
+    def _validator(self, name: str) -> Found | None:
+        from scenarios.plan.node_names import NodeNames
+
+        names = NodeNames([seat.id for seat in self._source.genesis.validators])
+        selector = names.selector(name.lower())
+        if selector.startswith(("primary", "all:", "role:", "city:", "owner:")):
+            known = ", ".join(capped(names.ids, MAX_LISTED))
+            raise NotFound(one_line(f'"{name}" selects nodes during a run; name one of {known}'))
+        return self._named_party(selector)
 
     def _asset(self, name: str) -> Found | None:
         aliases: dict[str, list[str]] = {}

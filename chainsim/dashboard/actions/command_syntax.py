@@ -9,9 +9,10 @@ from chainsim.support.exit_codes import Refused
 from nodes.byzantine import BEHAVIOURS
 from scenarios.errors import by_group, quoted, typing_hint
 from scenarios.faults import FAULTS
-from scenarios.faults.membership import LASTING, VERB_OF
+from scenarios.faults.membership import VERB_OF
 from scenarios.loader import FAMILIES
 from scenarios.syntax.conversion import Converter
+from scenarios.syntax.field_remedies import for_kind
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.typed_line import split_line, unquoted
 from scenarios.verbs.spec import FIELDS, GOVERNANCE, OWN_FIELDS, Verb
@@ -19,7 +20,7 @@ from scenarios.verbs.spec import FIELDS, GOVERNANCE, OWN_FIELDS, Verb
 _GROUPS: Final = {
     "business": [verb for verb in FIELDS if verb not in GOVERNANCE],
     "governance": GOVERNANCE,
-    "faults": [kind for kind in FAULTS if kind not in LASTING],
+    "faults": [kind for kind in FAULTS if kind not in VERB_OF],
     "other": ("heal", "undo", "save", "help", "quit"),
 }
 COMMANDS: Final = tuple(chain(*_GROUPS.values()))
@@ -46,7 +47,8 @@ def command_named(word: str) -> str:
 
 def unknown_command(word: str) -> Refused:
     """The error for an unknown command. Its further lines list the valid ones."""
-    hint = typing_hint(word, COMMANDS) or typing_hint(word, [*SYNONYMS, *BEHAVIOURS, *VERB_OF])
+    hint = for_kind(word, FAULTS) or typing_hint(word, COMMANDS)
+    hint = hint or typing_hint(word, [*SYNONYMS, *BEHAVIOURS, *VERB_OF])
     return Refused("\n".join((f"unknown command {quoted(word)}{hint}", *by_group(_GROUPS))))
 
 

@@ -24,10 +24,11 @@ from nodes.ledger.transactions import decode
 from nodes.ledger.values.codes import E_DUP
 from scenarios.by_hand import changed_by_hand
 from scenarios.errors import ScenarioErrors
-from scenarios.fault_line import positions_of, read_fault_line, stated_table, with_ids
+from scenarios.fault_line import read_fault_line, stated_table
 from scenarios.faults import FAULTS
-from scenarios.faults.membership import LASTING, VERB_OF, verb_table
+from scenarios.faults.membership import VERB_OF, verb_table
 from scenarios.market.implied import with_workloads
+from scenarios.plan.node_names import NodeNames
 from scenarios.schema import Scenario
 from scenarios.syntax.typed_line import split_line, unquoted
 from scenarios.validation.rules import problems
@@ -52,12 +53,10 @@ def _dispatch(run: LiveRun, words: list[str], leader: str | None) -> str:
     kind, rest = command_named(words[0]), " ".join(words[1:])
     if run.REAL and run.over:
         raise Refused("the run is over")
-    if kind in LASTING and kind not in VERB_OF:
-        raise Refused(f"{kind} is planned before the run begins: start the run with --fault")
     if kind in FIELDS:
-        return _send(run, read_verb(kind, words[1:]))
+        return _send(run, read_verb(kind, words[1:]), leader)
     if kind in VERB_OF:
-        return _send(run, _verb_of_fault(run, f"{kind} {rest}", leader))
+        return _send(run, _verb_of_fault(run, f"{kind} {rest}", leader), leader)
     if kind in FAULTS or kind in BEHAVIOURS:
         return _inject(run, f"{kind} {rest}", leader)
     if kind == "heal":
@@ -68,18 +67,20 @@ def _dispatch(run: LiveRun, words: list[str], leader: str | None) -> str:
 
 
 def _verb_of_fault(run: LiveRun, line: str, leader: str | None) -> Verb:
-    ids = positions_of(run.scenario) | ({"primary": leader} if leader else {})
     # These changes don't heal, so the leader is not their default target.
-    fields = with_ids(stated_table(line), ids)
+    fields = NodeNames.of(run.scenario).in_fault(stated_table(line))
+    fields = {key: leader if leader and name == "primary" else name for key, name in fields.items()}
     return verb_from(verb_table(fields.pop("kind"), fields))
 
 
-def _send(run: LiveRun, typed: Verb) -> str:
+def _send(run: LiveRun, typed: Verb, leader: str | None) -> str:
     kind = typed.kind
     if run.REAL:
         raise Refused(f"with --real, the prompt takes only faults and heal; {kind} in a simulation")
     if not (typed.is_governance or run.simulation.genesis.accounts):
         raise Refused("this scenario has no accounts; chainsim run --live opens a market")
+    if typed.expel:
+        typed = replace(typed, expel=NodeNames.of(run.scenario).selector(typed.expel, leader))
     verb = run.recording.as_added(run.next_us, typed)
     scenario = run.continued()
     _validate(with_workloads(scenario, (*scenario.workload, Verbs(steps=(verb,)))))
@@ -92,7 +93,8 @@ def _inject(run: LiveRun, line: str, leader: str | None) -> str:
     fault = read_fault_line(line, scenario, run.next_us)
     begins_us = fault.begins_us()
     when = "its event" if begins_us is None else clock.at(begins_us, exact=True)
-    if begins_us is not None and begins_us < run.next_us:
+    may_boot_again = fault.ENDS_THEN and run.now_us == 0
+    if begins_us is not None and begins_us < run.next_us and not may_boot_again:
         raise Refused(f"{fault.kind} would begin in the past, at {when}")
     is_of_leader = getattr(fault, "node", None) == "primary" and fault.every is None
     if leader and is_of_leader and fault.makes_hostile() and begins_us == run.next_us:
@@ -112,7 +114,7 @@ def _validate(scenario: Scenario) -> None:
 
 def _heal(run: LiveRun, name: str) -> str:
     """Ends all active faults, or those of the kind or the node ``name``."""
-    name = positions_of(run.scenario).get(name, name)
+    name = name if name == "all" else NodeNames.of(run.scenario).selector(name)
     hit = {row.index: row.nodes for row in run.model.history.faults}
     active = {}
     for index, fault in enumerate(run.scenario.faults):

@@ -31,6 +31,7 @@ from nodes.validator import Validator
 from scenarios.by_hand import changed_by_hand
 from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault
+from scenarios.faults.membership import LASTING
 from scenarios.schema import Scenario
 from scenarios.validation.fault_budget import within_fault_budget
 from scenarios.verbs.outcome import VerbOutcome
@@ -260,11 +261,13 @@ class LiveRun:
         """Adds a fault that begins in the future."""
         self._remember(fault.kind)
         self.recording.faults.append(fault)
-        # A trigger counts events from the start of the run.
-        is_in_place = self.simulation.can_add(fault) and not (fault.when or self.over)
+        # A trigger counts events from the start of the run, and a late start begins there.
+        reaches_back = fault.when or fault.ENDS_THEN
+        is_in_place = self.simulation.can_add(fault) and not (reaches_back or self.over)
         if is_in_place:
             self.simulation.world.add_faults((fault,))
-        self._apply(is_in_place, keeps_past=not (fault.when or isinstance(fault, ClientFault)))
+        may_add_client = isinstance(fault, ClientFault) or fault.kind in LASTING
+        self._apply(is_in_place, keeps_past=not (reaches_back or may_add_client))
 
     def end_live(self, *indices: int) -> None:
         """Ends the faults with these indices at the next microsecond."""

@@ -64,7 +64,7 @@ class RealLiveRun(LiveRun):
         if self.simulation.world.closed:
             raise Refused("the run is over")
         if not self.simulation.can_add(fault):
-            raise Refused("with --real, Byzantine faults must be declared in the scenario")
+            raise Refused("with --real, Byzantine faults and new keys must be in the scenario")
         super().inject(fault)
 
     def end_live(self, *indices: int) -> None:

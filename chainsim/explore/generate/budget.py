@@ -140,7 +140,8 @@ class Usage:
             groups.append(self._voters - named)
             return min(((self._voters | named) - group - bridge for group in groups), key=len)
         if isinstance(fault, LineFault):
-            ends = (self._resolve(end, fault) for end in (fault.sources(), fault.targets()))
+            sides = fault.sources(), fault.targets() or (EVERYBODY,)
+            ends = (self._resolve(side, fault) for side in sides)
             fewer, more = sorted(ends, key=len)
             # A client needs f + 1 replies, so the validators that it can't reach count too.
             return fewer if fewer or more == self._voters else more

@@ -24,7 +24,7 @@ from scenarios.units import CLOCK_DAY_US, show_duration
 _TIMES: Final = frozenset({"kind", "at", "for", "until", "every", "when"})
 _TARGET_FIELDS: Final[dict[type[Fault], frozenset[str]]] = {
     NodeFault: frozenset({"node", "nodes"}),
-    LineFault: frozenset({"from", "to"}),
+    LineFault: frozenset({"from", "to", "node"}),
     Partition: frozenset({"groups", "asymmetric"}),
 }
 """The fields that select a fault's targets."""
@@ -130,10 +130,10 @@ def _targets(fault: Fault) -> str:
         between = " -> " if fault.asymmetric else " | "
         groups = fault.groups if fault.asymmetric else sorted(fault.groups, key=len)
         return between.join(" ".join(group) for group in groups)
-    if isinstance(fault, LineFault):
+    if isinstance(fault, LineFault) and not fault.node:
         sources, targets = (" ".join(several(ends)) for ends in (fault.from_, fault.to))
         return f"{sources or 'others'} -> {targets or 'others'}" if sources or targets else ""
-    return " ".join(fault.selectors()) if isinstance(fault, NodeFault) else ""
+    return " ".join(fault.selectors()) if isinstance(fault, NodeFault | LineFault) else ""
 
 
 def _details(fault: Fault) -> Iterator[str]:

@@ -223,14 +223,15 @@ def _messages(fault: Mangle | Link, line: FaultLine, names: Names) -> str:
         words.append(f"about decision {fault.sequence}")
     # "All" is true only if the phrase names every limit of the fault.
     is_all = isinstance(fault, Mangle) and fault.drop and fault.is_outage()
-    for side, selectors in (("from", several(fault.from_)), ("to", several(fault.to))):
+    for side, ends in (("from", fault.from_), ("to", fault.to), ("to and from", fault.node)):
+        selectors = several(ends or ())
         if selectors and set(selectors) <= set(line.nodes):
             words.append(f"{side} {names.of(selectors)}")
         elif selectors == ("primary",):
             words.append(f"{side} the leader")
         elif selectors:
             is_all = False
-    return " ".join(["all" if is_all and (fault.from_ or fault.to) else "some", *words])
+    return " ".join(["all" if is_all and fault.selectors() else "some", *words])
 
 
 def _fate(fault: Mangle | Link) -> str:

@@ -9,6 +9,7 @@ the effects.
 from __future__ import annotations
 
 from collections.abc import Callable
+from itertools import product
 from typing import Final
 
 import msgspec
@@ -32,6 +33,7 @@ from nodes.hostile_clients import Tactics
 from nodes.node import Node
 from nodes.touched import HELD, WITHHELD
 from scenarios.faults.primitives import (
+    BOTH_WAYS,
     EVERYBODY,
     Freeze,
     FullDisk,
@@ -217,12 +219,11 @@ class Interpreter:
             sources, targets = window.hit((EVERYBODY,)), window.hit(primitive.nodes)
         else:
             sources, targets = window.hit(primitive.sources), window.hit(primitive.targets)  # type: ignore[attr-defined]
-        return [
-            (source.instance, target.instance)
-            for source in sources
-            for target in targets
-            if source is not target
-        ]
+        pairs = list(product(sources, targets))
+        if getattr(primitive, "targets", None) == BOTH_WAYS:
+            links = product(window.hit((EVERYBODY,)), repeat=2)
+            pairs = [(one, other) for one, other in links if one in sources or other in sources]
+        return [(one.instance, other.instance) for one, other in pairs if one is not other]
 
     def _sides(self, window: Window, partition: Partition) -> dict[int, int]:
         """Map each node in a partition's groups, by instance number, to the index of its group."""

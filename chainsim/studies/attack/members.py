@@ -10,6 +10,7 @@ from chainsim.support.exit_codes import Refused
 from consensus.types import max_byzantine, quorum_size
 from scenarios.errors import did_you_mean
 from scenarios.places.sites import entry_nodes
+from scenarios.plan.node_names import NodeNames
 from scenarios.plan.owners import OWNER, named_owners, owner_of
 from scenarios.plan.selectors import group_selectors, selected
 from scenarios.schema import Scenario, declared, ledger_nodes, seats
@@ -26,12 +27,13 @@ def groups_of(scenario: Scenario) -> dict[str, list[str]]:
 
 def _selected(scenario: Scenario, who: Sequence[str]) -> set[str]:
     known = [*groups_of(scenario), *(node.id for node in ledger_nodes(scenario))]
+    names = NodeNames.of(scenario, [node.city for node in ledger_nodes(scenario)])
     nodes: set[str] = set()
     errors = []
     for argument in who:
-        words = [argument] if argument in known else argument.split(",")
+        words = [argument] if names.selector(argument) in known else argument.split(",")
         for word in map(str.strip, words):
-            ids = selected(scenario, word) or []
+            ids = selected(scenario, names.selector(word)) or []
             if first := set(known).intersection(ids):
                 nodes.update(first)
             elif ids:

@@ -13,6 +13,7 @@ import pytest
 
 import chainsim as api
 from chainsim.dashboard.actions.commands import execute
+from chainsim.studies.attack.members import Members
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import WrongUse, cluster
 from tests.unit.cli.conftest import chainsim
@@ -96,22 +97,41 @@ def node_in_kit(node, _):
     return list(network.result().faults[0].nodes)
 
 
+def node_in_show(node, chainsim):
+    command(chainsim, "run", "market.toml")
+    return [command(chainsim, "show", "@last", node)["id"]]
+
+
+def node_in_attack(node, _):
+    return list(Members(api.load(MARKET), [node]).seated)
+
+
 def typed(name):
     return f'"{name}"' if " " in name else name
 
 
+NODE_INTERFACES = {
+    "file": node_in_file,
+    "option": node_in_option,
+    "prompt": node_at_prompt,
+    "api": node_in_api,
+    "kit": node_in_kit,
+    "show": node_in_show,
+    "attack": node_in_attack,
+}
+ONLY_FIXED_NODES = {"show": "mof", "attack": "mof"}
 NODES = Kind(
-    {
-        "file": node_in_file,
-        "option": node_in_option,
-        "prompt": node_at_prompt,
-        "api": node_in_api,
-        "kit": node_in_kit,
-    },
+    NODE_INTERFACES,
     [
         Spelling("bank", ["bank"]),
-        Spelling("primary", ["mof"]),
-        Spelling("role:exchange", ["east"]),
+        Spelling("Central Bank", ["bank"]),
+        Spelling("east exchange", ["east"]),
+        Spelling("v1", ["bank"]),
+        Spelling("primary", ["mof"], ONLY_FIXED_NODES),
+        Spelling("leader", ["mof"], ONLY_FIXED_NODES),
+        Spelling("role:exchange", ["east"], {"show": "east"}),
+        Spelling("all", ["mof", "bank", "sec", "east"], {"show": "mof"}),
+        Spelling("bnak", None, dict.fromkeys(NODE_INTERFACES, "bank")),
     ],
 )
 

@@ -16,6 +16,7 @@ from chainsim.testing import CheckFailed, Cluster, NotReached, NoVerdict, Order,
 from chainsim.trace.records import FaultChanged
 from nodes.ledger.transactions import CashMint, Money, Transaction
 from scenarios.errors import ScenarioErrors
+from scenarios.faults.membership import RemoveValidator
 from scenarios.loader import load
 
 
@@ -346,6 +347,6 @@ def test_unloadable_protocol_raises_a_scenario_error(name: str, words: str) -> N
         load("quick", [f'consensus.protocol="{name}"'])
 
 
-def test_injecting_a_membership_fault_raises_wrong_use() -> None:
+def test_scheduling_a_membership_fault_raises_wrong_use() -> None:
     with pytest.raises(WrongUse, match="planned before the run"):
-        cluster(4).fault("rotate-key", node="r1")
+        cluster(5).schedule(RemoveValidator(node="r1", at=1))

@@ -26,6 +26,7 @@ from chainsim.studies.stress.outages.targets import (
     default_entry_nodes,
     is_pairs,
     selectors_of,
+    untested_halves,
 )
 from chainsim.studies.stress.outages.variants import WITHOUT_FAULTS, Varied, business_of
 from chainsim.support.exit_codes import Refused
@@ -213,6 +214,7 @@ class OutageGrid:
             # Only their own outages show which institutions are the most critical.
             if sum(PlannedOutage(target=(it,)).is_institution for it in selectors) < 2:
                 selectors = selectors_of(market, [*words, "party"])
+        self.gaps.extend(untested_halves(market, words, selectors))
         return selectors
 
 

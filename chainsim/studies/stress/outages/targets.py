@@ -2,26 +2,22 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from chainsim.results.story.names import city_name
 from chainsim.studies.stress.outages.planned import CITY
 from chainsim.studies.stress.outages.ranges import EVERY, TARGETS
 from chainsim.support.exit_codes import Refused
-from scenarios.client_ids import client_id
 from scenarios.errors import did_you_mean
-from scenarios.market.genesis_merge import merged
-from scenarios.market.party_names import distinct_names
 from scenarios.places.cities import node_cities, party_cities
 from scenarios.places.sites import entry_nodes
-from scenarios.plan.attackers import client_parties, client_targets
+from scenarios.plan.attackers import client_targets
 from scenarios.plan.clients import active_parties
-from scenarios.plan.newcomers import newcomers
+from scenarios.plan.node_names import NodeNames
 from scenarios.plan.owners import ALL_VALIDATORS
 from scenarios.plan.submissions import plan_of
-from scenarios.schema import Scenario, ledger_nodes, light_observers
+from scenarios.schema import Scenario, ledger_nodes
 from scenarios.units import UnitError
 from scenarios.validation.placement import occupied_cities
 
@@ -30,8 +26,6 @@ PAIRED: Final = 5
 """The number of most critical institutions of which ``pairs`` takes down any two together."""
 SOFTWARE: Final = "software"
 """The word for all validators together, at both their sites."""
-_DRAWN: Final = "primary"
-"""The only selector without a prefix that is no id."""
 
 
 def selectors_of(market: Scenario, words: Sequence[str]) -> list[str]:
@@ -65,7 +59,7 @@ def default_entry_nodes(market: Scenario, rivals: Iterable[Scenario]) -> list[st
 
 def is_pairs(market: Scenario, word: str) -> bool:
     """Whether a word asks for pairs. A node with the id ``pairs`` keeps its meaning."""
-    return word == PAIRS and word not in _ids(market)
+    return word == PAIRS and word not in NodeNames.of(market).ids
 
 
 def _of_kind(market: Scenario, word: str) -> list[str]:
@@ -83,44 +77,39 @@ def _of_kind(market: Scenario, word: str) -> list[str]:
     return selectors
 
 
-def _ids(market: Scenario) -> Collection[str]:
-    nodes = (*ledger_nodes(market), *light_observers(market))
-    late = newcomers(market)
-    desks = (client_id(node, late.nodes) for node in late.nodes)
-    return {*(node.id for node in nodes), *client_parties(market), *late.parties, *desks}
-
-
 def _named(market: Scenario, word: str) -> str:
-    """The selector of one target, given as a selector or by a name that the outputs use."""
-    ids = _ids(market)
-    if word in ids or word == _DRAWN:
+    """The selector of one target, given as a selector or by a name that the outputs use. An
+    institution's name means its own system, if it has one, and otherwise its validator."""
+    cities = occupied_cities(market)
+    names = NodeNames.of(market, cities)
+    if word in names.ids or word == "primary":
         return word
-    names = _names(market)
-    matches = names.get(word.casefold(), [])
+    clients = {party: client for client, party in client_targets(market).items()}
+    matches = [clients.get(id_, id_) for id_ in names.called(word)]
+    for city in cities:
+        if word.casefold() in (city.casefold(), city_name(city).casefold()):
+            matches.append(CITY + city)
     if len(matches) > 1:
         raise Refused(f'--targets: "{word}" is the name of {" and ".join(matches)}; give one id')
     if matches:
         return matches[0]
     if word == SOFTWARE:  # only now, so that a node or a city of that name keeps its meaning
         return ALL_VALIDATORS
-    if ":" in word:  # the loader checks cities, owners and the other kinds of selector
-        return word
-    hint = did_you_mean(word, [*ids, *TARGETS, PAIRS, SOFTWARE])
-    hint = hint or did_you_mean(word.casefold(), names)
+    selector = names.selector(word)
+    if selector != word or ":" in word:  # the loader checks cities, owners and other selectors
+        return selector
+    hint = did_you_mean(word, [*names.ids, *TARGETS, PAIRS, SOFTWARE])
+    hint = hint or did_you_mean(word, [*dict(names.named).values(), *cities])
     raise Refused(f'--targets: {market.name} has no party, validator or city "{word}"{hint}')
 
 
-def _names(market: Scenario) -> dict[str, list[str]]:
-    """The selectors that each name stands for. An institution's name means its own system, if it
-    has one, and otherwise its validator."""
-    clients = {party: client for client, party in client_targets(market).items()}
-    names = defaultdict[str, list[str]](list)
-    institutions = {node.id: node.name for node in ledger_nodes(market) if node.name}
-    institutions |= {party.id: party.name for party in merged(market).parties if party.name}
-    for id_, shown in distinct_names(institutions).items():
-        for name in {shown.casefold(), institutions[id_].casefold()}:
-            names[name].append(clients.get(id_, id_))
-    for city in occupied_cities(market):
-        for name in {city.casefold(), city_name(city).casefold()}:
-            names[name].append(CITY + city)
-    return names
+def untested_halves(market: Scenario, words: Sequence[str], tested: list[str]) -> Iterator[str]:
+    """Yield a sentence for each institution that the words name, if they test only its validator
+    or only its own system."""
+    singles = (word for word in words if word.removeprefix(EVERY) not in (*TARGETS, PAIRS))
+    named = [_named(market, word) for word in singles]
+    for client, party in client_targets(market).items():
+        if party in named and client not in tested:
+            yield f"Only the validator {party} was tested; for the party, use --targets {client}."
+        elif client in named and party not in tested:
+            yield f"Only the party {party} was tested; for its validator, use --targets {party}."

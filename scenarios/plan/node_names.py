@@ -1,0 +1,128 @@
+"""Reads the names of nodes, for files, options, the prompt, ``show``, the API and the test kit.
+
+A word means the first of these that fits: an id, a keyword such as ``leader``, a position such as
+``v1``, or a display name. It becomes an id or a selector, so a
+loaded scenario has no other spellings. An unknown or ambiguous word stays, and is refused later.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from functools import cached_property
+from typing import Any, Final
+
+from scenarios.client_ids import client_id
+from scenarios.market.genesis_merge import merged
+from scenarios.market.party_names import NameIndex, distinct_names
+from scenarios.market.raw_genesis import Raw, RawGenesis, named_tables, tables
+from scenarios.plan.attackers import client_parties
+from scenarios.plan.newcomers import newcomers
+from scenarios.schema import Scenario, ledger_nodes, light_observers, seats
+from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key, items_at
+
+KEYWORDS: Final = {"leader": "primary", "all": "all:validators", "random": "random:1"}
+SELECTING: Final = ("node", "nodes", "from", "to", "groups", "impersonates")
+"""The fields of faults that select their targets."""
+_OF_FAULTS: Final = (*SELECTING, "bridge", "receivers", "order", "isolated", "spared", "proposer")
+
+
+class NodeNames:
+    """The names of one network.
+
+    ``validators`` are in proposer order. ``named`` has each node and party, as its id and its
+    display name or "". ``cities`` are spelled as selectors must spell them.
+    """
+
+    def __init__(
+        self,
+        validators: Sequence[str],
+        named: Sequence[tuple[str, str]] = (),
+        cities: Collection[str] = (),
+    ) -> None:
+        self.ids: Final = dict.fromkeys((*validators, *dict(named)))
+        self.named: Final = [(id_, name) for id_, name in named if name and isinstance(name, str)]
+        self._cities: Final = cities
+        self._aliases: Final = KEYWORDS | {f"v{n}": id_ for n, id_ in enumerate(validators)}
+
+    @classmethod
+    def of(cls, scenario: Scenario, cities: Collection[str] = ()) -> NodeNames:
+        """The names of a scenario, with those of its clients and newcomers."""
+        late = newcomers(scenario)
+        clients = (*client_parties(scenario), *(client_id(id_, late.nodes) for id_ in late.nodes))
+        nodes = (*ledger_nodes(scenario), *light_observers(scenario))
+        named = [(node.id, node.name) for node in nodes]
+        named += ((party.id, party.name or "") for party in merged(scenario).parties)
+        named += ((id_, "") for id_ in (*clients, *late.parties))
+        return cls([seat.id for seat in seats(scenario)], named, cities)
+
+    @classmethod
+    def of_document(cls, document: Raw, cities: Collection[str] = ()) -> NodeNames:
+        """The names of a scenario that is not validated yet."""
+        validators = list(named_tables(document, "validators"))
+        parties = RawGenesis(document).merged("parties").values()
+        everyone = (*validators, *named_tables(document, "observers"), *parties)
+        named = [(one["id"], str(one.get("name", ""))) for one in everyone]
+        for step in _steps(document):
+            named += ((str(step[verb]), "") for verb in ("onboard", "admit") if verb in step)
+        return cls([seat["id"] for seat in validators], named, cities)
+
+    @cached_property
+    def _index(self) -> NameIndex:
+        # Outputs add the id to a name that two parties share.
+        shown = distinct_names(dict(self.named)).items()
+        return NameIndex((name, id_) for id_, name in (*self.named, *shown))
+
+    def called(self, name: str) -> list[str]:
+        """The ids that have a display name, in any letter case."""
+        return self._index.equal(name)
+
+    def selector(self, word: str, leader: str | None = None) -> str:
+        """The id or the selector that a word stands for. A running network gives its ``leader``."""
+        if word in self.ids:
+            return word
+        if word in ("leader", "primary"):
+            return leader or "primary"
+        if word in self._aliases:
+            return self._aliases[word]
+        if word.startswith("city:") and (city := word.removeprefix("city:")) not in self._cities:
+            known = (*self._cities, DEFAULT_NODE_CITY)
+            return f"city:{next((one for one in known if city_key(one) == city_key(city)), city)}"
+        ids = self.called(word)
+        return ids[0] if len(ids) == 1 else word
+
+    def resolved(self, table: Mapping[str, Any], *fields: str) -> Raw:
+        """A raw table with ids and selectors in those of ``fields`` that it has."""
+        return {**table, **{key: self._resolved(table[key]) for key in fields if key in table}}
+
+    def _resolved(self, value: Any) -> Any:
+        if isinstance(value, list):
+            return list(map(self._resolved, value))
+        return self.selector(value) if isinstance(value, str) else value
+
+    def in_fault(self, table: Mapping[str, Any]) -> Raw:
+        """The raw table of a fault, with ids and selectors."""
+        fault = self.resolved(table, *_OF_FAULTS)
+        if (count := str(table.get("node"))).isdecimal() and count not in self.ids:
+            fault["node"] = f"random:{count}"
+        if table.get("kind") not in ("skew", "jump"):  # theirs is a duration
+            fault = self.resolved(fault, "by")
+        if isinstance(fault.get("when"), dict):
+            fault["when"] = self.resolved(fault["when"], "node")
+        return fault
+
+
+def resolve_nodes(document: Raw, cities: Collection[str]) -> None:
+    """Put ids and selectors into all fields of a raw scenario that name nodes."""
+    names = NodeNames.of_document(document, cities)
+    for fault in tables(document, "faults"):
+        fault.update(names.in_fault(fault))
+    parties = items_at(document, dict, "genesis", "parties")
+    for table in (document.get("expect"), document.get("clients"), *parties, *_steps(document)):
+        if isinstance(table, dict):
+            table.update(names.resolved(table, "culprits", "via", "expel"))
+
+
+def _steps(document: Raw) -> list[Raw]:
+    """The verbs of a raw scenario, before or after they have moved into a workload."""
+    verbs = (load for load in tables(document, "workload") if load.get("kind") == "verbs")
+    return [step for holder in (document, *verbs) for step in tables(holder, "steps")]

@@ -1,0 +1,141 @@
+"""A fault means the same in an option, a file, the prompt and the test kit."""
+
+import shlex
+
+import pytest
+
+import chainsim as api
+from chainsim.dashboard.actions.commands import execute
+from chainsim.runs.build import build
+from chainsim.support.exit_codes import Refused
+from chainsim.testing import WrongUse, cluster
+from chainsim.trace.records import MessageMoved
+from scenarios.by_hand import example
+from scenarios.fault_line import stated_table
+from scenarios.faults import FAULTS
+from scenarios.faults.membership import VERB_OF
+from scenarios.loader import load
+from scenarios.syntax.toml_writer import inline
+from tests.cases import sized
+from tests.unit.dashboard.support import live, until
+
+END_US = sized(5_500_000, 19_000_000)
+"""The faults begin at 5 s, and most end at 15 s."""
+QUICK = ["consensus.signatures=fast", "expect.set_aside=[]"]
+
+
+def digest_of(scenario):
+    run = build(scenario)
+    run.world.run(END_US)
+    return run.recorder.digest()
+
+
+@pytest.mark.parametrize("kind", [kind for kind in FAULTS if kind not in VERB_OF])
+def test_example_of_the_help_gives_the_same_run_everywhere(kind):
+    _, line, *size = shlex.split(example(kind))
+    settings = [*QUICK, *(["=".join(size)] if size else [])]
+    if "at=" not in line and kind != "stage":  # the interfaces differ in their default time
+        line += " at=5s"
+    table = stated_table(line)
+    base = load("sandbox", settings)
+    in_file = load("sandbox", [*settings, f"faults=[{inline(table)}]"])
+    assert load("sandbox", [*settings, f"--fault={line}"]).faults == in_file.faults
+
+    prompt, kit = live(base), cluster(scenario=base)
+    if kind not in ("stage", "late-start"):  # these two begin at time 0
+        until(prompt, 1_000_000)
+        kit.run_for("1s")
+    execute(prompt, line, "ministry")
+    until(prompt, END_US)
+    kit.fault(**table)
+    kit.run_for(END_US - kit.now_us)
+
+    assert prompt.simulation.recorder.digest() == kit.digest == digest_of(in_file)
+    assert kit.digest != digest_of(base)
+
+
+@pytest.mark.parametrize(
+    ("kind", "fields"),
+    [
+        ("link", {"loss": 1.0}),
+        ("flapping", {"down": "9s", "up": "1s"}),
+        ("mangle", {"drop": True}),
+    ],
+)
+def test_node_of_a_link_fault_means_its_links_in_both_directions(kind, fields):
+    network = cluster(4, messages=True)
+    network.fault(kind, node="v2", **fields)
+    network.submit("payment")
+    network.run_for("1s")
+    moves = [record for record in network.records if isinstance(record, MessageMoved)]
+    lost = {(move.node, move.peer) for move in moves if move.cause == kind}
+    assert {("r0", "r2"), ("r2", "r0")} <= lost
+    assert all("r2" in link for link in lost)
+    assert network.final == ("payment",)
+
+
+def test_clogged_node_catches_up_when_the_fault_ends():
+    network = cluster(4)
+    network.fault("clog", node="r2", for_="300ms")
+    network.submit("payment")
+    network.run_for("290ms")
+    assert network.heights == {"r0": 1, "r1": 1, "r2": 0, "r3": 1}
+    network.run_for("100ms")
+    assert network.heights["r2"] == 1
+
+
+def test_message_between_two_named_nodes_is_hit_once():
+    def delayed(**ends):
+        network = cluster(4)
+        network.delay("50ms", "prepare", **ends)
+        network.submit("payment")
+        network.run_until("final")
+        return network.now_us
+
+    assert delayed(node="all") == delayed()
+
+
+@pytest.mark.parametrize(
+    ("fields", "message"),
+    [
+        ({"kind": "link", "loss": 0.1}, "expected the field `node`, or `from`, `to` or both"),
+        ({"kind": "clog", "node": "r1", "to": "r2"}, "`node` means both directions"),
+        ({"kind": "flapping", "node": "r1", "down": "1s", "up": "1s", "one_way": True}, "one_way"),
+        ({"kind": "partition", "groups": [["r1"], ["v1"]]}, "names these nodes twice: r1"),
+        ({"kind": "crash", "nodes": ["2"]}, '"random:2"'),
+        ({"kind": "loss"}, 'did you mean "link"'),
+    ],
+)
+def test_unclear_fault_is_refused(fields, message):
+    with pytest.raises(WrongUse, match=message):
+        cluster(4).fault(**fields)
+
+
+@pytest.mark.parametrize(
+    ("override", "kind"),
+    [
+        ('faults=[{kind="loss"}]', "link"),
+        ('faults=[{kind="kill"}]', "crash"),
+        ("--fault=latency 200ms", "link"),
+        ('workload=[{kind="csv"}]', "log"),
+    ],
+)
+def test_unknown_kind_that_is_a_field_or_a_synonym_names_the_real_one(override, kind):
+    with pytest.raises(Refused, match=f'did you mean "{kind}"'):
+        api.load("sandbox", [override])
+
+
+def test_prompt_names_the_fault_that_has_an_unknown_command_as_a_field():
+    with pytest.raises(Refused, match='did you mean "link"'):
+        execute(live(), "loss 10%", None)
+
+
+def test_quorum_of_a_cluster_follows_its_protocol_its_setting_and_its_members():
+    assert cluster(5, protocol="raft").quorum == 3
+    assert cluster(6, quorum=3).quorum == 3
+    network = cluster(5)
+    assert network.quorum == 4
+    network = cluster(scenario=load("sandbox", ["--validators=5", *QUICK]))
+    network.fault("remove-validator", node="Exchange B")
+    network.run_for("20s")
+    assert network.quorum == 3
