@@ -12,7 +12,7 @@ from functools import cached_property
 from typing import Any, Final
 
 import msgspec
-from msgspec.structs import astuple, replace
+from msgspec.structs import asdict, replace
 
 from chainsim.chain import lookup
 from chainsim.chain.browse.entries import Entries
@@ -113,7 +113,7 @@ class Holdings:
         for holding in self._holdings(by_partition(kept)):
             order = state.get(kinds.FROZEN, "account", holding.account)
             order = order or state.get(kinds.FROZEN, "party", holding.owner or "")
-            yield CustomerHolding(*astuple(holding), is_frozen=order is not None)
+            yield CustomerHolding(**asdict(holding), is_frozen=order is not None)
 
     def _licence(self, id_: str) -> str | None:
         """The state of an exchange's licence; None for other parties, or if it is unknown."""

@@ -31,6 +31,8 @@ class Join:
         self, table: SettlementTable, baseline: SettlementTable, causes: Causes | None
     ) -> None:
         """Without ``causes``, only the table is joined, and it explains nothing."""
+        # An account that only the run without faults has opened still belongs to its owner.
+        table = replace(table, accounts={**baseline.accounts, **table.accounts})
         self._causes: Final = causes
         self._tolerance_us: Final = table.tolerance_us
         self._owner: Final = table.owner

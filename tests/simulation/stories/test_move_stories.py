@@ -5,12 +5,14 @@ import pytest
 import chainsim
 from chainsim.chain.entries import read_chain
 from chainsim.chain.export.beancount import journal
+from chainsim.dashboard.app import App
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from nodes.ledger import transactions as tx
 from nodes.ledger.outcomes.custody import MOVE_ORDER, is_move, move_hash
 from tests.unit.chain.browse.market import market
 from tests.unit.chain.edits import execute
+from tests.unit.dashboard.support import in_view, live, screen, until
 
 BEFORE = (
     {"onboard": "joy", "by": "fir"},
@@ -63,6 +65,27 @@ def test_statements_and_the_journal_name_the_move(run):
         read_chain(run.folder / "chain.sqlite"), "", run.scenario.calendar.start, ["USD"]
     )
     assert (text.count('"move to another custodian"'), text.count("TRANSFER")) == (2, 2)
+
+
+def test_a_move_that_a_fault_prevents_costs_its_customer_nothing():
+    move = {"move": "ivy", "to": "elm", "expect_code": "any"}
+    crash = {"kind": "crash", "node": "elm", "at": "0s"}
+    scenario = market(move, schema=6, faults=[crash], expect={"beside": "undisturbed"})
+    changes = chainsim.run(scenario).summary.changes
+    assert {(row.party, row.account) for row in changes.balances} == {
+        ("ivy", "ivy/cash"),
+        ("ivy", "ivy/elm"),
+    }
+    assert changes.costs == ()
+
+
+def test_the_dashboard_shows_a_move_without_its_placeholders():
+    app = App(live(chainsim.load(market({"move": "ivy", "to": "elm"}, schema=6))), 1_000)
+    until(app.run, 5_000_000)
+    assert "ivy moves 5.00 USD from account ivy/cash" in screen(in_view(app, "programme"), 100, 40)
+    text = screen(in_view(app, "market"), 100, 40)
+    assert "move of USD from ivy/cash to ivy/elm" in text
+    assert "move of NOTE" not in text
 
 
 @pytest.mark.parametrize(
