@@ -73,14 +73,19 @@ class Chain:
     def find(self, name: int | str = "") -> values.Shown:
         """Whatever ``chainsim show FOLDER NAME`` shows, such as the list ``refused``."""
         with self._source.reading():
-            found = self._search.find(str(name))
+            found, others = self._search.find(str(name))
         if isinstance(found, values.ShownEntry):
-            return self._with_lives([found])[0]
+            [found] = self._with_lives([found])
+        if others:
+            names = " or ".join(f'"{other}"' for other in others)
+            found = replace(
+                found, notes=(*found.notes, f"This name is ambiguous; also see {names}.")
+            )
         return self._drawn(found)
 
     def _one(self, name: str, kind: str, expected: type[F]) -> F:
         with self._source.reading():
-            found = self._search.find(name, kind)
+            found, _ = self._search.find(name, kind)
         if not isinstance(found, expected):
             raise NotFound(f"{name!r} is not a single {kind}; find({name!r}) shows what it is")
         return found

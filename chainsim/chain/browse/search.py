@@ -1,7 +1,7 @@
 """Finds what a user's name for something on a chain stands for.
 
-Case doesn't matter. A first or last word such as ``block`` restricts the kind. The ids of the
-chain come before the names of lists, and those before references and hashes.
+Case doesn't matter. A first or last word such as ``block`` restricts the kind. Without one, a name
+may have several meanings: the first is opened, and the caller is told the others.
 """
 
 from __future__ import annotations
@@ -42,7 +42,10 @@ _KINDS: Final = {
     **dict.fromkeys(("party", "validator"), "party"),
     **dict.fromkeys(("asset", "holders", "series", "bond", "bill", "currency"), "asset"),
     **dict.fromkeys(("list", "transactions", "payments", "trades", "bids"), "list"),
+    "hash": "hash",
 }
+_RANKS: Final = {"later-asset": 1, "later-account": 2, "reference": 3, "hash": 4}
+"""The meanings that yield to all others, because senders choose references and later names."""
 _OUTCOMES: Final[dict[str, tuple[str, ...]]] = {
     **{outcome: (outcome,) for outcome in get_args(Outcome)},
     **dict.fromkeys(("transactions", "txs"), get_args(Outcome)),
@@ -86,15 +89,16 @@ class Search:
         self._blocks: Final = blocks
         self._holdings: Final = Holdings(entries)
 
-    def find(self, name: str, kind: str = "") -> Found:
-        """Raises ``NotFound`` with the nearest names."""
-        found = self._resolved(name, kind)
-        if not isinstance(found, Transactions):
-            return found
-        entries = found.transactions[: MAX_SLOWEST if found.name == "slowest" else None]
-        return replace(found, transactions=tuple(map(self._entries.with_line, entries)))
+    def find(self, name: str, kind: str = "") -> tuple[Found, list[str]]:
+        """What a name stands for, and a name for each of its other meanings. Raises ``NotFound``
+        with the nearest names."""
+        found, others = self._resolved(name, kind)
+        if isinstance(found, Transactions):
+            entries = found.transactions[: MAX_SLOWEST if found.name == "slowest" else None]
+            found = replace(found, transactions=tuple(map(self._entries.with_line, entries)))
+        return found, others
 
-    def _resolved(self, name: str, kind: str) -> Found:
+    def _resolved(self, name: str, kind: str) -> tuple[Found, list[str]]:
         name = valid_unicode(name).strip()
         word, _, rest = name.partition(" ")
         if word.lower() not in _KINDS:
@@ -103,12 +107,16 @@ class Search:
         has_kind = bool(rest) and word in _KINDS
         # Alone, an id that a party and another's account share stands for the party.
         if word == "account" and self._source.is_shadowed(rest):
-            return self._holdings.account(rest, is_party=False)
+            return self._holdings.account(rest, is_party=False), []
         # The kind goes first, so that a sender's reference "block 5" can't hide that block.
         if has_kind and (found := self._first(rest, _KINDS[word])) is not None:
-            return _narrowed(found, word)
+            return _narrowed(found, word), [f"party {name}"] if self._named_party(name) else []
+        kind = kind if name else "block"
+        if not kind and (meanings := self._meanings(name)):
+            first, *others = sorted(meanings, key=lambda word: _RANKS.get(word, 0))
+            return meanings[first], [f"{other.removeprefix('later-')} {name}" for other in others]
         if (found := self._first(name, kind)) is not None:
-            return found
+            return found, []
         if has_kind:
             name, kind = rest, _KINDS[word]
         elif name.isdecimal():
@@ -126,13 +134,30 @@ class Search:
             "party": (self._named_party, self._account, self._validator),
             "asset": (self._asset,),
             "list": (self._list, self._account),
+            "hash": (self._hash,),
+            "": (self._validator,),
         }
-        finders[""] = (self._height, self._account, self._asset, self._numbered, self._block_word)
-        finders[""] += (self._list, self._reference, self._hash, self._validator)
         for finder in finders[kind]:
             if (found := finder(name)) is not None:
                 return found
         return None
+
+    def _meanings(self, name: str) -> dict[str, Found]:
+        """Everything that a name stands for, by the word that selects it."""
+        genesis = self._source.genesis
+        at_genesis = {
+            "account": {*genesis.roles, *(account.id for account in genesis.accounts)},
+            "asset": {*genesis.currencies, *(series.id for series in genesis.series)},
+        }
+        finders = {"height": self._height, "account": self._account, "asset": self._asset}
+        finders |= {"tx": self._numbered, "block": self._block_word, "list": self._list}
+        finders |= {"reference": self._reference, "hash": self._hash}
+        meanings: dict[str, Found] = {}
+        for word, finder in finders.items():
+            if (found := finder(name)) is not None and found not in meanings.values():
+                is_later = word in at_genesis and getattr(found, "id", "") not in at_genesis[word]
+                meanings[f"later-{word}" if is_later else word] = found
+        return meanings
 
     def _height(self, name: str) -> Found | None:
         name = name.replace(",", "").removeprefix("#")
@@ -159,6 +184,18 @@ class Search:
         aliases: dict[str, Sequence[str]] = dict.fromkeys(or_accounts, ())
         aliases.update((id_, (full,) if full else ()) for id_, full in self._source.parties.items())
         ids = _named(name, aliases)
+        if name not in aliases:  # An id that only resembles a full name must not hide its party.
+            full_names = self._source.parties.items()
+            ids = sorted(
+                {
+                    *ids,
+                    *(
+                        id_
+                        for id_, full in full_names
+                        if full and full.casefold() == name.casefold()
+                    ),
+                }
+            )
         if len(ids) == 1:
             return self._holdings.account(ids[0], is_party=ids[0] in self._source.parties)
         return self._matches(name, (Match(id_, self._source.parties.get(id_, "")) for id_ in ids))
@@ -213,7 +250,7 @@ class Search:
     def _reference(self, name: str) -> Found | None:
         database, entries = self._source.database, self._entries
         # The ledger knows the rows of a replayed log by other ids than the log's own references.
-        receipts = lookup.of_log(database, name)
+        receipts = list(filter(entries.log_reference, lookup.of_log(database, name)))
         for receipt in lookup.mentioning(database, name):
             if name.lower() in map(str.lower, references_of(receipt)):
                 receipts.append(receipt)

@@ -27,6 +27,7 @@ def test_a_forged_log_replaces_no_signed_reference_or_id(tmp_path):
     assert [deal.reference for deal in statement.deals] == ["invoice-2", "q-1"]
     assert chain.transaction("invoice-2").references == ("invoice-2",)
     assert chain.transaction("q-1").references == ("q-1",)
+    assert not {"TRANSFER", "PAYMENT_QUEUE"} & {it.type for it in chain.find("forged").transactions}
 
 
 def test_a_forged_table_of_names_renames_no_holder_in_an_export(tmp_path):
