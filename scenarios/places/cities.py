@@ -8,7 +8,7 @@ its own (``schema.MatrixLatency``).
 from __future__ import annotations
 
 import csv
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from decimal import Decimal
 from functools import cache
 from itertools import combinations
@@ -23,6 +23,7 @@ from scenarios.schema import MatrixLatency, Scenario, ledger_nodes
 from scenarios.short_lists import listed
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
+from scenarios.syntax.toml_writer import inline
 from scenarios.units import UnitError, microseconds
 
 DEFAULT_CITY: Final = "karachi"
@@ -87,6 +88,19 @@ def own_matrix(latency: MatrixLatency) -> tuple[CityMatrix, list[tuple[str, str]
             raise UnitError(f"{pair.from_} to {pair.to} is listed twice; keep one, like the median")
         times[place] = microseconds(pair.ms * share)
     return _filled(times)
+
+
+def matrix_lines(cities: Sequence[str], known: CityMatrix) -> str:
+    """The end of an error: a matrix for ``cities`` as TOML. More than six belong in a file."""
+    if len(cities) > 6:
+        return ', as a CSV file with the header "from,to,round_trip_ms"'
+    lines = [":", "[network.latency]", 'kind = "matrix"', 'measured = "round-trip"', "pairs = ["]
+    for pair in list(combinations(cities, 2)) or [(city, city) for city in cities]:
+        is_known = pair in known.one_ways_us
+        ms = Decimal(known.round_trip_us(*pair)) / 1000 if is_known else 50
+        row = inline({"from": pair[0], "to": pair[1], "ms": ms})
+        lines.append(f"  {row}," if is_known else f"  {row},  # replace 50 with your estimate")
+    return "\n".join([*lines, "]"])
 
 
 def format_pairs(pairs: Iterable[tuple[str, str]], limit: int = 5) -> str:

@@ -18,7 +18,7 @@ from consensus.protocol import is_withheld
 from consensus.types import Bound, max_faulty
 from nodes.ledger.genesis import Genesis
 from scenarios.calendar.opening_hours import OpeningHours
-from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unknown
+from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, typing_hint, unknown
 from scenarios.faults import Fault
 from scenarios.faults.membership import ProactiveRecovery
 from scenarios.keys import Keys
@@ -29,6 +29,7 @@ from scenarios.places.cities import (
     client_cities,
     format_pairs,
     investor_cities,
+    matrix_lines,
     matrix_names,
     own_matrix,
 )
@@ -182,33 +183,41 @@ def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
     matrix = _matrix(scenario)
     if matrix is None:
         return
-    cities = [city for _, city in entries("cities", scenario.cities, str)]
-    for path, city in entries("cities", scenario.cities, str):
-        yield from _unknown_city(path, city, matrix)
+    placed: dict[str, object] = dict(entries("cities", scenario.cities, str))
+    cities = [*placed.values()]
     for field, nodes in (("validators", scenario.validators), ("observers", scenario.observers)):
         unplaced = []
         for path, node in entries(field, nodes, Validator):
             if node.city == DEFAULT_NODE_CITY and node.city not in (*matrix.cities, *cities):
                 unplaced.append(path)
             else:
-                yield from _unknown_city(f"{path}.city", node.city, matrix)
+                placed[f"{path}.city"] = node.city
         if unplaced:
             yield ScenarioError(f"{unplaced[0]}.city", _unplaced(field, matrix))
     for path, party in entries("genesis.parties", scenario.genesis.parties, PartySpec):
-        yield from _unknown_city(f"{path}.city", party.city, matrix)
+        placed[f"{path}.city"] = party.city
     for path, _, standby in stated_standbys(scenario):
-        yield from _unknown_city(f"{path}.city", standby.city, matrix)
+        placed[f"{path}.city"] = standby.city
     if scenario.meanings.stated_cities:
         for path, crowd in entries("genesis.crowds", scenario.genesis.crowds, CrowdSpec):
-            yield from _unknown_city(f"{path}.city", crowd.city, matrix)
+            placed[f"{path}.city"] = crowd.city
+    yield from _unknown_cities({at: it for at, it in placed.items() if isinstance(it, str)}, matrix)
 
 
-def _unknown_city(path: str, city: object, matrix: CityMatrix) -> Iterator[ScenarioError]:
-    if isinstance(city, str) and city not in matrix.cities:
-        hint = did_you_mean(city, matrix.cities) or f"; known: {listed(matrix.cities, MAX_CITIES)}"
-        if hint.startswith("; known"):  # it is no misspelling
-            hint += "; for other cities, set network.latency to a constant or to your own matrix"
-        yield ScenarioError(path, f"unknown city {quoted(city)}{hint}")
+def _unknown_cities(placed: dict[str, str], matrix: CityMatrix) -> Iterator[ScenarioError]:
+    """Report the cities, by path, that the matrix lacks. One error shows how to define them all."""
+    remedy = "; for other cities, set network.latency to a constant or to your own matrix"
+    lines = matrix_lines(list(dict.fromkeys(placed.values())), matrix)
+    for path, city in placed.items():
+        if city in matrix.cities:
+            continue
+        hint = typing_hint(city, matrix.cities)
+        if not hint:
+            hint = did_you_mean(city, matrix.cities)
+            hint = hint or f"; known: {listed(matrix.cities, MAX_CITIES)}"
+            hint += remedy + lines
+            lines = ""
+        yield ScenarioError(path, f"unknown city {quoted(city)}{hint}", has_lines="\n" in hint)
 
 
 def _unplaced(field: str, matrix: CityMatrix) -> str:

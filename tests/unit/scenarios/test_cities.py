@@ -77,3 +77,12 @@ def test_validators_without_a_city_get_one_error_with_a_remedy(tmp_path: Path) -
         load_text(BARE + MATRIX, folder=tmp_path)
     (cities,) = re.findall(r"cities = \[.*?\]", str(raised.value))
     assert load_text(BARE + MATRIX + cities, folder=tmp_path).validators[1].city == "Lima"
+
+
+@pytest.mark.parametrize("cities", ['["amman"]', '["dublin", "Abu Dhabi", "karachi", "dubai"]'])
+def test_the_lines_in_the_error_of_an_unknown_city_define_it(cities: str) -> None:
+    text = f'schema = 6\nname = "a"\nduration = "9s"\nvalidators = 4\ncities = {cities}\n'
+    with pytest.raises(ScenarioErrors) as refused:
+        load_text(text)
+    lines = [line for error in refused.value.errors for line in str(error).splitlines()[1:]]
+    assert load_text(text + "\n".join(lines)).network.latency.pairs

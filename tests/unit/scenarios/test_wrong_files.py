@@ -30,7 +30,7 @@ def test_invalid_scenario_reports_exactly_the_expected_errors(
     found = errors_of(file)
     if request.config.getoption("--golden-update"):
         expected.write_text("\n".join(found) + "\n", encoding="utf-8")
-    assert found == expected.read_text(encoding="utf-8").splitlines()
+    assert "\n".join(found).split("\n") == expected.read_text(encoding="utf-8").splitlines()
 
 
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
