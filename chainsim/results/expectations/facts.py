@@ -22,9 +22,9 @@ from chainsim.results.transactions.requests import Requests
 from chainsim.results.transactions.roots import Roots
 from consensus.lazy import lazy
 from consensus.types import Committee
-from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.receipts import Receipt
 from scenarios.schema import Scenario, last_planned_us
+from scenarios.verbs.names import Names
 from scenarios.workload import Submission
 
 NOT_DUE: Final = "not due yet"
@@ -55,7 +55,8 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     value_date: ValueDate = ValueDate()
     parties: Collection[str] = ()
     """The parties that the ledger has at the end."""
-    genesis: Genesis | None = None
+    names: Callable[[], Names] | None = None
+    """Returns the names that verbs know. That plans all verbs again, so call it only if needed."""
     interrupted: bool = False
     money: Settlements = Settlements()
     """The figures of money in every asset; ``figures`` has those in the home currency."""

@@ -22,7 +22,6 @@ from nodes.ledger.values.codes import E_CALENDAR, OK
 from scenarios.errors import did_you_mean
 from scenarios.expect_spec import ExpectReceipts
 from scenarios.plan.censoring import ROUTINE
-from scenarios.plan.context import planned_names
 from scenarios.schema import Scenario
 from scenarios.units import parse_amount, show_amount
 from scenarios.workload import Submission
@@ -114,9 +113,8 @@ def balances(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     names = None
     for row in scenario.expect.balance:
         wanted, account = parse_amount(row.amount), row.account
-        if account in facts.parties and facts.genesis and facts.requests:
-            # Verbs that were typed during the run may have moved the party, so it is resolved now.
-            names = names or planned_names(scenario, facts.genesis)
+        if account in facts.parties and facts.names and facts.requests:
+            names = names or facts.names()
             account = names.balance_account(account, wanted.asset, facts.requests.end_us)
         held = facts.balance(account, wanted.asset, row.partition)
         got = show_amount(msgspec.structs.replace(wanted, minor=held), units.decimals)

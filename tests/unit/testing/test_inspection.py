@@ -205,7 +205,7 @@ def test_settings_and_paths_take_the_forms_of_the_python_api(settings, tmp_path:
     [
         (lambda c: c.replica("r3"), "r3 is down"),
         (lambda c: c.replica("dealer-a"), "unknown validator"),
-        (lambda c: c.balance("dealer-a"), 'did you mean "dealer-a/cash"'),
+        (lambda c: c.balance("dealer-a/csh"), 'did you mean "dealer-a/cash"'),
         (lambda c: c.balance(CASH, "PKK"), "unknown asset"),
         (lambda c: c.always(c.final == ()), "expected a function"),
         (lambda c: c.always(lambda c: c.submit("a")), "may only read"),
