@@ -273,7 +273,7 @@ class LineFault(Fault, frozen=True, kw_only=True):
                 "the field `node` means both directions; remove it, or `from` and `to`"
             )
         if not self.selectors() and not self._may_be_everywhere():
-            raise ValueError("expected the field `node`, or `from`, `to` or both")
+            raise ValueError("expected the field `node`, or `from`, `to`, or both")
 
     def _may_be_everywhere(self) -> bool:
         return False

@@ -123,6 +123,5 @@ def resolve_nodes(document: Raw, cities: Collection[str]) -> None:
 
 
 def _steps(document: Raw) -> list[Raw]:
-    """The verbs of a raw scenario, before or after they have moved into a workload."""
     verbs = (load for load in tables(document, "workload") if load.get("kind") == "verbs")
-    return [step for holder in (document, *verbs) for step in tables(holder, "steps")]
+    return [step for load in verbs for step in tables(load, "steps")]

@@ -332,7 +332,10 @@ def _impairment(draw: Stream, market: Table) -> Table:
             {"kind": "link", "from": client, "to": node, "loss": 1.0},
             {"kind": "link", "from": draw.pick((node, client)), "loss": 0.7},
             {"kind": "flapping", "from": draw.pick((node, client)), "down": "3m", "up": "1m"},
-            {"kind": "clog", draw.pick(("to", "node")): draw.pick((node, client))},
+            {
+                "kind": "clog",
+                "node" if node in validators[::2] else "to": draw.pick((node, client)),
+            },
             {"kind": "mangle", "from": node, "type": "request", "drop": True},
             {"kind": "mangle", "from": node, "type": "reply", "drop": True},
             {"kind": "pause", "node": draw.pick((node, client))},

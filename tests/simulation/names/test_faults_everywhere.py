@@ -98,7 +98,7 @@ def test_message_between_two_named_nodes_is_hit_once():
 @pytest.mark.parametrize(
     ("fields", "message"),
     [
-        ({"kind": "link", "loss": 0.1}, "expected the field `node`, or `from`, `to` or both"),
+        ({"kind": "link", "loss": 0.1}, "expected the field `node`, or `from`, `to`, or both"),
         ({"kind": "clog", "node": "r1", "to": "r2"}, "`node` means both directions"),
         ({"kind": "flapping", "node": "r1", "down": "1s", "up": "1s", "one_way": True}, "one_way"),
         ({"kind": "partition", "groups": [["r1"], ["v1"]]}, "names these nodes twice: r1"),

@@ -36,6 +36,11 @@ def test_id_in_a_file_goes_before_any_other_meaning(word):
     assert load("sandbox", settings).faults[0].node == word
 
 
+def test_position_in_an_option_keeps_its_meaning_beside_a_newcomer_with_that_id():
+    settings = ['steps=[{at="9s", admit="v1"}]', "--fault=crash v1"]
+    assert load("sandbox", settings).faults[0].node == "central-bank"
+
+
 def test_name_of_two_nodes_is_refused():
     twin = 'observers=[{id="spare", name="Exchange A", city="dubai"}]'
     with pytest.raises(Refused, match="is the name of exchange-a and spare; give one id"):
