@@ -15,6 +15,7 @@ from chainsim.chain.browse.values import Outcome, ShownEntry
 from chainsim.chain.lookup import ReceiptRow, RequestRow
 from chainsim.support.text.transactions import refusal_line, system_line, transaction_line
 from nodes.ledger import transactions as tx
+from nodes.ledger.outcomes.custody import is_move
 from nodes.ledger.outcomes.deals import step_of, types_of
 from nodes.ledger.values.codes import ENVELOPE, OK
 
@@ -187,6 +188,15 @@ class Entries:
         Lines are costly, so ``with_line`` adds them only to the entries that are selected."""
         entries = [self.of(receipt, has_line=False) for receipt in self._ordered.values()]
         return [*entries, *map(self.of_unordered, self.unordered)]
+
+    def is_listed(self, entry: ShownEntry, name: str) -> bool:
+        """Whether one of ``TYPE_LISTS`` has an entry. A move is a transfer, but no payment."""
+        if entry.type not in TYPE_LISTS[name]:
+            return False
+        if name != "payments" or entry.height is None:
+            return True
+        receipt = self._ordered[entry.height, entry.position]
+        return not is_move(receipt.body, self.source.subjects.owners.get)
 
     def with_line(self, entry: ShownEntry) -> ShownEntry:
         if entry.line:

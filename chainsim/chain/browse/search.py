@@ -110,7 +110,9 @@ class Search:
             return self._holdings.account(rest, is_party=False), []
         # The kind goes first, so that a sender's reference "block 5" can't hide that block.
         if has_kind and (found := self._first(rest, _KINDS[word])) is not None:
-            return _narrowed(found, word), [f"party {name}"] if self._named_party(name) else []
+            return _narrowed(found, word, self._entries), [f"party {name}"] if self._named_party(
+                name
+            ) else []
         kind = kind if name else "block"
         if not kind and (meanings := self._meanings(name)):
             first, *others = sorted(meanings, key=lambda word: _RANKS.get(word, 0))
@@ -290,7 +292,7 @@ class Search:
         elif word in _OUTCOMES:
             selected = [entry for entry in entries.all if entry.outcome in _OUTCOMES[word]]
         elif word in TYPE_LISTS:
-            selected = [entry for entry in entries.all if entry.type in TYPE_LISTS[word]]
+            selected = [entry for entry in entries.all if entries.is_listed(entry, word)]
         elif word.upper() in _CODES:
             selected = [entry for entry in entries.all if entry.code.lower() == word]
         else:
@@ -352,11 +354,12 @@ class Search:
         return f"{hint}{'. '.join(by_group(groups))}."
 
 
-def _narrowed(found: Found, noun: str) -> Found:
+def _narrowed(found: Found, noun: str, entries: Entries) -> Found:
     """Restricts a list to one kind of business, for a name such as ``slowest payments``."""
-    types = TYPE_LISTS.get(noun.removesuffix("s") + "s")
-    if types and isinstance(found, Transactions) and found.name in ("slowest", *_OUTCOMES):
-        own = (entry for entry in found.transactions if entry.type in types)
+    kind = noun.removesuffix("s") + "s"
+    is_list = kind in TYPE_LISTS
+    if is_list and isinstance(found, Transactions) and found.name in ("slowest", *_OUTCOMES):
+        own = (entry for entry in found.transactions if entries.is_listed(entry, kind))
         return replace(found, transactions=tuple(own))
     return found
 

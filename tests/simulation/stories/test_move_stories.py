@@ -52,6 +52,12 @@ def test_a_move_is_no_settlement_payment_or_turnover(run):
     ]
     payees = execute(run.folder, "SELECT payee FROM requests WHERE payee IS NOT NULL")
     assert payees == [("joy/cash",), ("ivy/cash",), ("ash/cash",)]
+    assert [each.sender for each in run.chain.find("payments").transactions] == [
+        "ash",
+        "ash",
+        "ivy",
+    ]
+    assert len(run.chain.find("settled payments").transactions) == 2
     assert [token.turnover for token in run.chain.programme().tokens] == [(), ()]
     assert "ivy" not in {need.party for need in run.summary.money.liquidity}
 
