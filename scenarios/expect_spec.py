@@ -75,11 +75,11 @@ class ExpectMetric(Table, frozen=True, kw_only=True):
     """A comparison of one of the run's metrics with ``value``."""
 
     name: str
-    """The metric; docs/reference/figures.md lists all."""
+    """The figure's name or label; docs/reference/figures.md lists all."""
     op: Literal["==", "!=", "<", "<=", ">", ">="] = "=="
     """The comparison, with the measured value on the left."""
     value: int | str
-    """A number, or a quantity with its unit (``"2s"``, ``"100.00 EUR"``)."""
+    """A number, or a quantity with its unit (``"2s"``, ``"99.9%"``, ``"100.00 EUR"``)."""
 
 
 class Expect(Table, frozen=True, kw_only=True):
@@ -122,7 +122,7 @@ class Expect(Table, frozen=True, kw_only=True):
     balance: tuple[ExpectBalance, ...] = ()
     """Expected final balances."""
     metric: tuple[ExpectMetric, ...] = ()
-    """Expected values of metrics."""
+    """Limits on figures, each as a table or as text like ``"longest outage <= 3s"``."""
     checks: tuple[str, ...] | None = None
     """Your own checks, as ``module:Class``. A failure of one is a violation of safety."""
     refusals: Literal["report", "named", "ignore"] = "report"

@@ -43,6 +43,8 @@ def json_schema() -> dict[str, Any]:
         if issubclass(cls, Steady):  # opening hours give it a default
             definitions[cls.__name__]["required"].remove("stop")
     _allow_shorthands(definitions["Scenario"])
+    limits = definitions["Expect"]["properties"]["metric"]
+    limits["items"] = {"anyOf": [limits["items"], {"type": "string"}]}
     _describe_tuning(definitions["Consensus"]["properties"]["tuning"])
     definitions = _as_written(definitions)
     # A commodity's price is an amount of money, which has too many notations for a pattern.

@@ -32,6 +32,7 @@ from scenarios.faults.network import Link
 from scenarios.files import expand
 from scenarios.files.references import named_files
 from scenarios.files.summary import FileSummary, Report
+from scenarios.limits import expand_limits
 from scenarios.market.genesis import (
     USUAL_START,
     first_business_day,
@@ -204,6 +205,7 @@ def _load(
     if settings:
         check_depth(document, source)
     earlier = EarlierReading(document)
+    wrong_limits = expand_limits(document)
     rewrite_early(document)
     placement = shorthands.CityPlacement(document)
     programmes = Programmes(document)
@@ -214,6 +216,7 @@ def _load(
     errors += from_minor(document, minor_codes(document.get("genesis")), places)
     read: list[FileSummary | str] = [*lost_cities]
     unread, located = expand(document, folder, read.append, earlier)
+    unread += wrong_limits
     errors += unread
     if not_text := setting.undecodable(document, settings):
         raise ScenarioErrors(source, [*errors, *not_text])

@@ -5,32 +5,30 @@
 
 from __future__ import annotations
 
+import re
 from typing import Final, Literal, NamedTuple
 
-from scenarios.units import UNITS, UnitError, parse_duration, parse_rate, show_duration, show_rate
+from scenarios.errors import nearest, quoted
+from scenarios.units import UNITS, UnitError, parse_percentage, show_duration, show_rate
 
 Unit = Literal["count", "duration", "rate", "share", "money"]
 """Values are integers: durations in microseconds, rates per hour, shares in millionths, and money
 in minor units."""
 
-NUMBER: Final = "a whole number"
-DURATION: Final = UNITS["duration"].wanted
-RATE: Final = UNITS["rate"].wanted
-AMOUNT: Final = UNITS["money"].wanted
-
 
 class Metric(NamedTuple):
-    """A figure's unit, direction, definition and labels. Each label puts it into some outputs."""
+    """A figure's unit, direction, definition and label, and the outputs that show it."""
 
     unit: Unit
     meaning: str
     label: str = ""
-    """The figure's name in the report, ``compare``, Python and the CSV of ``--vary``."""
+    """What all screens call the figure, and no other; by default the words of its name."""
+    is_listed: bool = True
+    """Whether the lists of the report, ``compare``, Python and ``--vary --csv`` include it."""
     row: str = ""
-    """The figure's row in the summary and the dashboard, where it is labelled ``short``."""
-    short: str = ""
-    column: str = ""
-    """The figure's column heading in the table of ``--vary``."""
+    """The figure's row in the summary and the dashboard."""
+    has_column: bool = False
+    """Whether the table of ``--vary`` shows the figure."""
     plain: str = ""
     """The words after the figure's value in reports and comparisons, for non-technical readers."""
     field: str = ""
@@ -39,8 +37,6 @@ class Metric(NamedTuple):
     """Whether summaries show the figure when it is zero."""
     repeats: str = ""
     """The name of a similar figure; summaries omit this one if both show the same value."""
-    heading: str = ""
-    """The figure's column heading in a ranking; by default its name."""
     lower_is_worse: bool = False
     """The direction in which ``--rank`` and ``--worst`` look for the worst run."""
     needs_baseline: bool = False
@@ -57,14 +53,14 @@ class Metric(NamedTuple):
     @property
     def value(self) -> str:
         """Describes how a scenario writes a bound on this figure, for error messages."""
-        return {"duration": DURATION, "rate": RATE, "money": AMOUNT}.get(self.unit, NUMBER)
+        numbers = {"count": "a whole number", "share": 'a percentage like "99.9%"'}
+        return numbers.get(self.unit) or UNITS[self.unit].wanted
 
 
-METRICS: Final[dict[str, Metric]] = {
+_LISTED: Final[dict[str, Metric]] = {
     "transactions_offered": Metric(
         "count",
         "transactions that were due",
-        label="transactions offered",
         plain="transactions were requested by users",
         field="transactions.offered",
         lower_is_worse=True,
@@ -72,14 +68,12 @@ METRICS: Final[dict[str, Metric]] = {
     "transactions_submitted": Metric(
         "count",
         "transactions that clients sent",
-        label="transactions submitted",
         field="transactions.submitted",
         lower_is_worse=True,
     ),
     "transactions_final": Metric(
         "count",
         "transactions with f+1 equal replies",
-        label="transactions final",
         plain="transactions got a final answer",
         field="transactions.final",
         lower_is_worse=True,
@@ -87,21 +81,19 @@ METRICS: Final[dict[str, Metric]] = {
     "transactions_failed": Metric(
         "count",
         "final transactions that the ledger refused",
-        label="transactions failed",
+        label="transactions refused",
         plain="transactions were refused by the ledger",
         field="transactions.failed",
     ),
     "transactions_open": Metric(
         "count",
         "transactions that still wait for a result at the end",
-        label="transactions open",
         field="transactions.open",
         shows_zero=False,
     ),
     "transactions_in_outages": Metric(
         "count",
         "transactions that waited during an outage",
-        label="transactions in outages",
         plain="transactions had to wait through an outage",
         shows_zero=False,
     ),
@@ -109,19 +101,15 @@ METRICS: Final[dict[str, Metric]] = {
         "count",
         "open transactions that became due while the network worked, but whose client stayed "
         "down; finality leaves them out",
-        label="transactions never sent",
         row="users",
-        short="never sent",
         plain="transactions were never sent, as their users' machines stayed down",
         shows_zero=False,
     ),
     "transactions_held": Metric(
         "count",
         "open transactions that are unsent because they wait for an earlier step's result",
-        label="transactions held",
         field="transactions.held",
         row="users",
-        short="held behind an earlier step",
         plain="planned transactions were held up by an earlier step",
         shows_zero=False,
     ),
@@ -129,78 +117,55 @@ METRICS: Final[dict[str, Metric]] = {
         "duration",
         "median time from when a transaction was due until it was final, not counting clients' "
         "downtime while the network worked",
-        label="finality p50",
         row="finality",
-        short="p50",
-        column="p50",
+        has_column=True,
         plain="was the median time to a final answer",
         field="finality_us.p50",
     ),
     "finality_p99": Metric(
         "duration",
         "99th percentile of the time to finality",
-        label="finality p99",
         row="finality",
-        short="p99",
-        column="p99",
+        has_column=True,
         plain="was enough for 99 % of the answers",
         field="finality_us.p99",
     ),
     "finality_max": Metric(
         "duration",
         "the longest time to finality",
-        label="finality max",
+        label="slowest",
         row="finality",
-        short="longest",
-        column="longest",
+        has_column=True,
         field="finality_us.max",
-    ),
-    "finality_mean": Metric(
-        "duration",
-        "the mean time to finality; unknown while transactions are open",
-        field="finality_us.mean",
     ),
     "longest_wait": Metric(
         "duration",
         "the longest wait for any transaction's result, including clients' downtime",
-        label="longest wait",
         row="users",
-        short="longest wait",
-        column="wait",
-        heading="longest wait",
+        has_column=True,
         plain="was the longest that a user waited",
-    ),
-    "submit_to_final_p50": Metric(
-        "duration",
-        "median wait for a result, including clients' downtime and never-sent transactions",
-        field="settlement.market.submit_to_final_p50_us",
     ),
     "submit_to_final_p99": Metric(
         "duration",
-        "like `submit_to_final_p50`, but the 99th percentile",
+        "99th percentile of the wait for a result, including clients' downtime",
         label="p99 wait",
         row="users",
-        short="p99 wait",
         repeats="finality_p99",
         field="settlement.market.submit_to_final_p99_us",
     ),
     "offered_rate": Metric(
         "rate",
         "rate of due transactions, from the first due time to the last",
-        label="offered rate",
         row="load",
-        short="offered",
-        column="offered",
+        has_column=True,
         field="load.offered_per_hour",
         lower_is_worse=True,
     ),
     "sent_rate": Metric(
         "rate",
         "rate of sent transactions, defined like `final_rate`",
-        label="sent rate",
         row="load",
-        short="sent",
-        column="sent",
+        has_column=True,
         field="load.sent_per_hour",
         lower_is_worse=True,
     ),
@@ -208,10 +173,8 @@ METRICS: Final[dict[str, Metric]] = {
         "rate",
         "rate of final transactions, from the first due time to the last result or due time. If "
         "transactions stay open, the period ends with the run",
-        label="final rate",
         row="load",
-        short="final",
-        column="final",
+        has_column=True,
         field="load.final_per_hour",
         lower_is_worse=True,
     ),
@@ -219,51 +182,38 @@ METRICS: Final[dict[str, Metric]] = {
         "rate",
         "`offered_rate` of the workload with the most transactions, over its own period. Use it "
         "with 24-hour days, where `offered_rate` can include idle nights",
-        label="offered rate of the main workload",
         row="main load",
-        short="offered",
         repeats="offered_rate",
         lower_is_worse=True,
     ),
     "main_final_rate": Metric(
         "rate",
         "`final_rate` of the same workload",
-        label="final rate of the main workload",
         row="main load",
-        short="final",
         repeats="final_rate",
         lower_is_worse=True,
-    ),
-    "throughput": Metric(
-        "rate", "`final_rate` without the transactions that faults send", lower_is_worse=True
     ),
     "uptime_ppm": Metric(
         "share",
         "share of the measured time in which the service was not down",
         label="uptime",
         row="service",
-        short="up",
-        column="up",
+        has_column=True,
         plain="of the whole run, idle time included, the network was in service",
         lower_is_worse=True,
     ),
     "time_down": Metric(
         "duration",
         "time without service: without a quorum, changing leader or stalled",
-        label="time down",
         row="service",
-        short="down",
-        column="down",
-        heading="network down",
+        has_column=True,
         plain="was the total time without service",
     ),
     "time_slow": Metric(
         "duration",
         "time in which results arrived, but late: the state `saturated`",
-        label="time slow",
         row="service",
-        short="slow",
-        column="slow",
+        has_column=True,
         plain="was the total time with slow service",
         shows_zero=False,
     ),
@@ -285,16 +235,9 @@ METRICS: Final[dict[str, Metric]] = {
         "the longest outage: consecutive `time_down`",
         label="longest outage",
         row="service",
-        short="longest outage",
         plain="was the longest single outage",
         field="settlement.market.longest_recovery_us",
         shows_zero=False,
-    ),
-    "recovery_target": Metric(
-        "duration",
-        "two hours of business time, the limit for `longest_recovery` in a run whose "
-        "`calendar.day` is 24h",
-        field="settlement.market.recovery_target_us",
     ),
     "payments_missed_close": Metric(
         "count",
@@ -308,7 +251,6 @@ METRICS: Final[dict[str, Metric]] = {
         "share of the due settlements that settled on time; failed ones count as not on time",
         label="final by value date",
         row="market",
-        short="final by value date",
         field="settlement.market.final_by_value_date_ppm",
         lower_is_worse=True,
     ),
@@ -316,20 +258,14 @@ METRICS: Final[dict[str, Metric]] = {
         "count",
         "the longest delay of a coupon to any of its holders, in business days, summed over all "
         "coupons",
-        label="late coupon days",
         row="market",
-        short="late coupon days",
         field="settlement.market.late_coupon_days",
         shows_zero=False,
     ),
-    "obligations_unpaid": Metric("count", "obligations that are past due at the end"),
-    "obligations_failed": Metric("count", "obligations that ended without settlement"),
-    "obligations_late": Metric("count", "obligations that were settled after they were due"),
     "obligations_delayed": Metric(
         "count",
         "obligations that were settled within their day, but more than a block interval and a "
         "request time-out after their planned time",
-        label="obligations delayed",
         shows_zero=False,
     ),
     "obligation_delay_max": Metric(
@@ -341,8 +277,6 @@ METRICS: Final[dict[str, Metric]] = {
         "money",
         "with `expect.beside`: the largest total that was waiting at one moment, although the run "
         "without faults had already settled it",
-        label="value held up",
-        heading="held up",
         per_asset=True,
         needs_baseline=True,
     ),
@@ -350,15 +284,12 @@ METRICS: Final[dict[str, Metric]] = {
         "duration",
         "the mean time from a settlement's planned time until it settled, weighted by value, "
         "including waits for cash",
-        label="mean delay",
-        heading="mean delay",
         per_asset=True,
     ),
     "value_unsettled": Metric(
         "money",
         "the value that failed, or was overdue and unpaid at the end, whatever the cause",
         label="unsettled value",
-        heading="unsettled",
         per_asset=True,
     ),
     "value_failed_or_late": Metric(
@@ -366,7 +297,6 @@ METRICS: Final[dict[str, Metric]] = {
         "with `expect.beside`: the value that failed or settled late, and would not have without "
         "the faults",
         label="failed and late value",
-        heading="failed or late",
         per_asset=True,
         needs_baseline=True,
     ),
@@ -374,7 +304,6 @@ METRICS: Final[dict[str, Metric]] = {
         "money",
         "with `expect.beside`: the part of `value_failed_or_late` that never settled",
         label="failed value",
-        heading="failed",
         per_asset=True,
         needs_baseline=True,
     ),
@@ -382,7 +311,6 @@ METRICS: Final[dict[str, Metric]] = {
         "money",
         "with `expect.beside`: the part of `value_failed_or_late` that settled late",
         label="late value",
-        heading="late",
         per_asset=True,
         needs_baseline=True,
     ),
@@ -390,8 +318,6 @@ METRICS: Final[dict[str, Metric]] = {
         "money",
         "with `expect.beside`: the part of `value_failed_or_late` that is not explained by the "
         "payer's own outage",
-        label="value on others",
-        heading="on others",
         per_asset=True,
         needs_baseline=True,
     ),
@@ -400,7 +326,6 @@ METRICS: Final[dict[str, Metric]] = {
         "with `expect.beside`: the value that settled, although an authority's order stops it in "
         "the run without faults",
         label="escaped value",
-        heading="escaped",
         shows_zero=False,
         per_asset=True,
         needs_baseline=True,
@@ -410,34 +335,71 @@ METRICS: Final[dict[str, Metric]] = {
         "with `expect.beside`: how much more cash the parties needed than without the faults. Each "
         "party's need is its largest net debit of a day. The figure sums the increases for each "
         "day, and takes the highest sum",
-        label="extra liquidity",
-        heading="extra liquidity",
         per_asset=True,
         needs_baseline=True,
     ),
     "urgent_unsettled": Metric(
-        "money",
-        "`value_unsettled` of the urgent payments; unknown without any",
-        label="unsettled value of urgent payments",
-        heading="urgent unsettled",
-        per_asset=True,
+        "money", "`value_unsettled` of the urgent payments; unknown without any", per_asset=True
     ),
     "urgent_delay": Metric(
-        "duration",
-        "`mean_delay` of the urgent payments; unknown without any",
-        label="mean delay of urgent payments",
-        heading="urgent delay",
-        per_asset=True,
+        "duration", "`mean_delay` of the urgent payments; unknown without any", per_asset=True
     ),
     "overnight_credit": Metric(
         "money",
         "the credit that banks had not repaid by midnight or the run's end. If there are several "
         "nights, the highest total counts",
-        label="overnight credit",
-        heading="overnight",
         shows_zero=False,
         per_asset=True,
     ),
+    "height": Metric(
+        "count",
+        "blocks of the chain at the end",
+        field="height",
+        lower_is_worse=True,
+    ),
+    "virtual_time": Metric(
+        "duration", "when the run ended", label="length of the run", field="virtual_time_us"
+    ),
+    "view_changes": Metric(
+        "count",
+        "views that were entered after the first",
+        has_column=True,
+        field="view_changes",
+    ),
+    "view_changes_attempted": Metric(
+        "count",
+        "views that any validator tried to change to, and Raft's terms with or without a winner",
+        field="view_changes_attempted",
+        shows_zero=False,
+    ),
+    "messages_sent": Metric("count", "messages sent, counted per receiver", field="messages.sent"),
+    "messages_delivered": Metric("count", "messages that arrived", field="messages.delivered"),
+    "messages_dropped": Metric("count", "messages that were lost", field="messages.dropped"),
+}
+_UNLISTED: Final[dict[str, Metric]] = {
+    "finality_mean": Metric(
+        "duration",
+        "the mean time to finality; unknown while transactions are open",
+        field="finality_us.mean",
+    ),
+    "submit_to_final_p50": Metric(
+        "duration",
+        "median wait for a result, including clients' downtime and never-sent transactions",
+        field="settlement.market.submit_to_final_p50_us",
+        label="p50 wait",
+    ),
+    "throughput": Metric(
+        "rate", "`final_rate` without the transactions that faults send", lower_is_worse=True
+    ),
+    "recovery_target": Metric(
+        "duration",
+        "two hours of business time, the limit for `longest_recovery` in a run whose "
+        "`calendar.day` is 24h",
+        field="settlement.market.recovery_target_us",
+    ),
+    "obligations_unpaid": Metric("count", "obligations that are past due at the end"),
+    "obligations_failed": Metric("count", "obligations that ended without settlement"),
+    "obligations_late": Metric("count", "obligations that were settled after they were due"),
     "dvp_settled": Metric("count", "settled deliveries versus payment", lower_is_worse=True),
     "reverted_blocks": Metric(
         "count",
@@ -459,40 +421,7 @@ METRICS: Final[dict[str, Metric]] = {
         "transactions accepted without the necessary authority; must be 0",
         field="settlement.market.unlicensed_acts",
     ),
-    "height": Metric(
-        "count",
-        "blocks of the chain at the end",
-        label="height",
-        field="height",
-        lower_is_worse=True,
-    ),
-    "virtual_time": Metric(
-        "duration", "when the run ended", label="length of the run", field="virtual_time_us"
-    ),
     "view": Metric("count", "the highest view that a validator is in at the end"),
-    "view_changes": Metric(
-        "count",
-        "views that were entered after the first",
-        label="view changes",
-        column="views",
-        field="view_changes",
-    ),
-    "view_changes_attempted": Metric(
-        "count",
-        "views that any validator tried to change to, and Raft's terms with or without a winner",
-        label="view changes attempted",
-        field="view_changes_attempted",
-        shows_zero=False,
-    ),
-    "messages_sent": Metric(
-        "count", "messages sent, counted per receiver", label="messages sent", field="messages.sent"
-    ),
-    "messages_delivered": Metric(
-        "count", "messages that arrived", label="messages delivered", field="messages.delivered"
-    ),
-    "messages_dropped": Metric(
-        "count", "messages that were lost", label="messages dropped", field="messages.dropped"
-    ),
     "receipts_proven": Metric("count", "receipts proven to light observers", lower_is_worse=True),
     "balances_proven": Metric("count", "balances proven to light observers", lower_is_worse=True),
     "proven_height": Metric(
@@ -504,17 +433,24 @@ METRICS: Final[dict[str, Metric]] = {
         "compares how many transactions were final on their planned day",
         lower_is_worse=True,
         needs_baseline=True,
+        label="throughput ratio",
     ),
     "beside_finality_p50_ppm": Metric(
         "share",
         "with `expect.beside`: median finality divided by that without faults",
         needs_baseline=True,
+        label="finality p50 ratio",
     ),
     "beside_finality_p99_ppm": Metric(
         "share",
         "with `expect.beside`: p99 finality divided by that without faults",
         needs_baseline=True,
+        label="finality p99 ratio",
     ),
+}
+METRICS: Final = {
+    name: metric._replace(label=metric.label or name.replace("_", " "), is_listed=name in _LISTED)
+    for name, metric in (_LISTED | _UNLISTED).items()
 }
 """All figures by name, in the order in which outputs show them."""
 MONEY_FIGURES: Final = tuple(name for name, metric in METRICS.items() if metric.per_asset)
@@ -524,14 +460,33 @@ URGENT_FIGURES: Final = ("urgent_unsettled", "urgent_delay")
 """The figures that tables show only if a run has urgent payments."""
 
 
+def figure_named(text: str) -> str:
+    """The name of the figure that ``text`` names or labels. Raises ``ValueError``."""
+    # The screens of QBFT and Raft have their own terms for a view change.
+    words = re.sub("^(round|leader) change", "view change", " ".join(text.lower().split()))
+    for name, metric in METRICS.items():
+        if words.replace(" ", "_") == name or words == metric.label:
+            return name
+    raise ValueError(unknown_figure(text))
+
+
+def unknown_figure(text: str) -> str:
+    """The error message for a text that is no figure's name or label."""
+    hint = nearest(text, [*METRICS, *(metric.label for metric in METRICS.values())])
+    return f"unknown figure {quoted(text)}{hint or '; docs/reference/figures.md lists all'}"
+
+
 def comparable(name: str, value: int | str) -> int | None:
     """Convert an expected value to the metric's integer unit; None if its format is wrong.
     An amount also names its currency, so ``parse_amount`` reads it instead."""
-    assert METRICS[name].unit != "money"
-    if METRICS[name].value == NUMBER:
-        return value if isinstance(value, int) else None
+    unit = METRICS[name].unit
+    assert unit != "money"
+    if unit in ("count", "share") and isinstance(value, int):
+        return value
+    if unit == "count":
+        return None
     try:
-        return parse_rate(value) if METRICS[name].unit == "rate" else parse_duration(value)
+        return parse_percentage(value) if unit == "share" else int(UNITS[unit].parse(value))
     except UnitError:
         return None
 

@@ -336,6 +336,12 @@ def parse_probability(value: Any) -> int:
     return _whole(number, PPM, "one in a million")
 
 
+def parse_percentage(value: Any) -> int:
+    """Parts per million of a percentage such as ``"99.9%"``. Raises ``UnitError``."""
+    number, _ = _match(_PERCENT, value, "a percentage")
+    return _whole(number, PPM // 100, "a millionth")
+
+
 def parse_factor(value: Any) -> int:
     """Parts per million of a number of 0 or more. Raises ``UnitError``."""
     number = _number(value, _FACTOR_WANTED)

@@ -125,7 +125,8 @@ def find_check(name: str) -> type[Check]:
     """Import the check ``module:Class``. Raises ``ConfigurationError``, also for a class whose
     methods would never be called."""
     if ":" not in name:
-        raise ConfigurationError(f'expected your own check as "module:Class", got "{name}"')
+        problem = f'expected your own check as "module:Class", got "{name}"'
+        raise ConfigurationError(f"{problem}; expect.safety and expect.liveness cover the others")
     return find_subclass(name, "check", Check)
 
 

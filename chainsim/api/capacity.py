@@ -19,7 +19,7 @@ from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.stopping import POLL_S, Abandoned, checkpoint, is_interrupted, time_limit
 from chainsim.support.text.quantities import long_duration, per_second, seconds
 from scenarios import shell
-from scenarios.metrics import DURATION, METRICS, shown
+from scenarios.metrics import METRICS, shown
 from scenarios.schema import Scenario
 
 
@@ -199,9 +199,8 @@ class Capacity(Variation):
             reason = f"the run did not measure {metric}"
         else:
             value = row.metrics[metric]
-            is_clear = METRICS[metric].value == DURATION and seconds(value) != seconds(
-                self.limit.bound
-            )
+            is_time = METRICS[metric].unit == "duration"
+            is_clear = is_time and seconds(value) != seconds(self.limit.bound)
             text = seconds(value) if is_clear else shown(metric, value)
             reason = f"{metric} is {'over ' if metric in row.rising else ''}{text}"
         return reason + (f" in {long_duration(row.load_us)} of load" if row.load_us else "")

@@ -223,6 +223,17 @@ class Run(Outcome):
             rows.append((check.name, check.kind, found, check.detail))
         return Table.of(("name", "kind", "verdict", "detail"), rows)
 
+    def check(self, *names: str) -> None:
+        """Raises ``AssertionError`` unless ``ok``, or else unless the given checks, groups of
+        checks and limits hold, as in ``check("safety", "longest outage <= 3s")``."""
+        from chainsim.results.judging.named import named_complaints, warn_if_unjudged
+
+        if not names:
+            super().check()
+        if found := named_complaints(self.result or self.summary, self.scenario, names):
+            raise AssertionError("\n".join(found))
+        warn_if_unjudged(names, self.summary.checks)
+
     def _mark(self) -> str:
         return UNICODE.of(outcome_of(self.summary).tone)
 
@@ -245,7 +256,7 @@ class Run(Outcome):
         ]
         if rows and (limit := wording.SOURCES[money.source]):
             rows.append(("note", limit))
-        rows += [(it.metric.label, str(it)) for it in self.summary.shown("label")]
+        rows += [(it.metric.label, str(it)) for it in self.summary.shown("is_listed")]
         return Table.of(("figure", "value"), [*rows, ("digest", self.digest[:16])])
 
 
@@ -310,7 +321,7 @@ class VariationInterrupted(KeyboardInterrupt):
 
 def _medians(runs: Sequence[RunRow]) -> dict[str, object]:
     """The median of each figure over ``runs``; ``rising`` lists those that are lower bounds."""
-    found = {name: median_figure(name, runs) for name, it in METRICS.items() if it.label}
+    found = {name: median_figure(name, runs) for name, it in METRICS.items() if it.is_listed}
     rising = " ".join(sorted(name for name, it in found.items() if it and it.at_least))
     medians = {_with_unit(name): it and it.value for name, it in found.items()}
     return {**medians, "rising": rising, "seeds_with_outage": seeds_down(runs)}

@@ -129,8 +129,11 @@ def _attackers(text: str, base: Scenario) -> int | tuple[str, ...]:
 
 def _with_goal(job: Job, goal: Goal, plan: Plan) -> Job:
     """Turn a job into a search for the worst attack. Raises ``Refused``."""
-    name, colon, asset = goal.metric.partition(":")
-    require_figure("--worst", name if goal.is_money else goal.metric, job.base)
+    figure, colon, asset = goal.metric.partition(":")
+    name = require_figure("--worst", figure, job.base)
+    goal = msgspec.structs.replace(goal, metric=name + colon + asset)
+    if colon and not goal.is_money:
+        raise Refused(f'--worst: {name} is no figure of money; leave out ":{asset}"')
     if colon:
         _require_unit(asset, job.base)
     if is_comparison(name) or plans_authority_orders(job.base):

@@ -114,5 +114,5 @@ def cells(row: RunRow) -> Iterator[tuple[str, object]]:
     yield "bottleneck_settings", " ".join(row.bottleneck.settings)
     yield "bottleneck", row.bottleneck.description
     for name, metric in METRICS.items():
-        if metric.label and not metric.per_asset and name not in FIGURES:
+        if metric.is_listed and not metric.per_asset and name not in FIGURES:
             yield name, row.metrics.get(name)

@@ -29,6 +29,13 @@ MAX_ITEMS: Final = 10
 HASH_ROWS: Final = ("digest", "state root")
 DIGITS: Final = 16
 """Maximum number of hash digits shown on a terminal; HTML and JSON have the full value."""
+RELEASED_LABELS = {
+    "transactions refused": "transactions failed",
+    "slowest": "finality max",
+    "main offered rate": "offered rate of the main workload",
+    "main final rate": "final rate of the main workload",
+}
+"""The earlier labels of figures, by which programs find their rows in ``--json``."""
 
 
 @click.command("compare")
@@ -108,6 +115,8 @@ def _write(compared: Comparison, folders: list[Path], target: Path) -> None:
 def _fields(compared: Comparison) -> dict[str, object]:
     fields = ("section", "name", "values", "change", "equal")
     rows = [{name: getattr(row, name) for name in fields} for row in compared.rows]
+    for row in rows:
+        row["name"] = RELEASED_LABELS.get(row["name"], row["name"])
     return {
         "equal": compared.equal,
         "runs": compared.runs,

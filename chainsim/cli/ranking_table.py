@@ -8,7 +8,7 @@ from typing import Final
 from rich.console import RenderableType
 from rich.text import Text
 
-from chainsim.cli.variation_table import Column, fitting, shortened, table_of, width_of
+from chainsim.cli.variation_table import Column, fitting, shortened, table_of, two_lines, width_of
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.labels import DATED
 from chainsim.studies.stress.findings.notes import notes
@@ -49,7 +49,7 @@ def _section(grid: Grid, width: int, *, is_numbered: bool) -> Iterator[Renderabl
     labels, omitted = grid.labels, list[Column]()
 
     def figures() -> list[Column]:
-        return [(it[0].replace(" ", "\n", 1), *it[1:]) for it in grid.figures if it not in omitted]
+        return [(two_lines(it[0]), *it[1:]) for it in grid.figures if it not in omitted]
 
     def room() -> int:
         return width - sum(width_of(column) + 1 for column in (*ranks, *figures()))

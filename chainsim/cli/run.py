@@ -110,9 +110,11 @@ _PANELS = [{"name": purpose, "options": names} for purpose, names in OPTION_GROU
 )
 @click.option(
     "--limit",
+    "limits",
     metavar="LIMIT",
-    help="With --vary PATH=LOW..HIGH: find the highest value at which this holds, like "
-    '"finality_p99 <= 1s", and the backlog of requests does not grow.',
+    multiple=True,
+    help='Fail unless a limit like "longest outage <= 3s" holds. Repeatable. With --vary '
+    "PATH=LOW..HIGH: find the highest value at which the last one holds without a growing backlog.",
 )
 @click.option(
     "--burst",
@@ -149,7 +151,7 @@ def command(
     live: bool,
     speed: str | None,
     vary: tuple[str, ...],
-    limit: str | None,
+    limits: tuple[str, ...],
     burst: bool,
     seeds: int,
     as_csv: bool,
@@ -185,7 +187,7 @@ def command(
     from chainsim.api.junit import of_run
     from chainsim.cli import batch, by_hand
     from chainsim.cli.junit_file import collecting
-    from scenarios.by_hand import OPEN_ENDED, SANDBOX
+    from scenarios.by_hand import LIMIT, OPEN_ENDED, SANDBOX
 
     with collecting(junit, " ".join(scenario) or SANDBOX) as suites:
         sizes = [] if validators is None else by_hand.sizes_of(validators)
@@ -210,8 +212,9 @@ def command(
             overrides = ("stop_early=true", *overrides)
         overrides = by_hand.with_options(overrides, sizes, faults)
         several = len(scenario) > 1 or batch.is_folder(scenario[0])
-        if (burst or time is not None) and limit is None:
-            raise Refused(f"{'--burst' if burst else '--time'} requires --limit")
+        limit = limits[-1] if limits else None
+        if (burst or time is not None) and not (limits and vary):
+            raise Refused(f"{'--burst' if burst else '--time'} requires --limit and --vary")
         if vary:
             from chainsim.cli import vary as varying
 
@@ -247,14 +250,14 @@ def command(
                 limit_s=None if time is None else options.seconds("--time", time),
             )
             return varying.command(request, suites)
-        if limit is not None or as_csv or chart is not None:
-            raise Refused("--limit, --csv and --chart require --vary")
+        if as_csv or chart is not None:
+            raise Refused("--csv and --chart require --vary")
         if rank is not None or screen:
             raise Refused(f"{'--screen' if screen else '--rank'} requires --vary")
         if jobs is not None and jobs > 1:
             output.note("warning: --jobs has no effect without --vary")
         runner = Runner(
-            overrides,
+            (*overrides, *(f"{LIMIT}={text}" for text in limits)),
             seed,
             out,
             level,

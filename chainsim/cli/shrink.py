@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 @click.command("shrink")
 @options.recorded_run
-@click.option("--check", metavar="NAME", default="", help="The property to keep violated.")
+@click.option("--check", metavar="NAME", default="", help="The check, or group, to keep violated.")
 @click.option(
     "--limit", "--time", metavar="60s", default="60s", help="Stop after this time.  [default: 60s]"
 )

@@ -157,7 +157,7 @@ def command(
                 output.write(variation_export.as_csv(rows, None, further))
             elif as_json:
                 head = {
-                    "ranked_by": rank,
+                    "ranked_by": analysis.ranking.figure,
                     "interrupted": not job.runs.is_complete,
                     "page": (job.folder / PAGE).as_posix(),
                     "gaps": job.gaps,

@@ -64,9 +64,13 @@ COSTS: Final[dict[str, Callable[[RunRow], int | None]]] = {
 NOTE: Final = "msgs, kB, signed and checked are per block"
 BRIEF: Final = (
     *("verdict", "result", *MONEY),
-    *(METRICS[name].heading for name in (ESCAPED, OVERNIGHT, DELAY, HELD_UP)),
-    *(METRICS[name].heading for name in URGENT_FIGURES),
-    *("outage in", "p99", "p50", "final", "load", "down", "wait", "views", "MB"),
+    *(METRICS[name].label for name in (ESCAPED, OVERNIGHT, DELAY, HELD_UP)),
+    *(METRICS[name].label for name in URGENT_FIGURES),
+    "outage in",
+    *(METRICS[name].label for name in ("finality_p99", "finality_p50", "final_rate")),
+    "load",
+    *(METRICS[name].label for name in ("time_down", "longest_wait", "view_changes")),
+    "MB",
 )
 """The columns of the brief table; the last ones are left out first if it is too wide."""
 RESULTS: Final = {"": "passes", "limit": "misses", "backlog": "grows"}
@@ -90,7 +94,7 @@ def search_columns(trials: Iterable[Trial]) -> list[Column]:
 def brief_table(rows: Sequence[RunRow], width: int, further: Iterable[Column] = ()) -> Table:
     """One table that fits ``width``, with as many of the ``BRIEF`` columns as there is room for."""
     settings, figures = _columns(rows, width, further)
-    ranked = [column for heading in BRIEF for column in figures if column[0] == heading]
+    ranked = [it for heading in map(two_lines, BRIEF) for it in figures if it[0] == heading]
     kept = ranked[: max(1, fitting([*settings, *ranked], width) - len(settings))]
     return table_of([*settings, *(column for column in figures if column in kept)])
 
@@ -115,15 +119,16 @@ def _columns(
     for figure in (ESCAPED, OVERNIGHT):
         for asset in _assets_with(figure, groups):
             amounts = (_highest(figure, runs, asset) for runs in groups)
-            figures.append((METRICS[figure].heading, *amounts))
+            figures.append((METRICS[figure].label, *amounts))
     figures += [*_hold_ups(groups), *_delays(groups), *_urgent(groups)]
     if len(rows) > len(points) and seeds_down(rows):
         figures.append(("outage in", *(f"{seeds_down(runs)} of {len(runs)}" for runs in groups)))
     for name, metric in METRICS.items():
-        if metric.column:
-            figures.append((metric.column, *(str(median_figure(name, it) or "-") for it in groups)))
+        if metric.has_column:
+            figures.append((metric.label, *(str(median_figure(name, it) or "-") for it in groups)))
     figures += [(name, *(_cost(cost, runs) for runs in groups)) for name, cost in COSTS.items()]
-    widest = max(len(cell) for column in figures for cell in column)
+    figures = [(two_lines(heading), *cells) for heading, *cells in figures]
+    widest = max(map(width_of, figures))
     return shortened(settings, min(width // MAX_LABEL_SHARE, width - widest - 1)), figures
 
 
@@ -131,6 +136,13 @@ def fitting(columns: Iterable[Sequence[str]], width: int) -> int:
     """The number of leading columns that fit in ``width``, separated by one space."""
     ends = accumulate(width_of(column) + 1 for column in columns)
     return sum(end - 1 <= width for end in ends)
+
+
+def two_lines(heading: str) -> str:
+    """Breaks a heading at the space that is nearest to its middle."""
+    spaces = [index for index, letter in enumerate(heading) if letter == " "]
+    cut = min(spaces, key=lambda index: abs(2 * index - len(heading)), default=None)
+    return heading if cut is None else f"{heading[:cut]}\n{heading[cut + 1 :]}"
 
 
 def width_of(column: Sequence[str]) -> int:
@@ -198,7 +210,7 @@ def _money(groups: Collection[Sequence[RunRow]]) -> Iterator[Column]:
 def _hold_ups(groups: Collection[Sequence[RunRow]]) -> Iterator[Column]:
     """The value held up with the worst seed, and for how long, in each asset that has any."""
     for asset in _assets_with(HELD_UP, groups):
-        yield (METRICS[HELD_UP].heading, *(_hold_up(runs, asset) for runs in groups))
+        yield (METRICS[HELD_UP].label, *(_hold_up(runs, asset) for runs in groups))
 
 
 def hold_up_note(rows: Sequence[RunRow]) -> str:
@@ -206,7 +218,7 @@ def hold_up_note(rows: Sequence[RunRow]) -> str:
     baselines = (harm for row in rows for harm in row.money.baseline_harm)
     is_harmed = any(harm.value_unsettled or harm.value_settled_late for harm in baselines)
     if is_harmed and _assets_with(HELD_UP, [rows]):
-        return "held up is only what the faults add; some money fails or is late without them"
+        return "value held up is only what the faults add; some money fails or is late without them"
     return ""
 
 
@@ -226,14 +238,14 @@ def _delays(groups: Collection[Sequence[RunRow]]) -> Iterator[Column]:
     for asset in assets:
         suffix = f" ({asset})" if assets[1:] else ""
         delays = (median_figure(DELAY, runs, asset) for runs in groups)
-        yield (METRICS[DELAY].heading, *(f"{delay}{suffix}" if delay else "-" for delay in delays))
+        yield (METRICS[DELAY].label, *(f"{delay}{suffix}" if delay else "-" for delay in delays))
 
 
 def _urgent(groups: Collection[Sequence[RunRow]]) -> Iterator[Column]:
     """The figures of urgent payments with the worst seed, in each asset that has such payments."""
     for asset in _assets_with("urgent_delay", groups):
         for name in URGENT_FIGURES:
-            yield (METRICS[name].heading, *(_highest(name, runs, asset) for runs in groups))
+            yield (METRICS[name].label, *(_highest(name, runs, asset) for runs in groups))
 
 
 def _highest(name: str, runs: Sequence[RunRow], asset: str) -> str:

@@ -22,7 +22,7 @@ WIDTH: Final = 30
 
 @click.command("when")
 @options.recorded_run
-@click.option("--check", metavar="NAME", default="", help="Name of the violated check.")
+@click.option("--check", metavar="NAME", default="", help="The violated check, or its group.")
 @click.option(
     "--points",
     type=click.IntRange(2, 1000),

@@ -240,7 +240,7 @@ def _figures(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
     measured = [summary.measured for summary in summaries]
     for name, metric in METRICS.items():
         figures = [found.get(name) for found in measured]
-        if metric.label and not metric.per_asset and any(figures):
+        if metric.is_listed and not metric.per_asset and any(figures):
             texts = tuple(ABSENT if it is None else str(it) for it in figures)
             exact = [None if it is None or it.at_least else it.value for it in figures]
             yield ComparedRow("figures", metric.label, texts, _change(exact, FORMATS[metric.unit]))

@@ -34,8 +34,6 @@ MAX_DAYS: Final = 2
 
 PARTIAL_FIGURES: Final = ("payments_missed_close", "obligations_delayed", "obligation_delay_max")
 """Figures that cover only some kinds of settlement. The table of settlements takes their place."""
-LABELS: Final = {"transactions_failed": "transactions refused"}
-"""Replacements for released labels. In the report, "failed" is said of settlements only."""
 
 MAX_MOMENTS: Final = 150
 """Limit on the rows of the event table."""
@@ -58,11 +56,11 @@ class Number(msgspec.Struct, frozen=True):
 
 
 def figures(summary: RunSummary) -> list[Number]:
-    """The recorded figures that have a display label."""
+    """The recorded figures that lists include."""
     say = known(summary.protocol).say
     return [
-        _figure(LABELS.get(it.name) or say(it.metric.label), it)
-        for it in summary.shown("label")
+        _figure(say(it.metric.label), it)
+        for it in summary.shown("is_listed")
         if it.name not in PARTIAL_FIGURES or summary.money.source == "obligations"
     ]
 
@@ -93,11 +91,11 @@ def _uptime(summary: RunSummary, day: Day) -> Number:
 
 
 def market(summary: RunSummary) -> list[Number]:
-    """The market figures that have no display label, each titled with its definition."""
+    """The market figures that ``figures`` leaves out, each titled with its definition."""
     return [
         _figure(it.metric.plain_meaning, it)
         for it in summary.measured.values()
-        if it.metric.field.startswith("settlement.market.") and not it.metric.label
+        if it.metric.field.startswith("settlement.market.") and not it.metric.is_listed
     ]
 
 

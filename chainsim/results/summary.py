@@ -300,8 +300,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
             del found["transactions_offered"]
         return found
 
-    def shown(self, place: Literal["label", "row", "plain"]) -> list[Measured]:
-        """The figures worth displaying whose metric has a label in the field ``place``."""
+    def shown(self, place: Literal["is_listed", "row", "plain"]) -> list[Measured]:
+        """The figures worth displaying whose metric sets the field ``place``."""
         return [it for it in worth_showing(self.measured) if getattr(it.metric, place)]
 
     @property

@@ -15,6 +15,10 @@ class ScenarioWarning(UserWarning):
     class turns the warning into an error."""
 
 
+class NoVerdict(UserWarning):
+    """A check that a test named could judge nothing, so its passing proves nothing."""
+
+
 def advise(warning: Warning, stacklevel: int) -> None:
     """Issue a warning, which is raised only if a filter names its own class."""
     try:

@@ -26,9 +26,10 @@ from collections.abc import Iterable
 
 from chainsim.api.loading import Source
 from chainsim.api.values import Settings
+from chainsim.support.advisories import NoVerdict
 from chainsim.testing.base import ProtocolFactory, make_scenario
 from chainsim.testing.control import CheckFailed, Cluster, ClusterFailure, Injected, NotReached
-from chainsim.testing.errors import NoVerdict, WrongUse, explains_unknown_arguments
+from chainsim.testing.errors import WrongUse, explains_unknown_arguments
 from chainsim.testing.orders import Order
 from consensus.types import Quorum
 from scenarios.users_checks import Check

@@ -18,9 +18,9 @@ from msgspec.structs import replace
 
 from chainsim.api.attributes import refuse_unknown
 from chainsim.checks.base import moment
-from chainsim.checks.suite import CHECKS, ELECTIONS
 from chainsim.protocols.external.replica import ExternalReplica
 from chainsim.results.judging.complaints import complaints
+from chainsim.results.judging.named import named_complaints, warn_if_unjudged
 from chainsim.results.run_result import RunResult
 from chainsim.results.transactions.request_log import Ticket
 from chainsim.runs.recording import Recording, ended
@@ -464,21 +464,20 @@ class Cluster(Readings):
         return self._simulation.finish("duration")
 
     def check(self, *names: str) -> RunResult:
-        """Raise ``CheckFailed`` if one of the checks ``names`` fails.
+        """Raise ``CheckFailed`` if one of the checks, groups of checks or limits ``names`` fails,
+        as in ``check("safety", "longest outage <= 3s")``.
 
         Without names, all checks and the scenario's expectations apply. The run can continue
         afterwards. A named or user's check that could judge nothing warns with ``NoVerdict``.
         """
-        known = CHECKS | ELECTIONS | {check.name: check for check in self._simulation.suite.checks}
-        for name in names:
-            if name not in known:
-                raise WrongUse(f'unknown check "{name}"{did_you_mean(name, known)}')
-        result = self.result()
-        found = complaints(result, self._recording.base.expect, names)
+        result, base = self.result(), self._recording.base
+        with as_wrong_use():
+            found = (
+                named_complaints(result, base, names) if names else complaints(result, base.expect)
+            )
         if found:
             raise CheckFailed(verdict.failure(result, found), self)
-        for name in names or self._recording.base.expect.checks or ():
-            verdict.warn_if_unjudged(name, result.checks)
+        warn_if_unjudged(names or base.expect.checks or (), result.checks)
         return result
 
     # -- saving -----------------------------------------------------------------------

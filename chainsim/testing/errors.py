@@ -1,4 +1,4 @@
-"""The usage error and the warning of the test kit. Failures of a protocol are in ``control``."""
+"""The usage errors of the test kit. Failures of a protocol are in ``control``."""
 
 import inspect
 from collections.abc import Callable, Iterator
@@ -46,10 +46,6 @@ def explains_unknown_arguments(create: Callable[P, T]) -> Callable[P, T]:
         return create(*arguments, **options)
 
     return call
-
-
-class NoVerdict(UserWarning):
-    """A check that a test named could judge nothing, so its passing proves nothing."""
 
 
 def ungrouped(error: BaseException) -> BaseException:

@@ -20,7 +20,7 @@ from scenarios.expect_spec import (
 )
 from scenarios.faults import FAULTS
 from scenarios.market.exchange_rates import stated_rates
-from scenarios.metrics import METRICS, comparable
+from scenarios.metrics import METRICS, comparable, unknown_figure
 from scenarios.plan.owners import named_owners, owner_of
 from scenarios.schema import Scenario, declared, ledger_nodes, seats
 from scenarios.syntax.conversion import entries, whole
@@ -38,7 +38,9 @@ def expect_problems(scenario: Scenario, genesis: Genesis | None) -> Iterator[Sce
     yield from _receipts(scenario.expect)
     if genesis is not None:
         yield from _balances(scenario, genesis)
-    yield from _metrics(scenario, genesis)
+    for path, metric in entries("expect.metric", scenario.expect.metric, ExpectMetric):
+        if whole(metric):
+            yield from limit_problems(path, metric, scenario, genesis)
 
 
 def _names(scenario: Scenario) -> Iterator[ScenarioError]:
@@ -110,22 +112,21 @@ def _receipts(expect: Expect) -> Iterator[ScenarioError]:
             yield ScenarioError(path, "expected one of the fields `count`, `min` and `max`")
 
 
-def _metrics(scenario: Scenario, genesis: Genesis | None) -> Iterator[ScenarioError]:
-    expect = scenario.expect
-    for path, metric in entries("expect.metric", expect.metric, ExpectMetric):
-        if not whole(metric):
-            continue
-        if metric.name not in METRICS:
-            yield from unknown(f"{path}.name", "metric", metric.name, METRICS)
-        elif METRICS[metric.name].needs_baseline and expect.beside is None:
-            message = 'this metric needs a baseline run; set expect.beside = "undisturbed"'
-            yield ScenarioError(f"{path}.name", message)
-        elif METRICS[metric.name].unit == "money":
-            if genesis is not None:
-                yield from _amount(f"{path}.value", metric.value, scenario, genesis)
-        elif comparable(metric.name, metric.value) is None:
-            message = f"expected {METRICS[metric.name].value}, got {quoted(metric.value)}"
-            yield ScenarioError(f"{path}.value", message)
+def limit_problems(
+    path: str, metric: ExpectMetric, scenario: Scenario, genesis: Genesis | None
+) -> Iterator[ScenarioError]:
+    """Report a limit on an unknown figure, or one whose value doesn't suit the figure."""
+    if metric.name not in METRICS:
+        yield ScenarioError(f"{path}.name", unknown_figure(metric.name))
+    elif METRICS[metric.name].needs_baseline and scenario.expect.beside is None:
+        message = 'this metric needs a baseline run; set expect.beside = "undisturbed"'
+        yield ScenarioError(f"{path}.name", message)
+    elif METRICS[metric.name].unit == "money":
+        if genesis is not None:
+            yield from _amount(f"{path}.value", metric.value, scenario, genesis)
+    elif comparable(metric.name, metric.value) is None:
+        message = f"expected {METRICS[metric.name].value}, got {quoted(metric.value)}"
+        yield ScenarioError(f"{path}.value", message)
 
 
 def _amount(

@@ -243,8 +243,8 @@ GENERATED: dict[str, Callable[[], str]] = {
     "headlines": headlines.section,
     "trust": lambda: table(("power", "who has it"), trust.rows()),
     "metrics": lambda: table(
-        ("figure", "unit", "definition"),
-        [(f"`{n}`", it.unit, it.meaning) for n, it in METRICS.items()],
+        ("figure", "label", "unit", "definition"),
+        [(f"`{n}`", it.label, it.unit, it.meaning) for n, it in METRICS.items()],
     ),
     "settings-network": lambda: described("network"),
     "settings-cpu": lambda: described("cpu"),

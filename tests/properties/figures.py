@@ -62,12 +62,12 @@ RELEASED = {
 """The figure that each released field of summary.json repeats."""
 LABELS = {
     "finality_p50": r"finality p50",
-    "finality_p99": r"finality p50 [^·]*· p99",
-    "offered_rate": r"load offered",
-    "sent_rate": r"load (?:[^·]*· )?sent",
-    "final_rate": r"load (?:[^·]*· ){0,2}final",
-    "uptime_ppm": r"service up",
-    "time_down": r"service up [^·]*· down",
+    "finality_p99": r"finality p99",
+    "offered_rate": r"load offered rate",
+    "sent_rate": r"sent rate",
+    "final_rate": r"(?<!main )final rate",
+    "uptime_ppm": r"service uptime",
+    "time_down": r"time down",
 }
 """The text before a figure in the terminal summary."""
 

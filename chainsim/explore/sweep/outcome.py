@@ -26,7 +26,7 @@ from chainsim.protocols.external.session import Session
 from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.run import Finished, run_steps
 from chainsim.results.expectations import tolerated
-from chainsim.results.judging.outcome import is_undecided
+from chainsim.results.judging.outcome import is_named, is_undecided
 from chainsim.runs.baseline import BaselineUse, is_comparison
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.digest_guard import ForeignDigest
@@ -173,7 +173,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
                 "each violation counts)"
             )
         for found in (self.worst, *self.found):
-            if check in ("", found.check):
+            if not check or is_named(check, found.check, found.kind):
                 return found
         raise NothingFails(f"it violates {self.found[0].check}, not {check}")
 
@@ -405,4 +405,4 @@ def judges(scenario: Scenario) -> tuple[str, ...]:
 
 def judges_of(scenario: Scenario, check: str) -> tuple[str, ...]:
     """Return the optional checks needed to reproduce a failure of ``check`` (empty: any check)."""
-    return tuple(name for name in judges(scenario) if check in ("", name))
+    return tuple(name for name in judges(scenario) if not check or is_named(check, name, "safety"))

@@ -168,8 +168,8 @@ class _Findings:
         unmet = [line for line in self._summary.expectations if not line.ok]
         unmet.sort(key=lambda line: line.subject not in OF_WORKLOAD)  # refusals cause others
         for line in unmet[: self._max_failures]:
-            yield self._fails, f"{line.name}: wanted {line.shown.wanted}, got {line.shown.got}"
-        if others := [line.name for line in unmet[self._max_failures :]]:
+            yield self._fails, f"{line.title}: wanted {line.shown.wanted}, got {line.shown.got}"
+        if others := [line.title for line in unmet[self._max_failures :]]:
             count = plural(len(others), "more expectation")
             yield self._fails, f"{count}: {fit_names(others, self._width // 2)}"
 

@@ -350,7 +350,7 @@ def _traffic(summary: RunSummary, marks: Marks) -> Table:
         if uses:
             use = max(uses, key=lambda use: use.busy_ppm)
             busy = f"{use.node}{gap}busy {ppm_percent(use.busy_ppm)}"
-            table.add_row(f"busiest {label}", f"{busy}{gap}longest wait {seconds(use.max_wait_us)}")
+            table.add_row(f"busiest {label}", f"{busy}{gap}queued up to {seconds(use.max_wait_us)}")
     if summary.misbehaviour:
         caught = (f"{line.node}: {line.kind}" for line in summary.misbehaviour)
         table.add_row("caught", Text(gap.join(caught), style="yellow"))
@@ -433,14 +433,14 @@ def _expectations(lines: Iterable[ExpectationLine], marks: Marks) -> Table:
             smooth += 1
             continue
         if not line.applicable:
-            found = Text(f"{line.name}: {line.wanted}: {line.got}", style="dim")
+            found = Text(f"{line.title}: {line.wanted}: {line.got}", style="dim")
             table.add_row(Text(marks.open, style="dim"), found)
             continue
         if not line.asked:
             found = Text(f"{line.name}: {line.got}; this doesn't fail the run")
             table.add_row(Text(marks.dot, style="dim"), found)
             continue
-        words = Text(line.name)
+        words = Text(line.title)
         is_refusal = line.subject == "verb" and line.got != line.wanted  # it adds the reason
         label = "wanted " if is_refusal or not line.ok else ""
         words.append(f": {label}{line.shown.wanted}", style="dim")

@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Final
+
+from msgspec.structs import replace
 
 from chainsim.results.expectations.coverage import of_asset, of_figure
 from chainsim.results.expectations.facts import Facts, line
 from chainsim.results.measuring.measured import FORMATS, Measured
 from chainsim.results.money.figures import money_figure
+from chainsim.results.money.summary.values import Settlements
 from chainsim.results.summary import ExpectationLine, Shown
 from scenarios.expect_spec import ExpectMetric
 from scenarios.market.genesis import decimals_of
-from scenarios.metrics import METRICS, NUMBER, Unit, comparable, shown
+from scenarios.metrics import METRICS, Unit, comparable, shown
 from scenarios.schema import Scenario
 from scenarios.units import parse_amount, show_duration
 
@@ -63,17 +66,23 @@ def finality_p99(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """A line for each ``[[expect.metric]]``."""
     for metric in scenario.expect.metric:
-        figure, bound = _figure_and_bound(metric, scenario, facts)
-        ok, got, words = _compared(figure, metric.op, bound)
-        readable = Shown(metric_wanted(metric), words)
+        figure, bound = _figure_and_bound(metric, scenario, facts.figures, facts.money)
         if figure and figure.asset:
             covered = of_asset(figure.asset, facts)
         else:
             covered = of_figure(metric.name, scenario, facts)
-        verdict = line(
-            f"metric {metric.name}", ok, f"{metric.op} {metric.value}", got, covered, readable
-        )
+        verdict = replace(limit_line(metric, scenario, facts.figures, facts.money), covered=covered)
         yield verdict if _is_exceeded(figure, metric.op, bound) else facts.unless_early(verdict)
+
+
+def limit_line(
+    metric: ExpectMetric, scenario: Scenario, figures: Mapping[str, Measured], money: Settlements
+) -> ExpectationLine:
+    """The verdict on a valid limit, by the figures that a run has so far."""
+    figure, bound = _figure_and_bound(metric, scenario, figures, money)
+    ok, got, words = _compared(figure, metric.op, bound, is_number=isinstance(metric.value, int))
+    wanted, readable = f"{metric.op} {metric.value}", Shown(metric_wanted(metric), words)
+    return line(f"metric {metric.name}", ok, wanted, got, "", readable)
 
 
 def _is_exceeded(figure: Measured | None, sign: str, bound: int) -> bool:
@@ -85,14 +94,14 @@ def _is_exceeded(figure: Measured | None, sign: str, bound: int) -> bool:
 
 
 def _figure_and_bound(
-    metric: ExpectMetric, scenario: Scenario, facts: Facts
+    metric: ExpectMetric, scenario: Scenario, figures: Mapping[str, Measured], money: Settlements
 ) -> tuple[Measured | None, int]:
     if METRICS[metric.name].unit == "money":
         amount = parse_amount(metric.value, decimals_of(scenario))
-        return money_figure(metric.name, facts.money, amount.asset), amount.minor
+        return money_figure(metric.name, money, amount.asset), amount.minor
     bound = comparable(metric.name, metric.value)
     assert bound is not None, "the loader has validated the bound"
-    return facts.figures.get(metric.name), bound
+    return figures.get(metric.name), bound
 
 
 def metric_wanted(metric: ExpectMetric) -> str:
@@ -101,7 +110,12 @@ def metric_wanted(metric: ExpectMetric) -> str:
 
 
 def _compared(
-    figure: Measured | None, sign: str, bound: int, missing: str = "nothing measured"
+    figure: Measured | None,
+    sign: str,
+    bound: int,
+    missing: str = "nothing measured",
+    *,
+    is_number: bool = False,
 ) -> tuple[bool, str, str]:
     """Whether a metric certainly satisfies a bound, and its value for programs and for people."""
     if figure is None:
@@ -111,14 +125,14 @@ def _compared(
         got += f" to {_measured(figure, figure.at_most, bound)}"
     elif figure.at_least:
         got = f"at least {got}"
-    return figure.meets(sign, bound), got, _readable(figure, sign, bound)
+    return figure.meets(sign, bound), got, _readable(figure, sign, bound, is_number=is_number)
 
 
-def _readable(figure: Measured, sign: str, bound: int) -> str:
+def _readable(figure: Measured, sign: str, bound: int, *, is_number: bool = False) -> str:
     """A rounded figure, with the margin by which it misses a bound if that is known."""
     unit, excess = figure.metric.unit, figure.value - bound
     rounded: Callable[[int], str] = figure.format
-    if figure.metric.value == NUMBER:  # like its bound, a share is then in millionths
+    if is_number:  # like its bound, a share is then in millionths
         rounded = FORMATS["count"]
     prefix, value = "at least " * figure.at_least, rounded(figure.value)
     if figure.meets(sign, bound):
@@ -133,7 +147,7 @@ def _readable(figure: Measured, sign: str, bound: int) -> str:
 def _measured(figure: Measured, value: int, bound: int) -> str:
     """Format a metric's value, unrounded if rounding would make it look equal to ``bound``."""
     rounded = figure.format
-    if figure.metric.value == NUMBER:
+    if figure.metric.unit in ("count", "share"):
         return str(value)
     if value != bound and rounded(value) == rounded(bound):
         return shown(figure.name, value)

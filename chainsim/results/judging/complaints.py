@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 
 from chainsim.checks.base import CheckResult
 from chainsim.results.expectations import tolerated
@@ -12,15 +12,10 @@ from chainsim.results.summary import CheckLine, RunSummary
 from scenarios.expect_spec import Expect
 
 
-def complaints(
-    result: RunResult | RunSummary, expect: Expect, names: Collection[str] = ()
-) -> list[str]:
-    """One line for each failed check in ``names``. Without names: one for each check that fails
-    unexpectedly, and for each unmet expectation."""
+def complaints(result: RunResult | RunSummary, expect: Expect) -> list[str]:
+    """One line for each check that fails unexpectedly, and for each unmet expectation."""
     checks: Sequence[CheckResult | CheckLine] = result.checks
-    if names:
-        return [_line(check) for check in checks if check.name in names and not check.ok]
-    lines = [_line(c) for c in checks if not c.ok and not tolerated(c, expect)]
+    lines = [f"{c.name}: {c.detail}" for c in checks if not c.ok and not tolerated(c, expect)]
     lines += [
         f"expected {row.name}: wanted {row.shown.wanted}, got {row.shown.got}"
         for row in result.expectations
@@ -33,7 +28,3 @@ def complaints(
     if expect.liveness == "stalls" and "liveness" not in (*violated, *unjudged):
         lines.append("expected a stall, but the network made progress")
     return lines
-
-
-def _line(check: CheckResult | CheckLine) -> str:
-    return f"{check.name}: {check.detail}"

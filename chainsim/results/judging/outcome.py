@@ -29,6 +29,8 @@ __all__ = [
 ]
 
 SAFETY_KINDS: Final = ("safety", "money")
+CHECK_GROUPS: Final = {"safety": SAFETY_KINDS, "money": ("money",)}
+"""The kinds of checks that each group covers. "liveness" is no group, but the name of a check."""
 LONG_OUTAGE_US: Final = 10_000_000
 """Downtime of this length is a concern, in one outage or in several."""
 
@@ -115,3 +117,8 @@ def idle_faults(run: RunResult | RunSummary) -> list[FaultLine]:
         return []
     effective = {it.index for it in run.faults if not it.no_effect}
     return list({it.index: it for it in run.faults if it.index not in effective}.values())
+
+
+def is_named(name: str, check: str, kind: str) -> bool:
+    """Whether ``name``, as a user gave it, stands for a check of this kind, or for its group."""
+    return name == check or kind in CHECK_GROUPS.get(name, ())

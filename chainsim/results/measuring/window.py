@@ -59,9 +59,9 @@ def window_end_us(scenario: Scenario, hours: OpeningHours | None, stopped_us: in
 
 
 def labelled(figure: Measured, service: Service, stopped_us: int) -> str:
-    """A figure after its short name. Uptime also names its window if over 1 % of that follows the
+    """A figure after its label. Uptime also names its window if over 1 % of that follows the
     simulation's stop at ``stopped_us``, since readers would take it for a share of the run."""
-    text = f"{figure.metric.short} {figure}"
+    text = f"{figure.metric.label} {figure}"
     if figure.name == "uptime_ppm" and stopped_us < service.length_us:
         window_us = service.counted_us(0, service.length_us)
         idle_us = service.counted_us(stopped_us, service.length_us)

@@ -20,7 +20,6 @@ from chainsim.support.text.prose import MAX_NAMED, first_few, listed
 from chainsim.support.text.quantities import plural
 from chainsim.trace.inability import Inability
 from nodes.byzantine import traits_of
-from scenarios.metrics import METRICS
 
 BROKEN: Final = {it.name: it.phrase for it in sorted(RANKS, key=RANKS.__getitem__) if it.phrase}
 """Phrase for each violated property, most severe first."""
@@ -73,7 +72,6 @@ MISSED: Final[dict[Subject | None, str]] = {
     "balance": "an account does not hold what it must",
 }
 """The phrase for an unmet expectation, by subject; the key None is the default."""
-_LABELS: Final = {f"metric {name}": it.label for name, it in METRICS.items() if it.label}
 
 
 def alarms(summary: RunSummary, outcome: Outcome, names: Names | None = None) -> Iterator[str]:
@@ -233,7 +231,7 @@ def _expected(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
         yield f"{plural(len(rest), 'more step')} did not end as expected"
     words = first_few(
         MISSED.get(it.subject, MISSED[None]).format(
-            name=_LABELS.get(it.name, it.name), got=it.shown.got, wanted=it.shown.wanted
+            name=it.title, got=it.shown.got, wanted=it.shown.wanted
         )
         for it in summary.expectations
         if not (it.ok or it.clause) and it.subject not in outcome.violated

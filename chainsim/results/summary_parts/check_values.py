@@ -5,6 +5,7 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.checks.base import Stall
+from scenarios.metrics import METRICS
 
 Subject = Literal[
     "safety",
@@ -113,6 +114,12 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     """For a verb with an unexpected outcome: what the story says. Unset up to release 0.12.0."""
     root_cause: RootCause | msgspec.UnsetType = msgspec.UNSET
     """For a verb or scripted step that unexpectedly did not succeed. Unset up to release 0.13.0."""
+
+    @property
+    def title(self) -> str:
+        """The name for people, which for a limit is the label of its figure."""
+        kind, _, figure = self.name.partition(" ")
+        return METRICS[figure].label if kind == "metric" and figure in METRICS else self.name
 
     @property
     def shown(self) -> Shown:

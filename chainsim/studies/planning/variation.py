@@ -35,6 +35,8 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.stopping import abandonable, checkpoint
 from chainsim.support.text.quantities import plural
 from chainsim.trace.recorder import Recorder
+from scenarios.expect_spec import ExpectMetric
+from scenarios.limits import read_limit
 from scenarios.metrics import METRICS, MONEY_FIGURES, comparable, shown
 from scenarios.schema import Scenario
 
@@ -48,7 +50,6 @@ MAX_RUNS: Final = 16
 TOLERANCE: Final = Decimal("0.02")
 """A search ends when its interval is this small, relative to the upper bound."""
 _QUANTITY: Final = re.compile(r"([0-9]+(?:\.[0-9]+)?)\s*([^0-9.\s].*)?")
-_LIMIT: Final = re.compile(r"\s*(\w+)\s*(<=|>=|<|>|==|!=)\s*(\S.*?)\s*")
 Verdict = Literal["holds", "not judged", "screened", "unmet", "STALLS", "UNSAFE"]
 """Outcome of a run's checks, expected or not, best first. ``unmet``: only an expectation fails.
 ``screened``: only the market ran, so nothing was checked."""
@@ -162,18 +163,14 @@ class Limit(msgspec.Struct, frozen=True):
 
 def parse_limit(text: str) -> Limit:
     """Parses a limit such as ``finality_p99 <= 1s``. Raises ``ValueError``."""
-    found = _LIMIT.fullmatch(text)
-    if found is None:
-        raise ValueError(f'expected METRIC OPERATOR VALUE, like "finality_p99 <= 1s", got "{text}"')
-    name, sign, value = found.groups()
-    if name not in METRICS:
-        raise ValueError(f'unknown metric "{name}"; docs/reference/figures.md lists all')
-    if METRICS[name].unit == "money":
+    limit = ExpectMetric(**read_limit(text))
+    metric, name = METRICS[limit.name], limit.name
+    if metric.unit == "money":
         raise ValueError(f"{name} is an amount, which grows with the load; try mean_delay")
-    bound = comparable(name, int(value) if value.isdecimal() else value)
+    bound = comparable(name, limit.value)
     if bound is None:
-        raise ValueError(f'{name}: expected {METRICS[name].value}, got "{value}"')
-    return Limit(name, sign, bound)
+        raise ValueError(f'{name}: expected {metric.value}, got "{limit.value}"')
+    return Limit(name, limit.op, bound)
 
 
 def require_small_grid(sizes: Iterable[int]) -> None:

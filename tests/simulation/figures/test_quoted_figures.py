@@ -58,7 +58,7 @@ def test_client_downtime_counts_towards_the_longest_wait_but_not_towards_finalit
     assert (summary.exit_code, summary.outcome.tone) == (0, "good")
     assert summary.figures["longest_wait"] == about(19_600_000)
     assert "finality leaves out users' own downtime" in verdict(summary)
-    assert "p99 wait" in [figure.metric.short for figure in summary.shown("row")]
+    assert "p99 wait" in [figure.metric.label for figure in summary.shown("row")]
 
 
 def test_rates_of_the_main_workload_are_not_diluted_by_a_longer_background_workload():

@@ -271,7 +271,7 @@ def test_the_dashboard_shows_that_the_market_is_closed_and_what_missed_the_close
     until(app.run, 120 * SECOND)
     assert "market closed" not in screen(app, 80, 24)
     until(app.run, 165 * SECOND)
-    assert "market closed; up 75.00 %" in screen(app, 80, 24)
+    assert "market closed; uptime 75.00 %" in screen(app, 80, 24)
     assert "final by value date" in screen(app, 200, 60)
 
 

@@ -16,6 +16,7 @@ from chainsim.dashboard.actions.commands import execute
 from chainsim.studies.attack.members import Members
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import WrongUse, cluster
+from scenarios.metrics import METRICS
 from tests.unit.cli.conftest import chainsim
 from tests.unit.dashboard.support import live, until
 
@@ -135,7 +136,105 @@ NODES = Kind(
     ],
 )
 
+# Figures: each interface gets a limit that fails, or a ranking, and returns the figure's label.
+
+
+def label_of_unmet(summary):
+    [name] = [line["name"] for line in summary["expectations"] if not line["ok"]]
+    return METRICS[name.removeprefix("metric ")].label
+
+
+def figure_in_file(figure, chainsim):
+    limit = f'expect.metric = ["{figure} > 1h"]'
+    return label_of_unmet(command(chainsim, "run", "market.toml", extra=limit))
+
+
+def figure_in_table(figure, chainsim):
+    limit = f'expect.metric = [{{ name = "{figure}", op = ">", value = "1h" }}]'
+    return label_of_unmet(command(chainsim, "run", "market.toml", extra=limit))
+
+
+def figure_in_limit(figure, chainsim):
+    return label_of_unmet(command(chainsim, "run", "market.toml", "--limit", f"{figure} > 1h"))
+
+
+def figure_in_rank(figure, chainsim):
+    options = ("--vary", "seed=1", "--jobs", "1", "--rank", figure)
+    ranked = command(chainsim, "run", "market.toml", *options)
+    return METRICS[ranked["ranked_by"]].label
+
+
+def figure_in_search(figure, _):
+    found = api.capacity(MARKET, "cpu.execute", "1ms", "2ms", f"{figure} > 1h", burst=True, jobs=1)
+    return METRICS[found.limit.metric].label
+
+
+def first_failure(judge, name):
+    """The check or the figure that the last paragraph of a failure begins with."""
+    try:
+        judge.check(name)
+    except AssertionError as failure:
+        return str(failure).rpartition("\n\n")[2].partition(":")[0]
+    return None
+
+
+FIGURE_INTERFACES = {
+    "file": figure_in_file,
+    "table": figure_in_table,
+    "option": figure_in_limit,
+    "rank": figure_in_rank,
+    "search": figure_in_search,
+    "api": lambda figure, _: first_failure(api.run(MARKET), f"{figure} > 1h"),
+    "kit": lambda figure, _: first_failure(cluster(scenario=MARKET), f"{figure} > 1h"),
+}
+FIGURES = Kind(
+    FIGURE_INTERFACES,
+    [
+        Spelling("longest_recovery", "longest outage"),
+        Spelling("longest outage", "longest outage"),
+        Spelling("Longest wait", "longest wait"),
+        Spelling("longest outtage", None, dict.fromkeys(FIGURE_INTERFACES, "longest outage")),
+    ],
+)
+
+# Checks: each interface judges a forked ledger, and returns the first check that it finds violated.
+
+
+def forked():
+    network = cluster(4, quorum=2)
+    network.partition(["r0", "r1", "dealer-a"], ["r2", "r3", "dealer-b"])
+    network.submit("one payment", client="dealer-a")
+    network.submit("another", client="dealer-b")
+    network.run_for("20s")
+    return network
+
+
+def check_in_option(check, chainsim):
+    forked().save("fork.toml")
+    once = ("--points", "2", "--tries", "1", "--jobs", "1")
+    return command(chainsim, "when", "fork.toml", "--check", check, *once)["check"]
+
+
+CHECK_INTERFACES = {
+    "file": lambda check, _: api.load(MARKET, {"expect.checks": [check]}),
+    "option": check_in_option,
+    "api": lambda check, _: first_failure(api.run(forked().scenario), check),
+    "kit": lambda check, _: first_failure(forked(), check),
+}
+ALWAYS_ON = {"file": "expect.safety"}
+"""A file lists only its user's checks, because the others always run."""
+CHECKS = Kind(
+    CHECK_INTERFACES,
+    [
+        Spelling("agreement", "agreement", ALWAYS_ON),
+        Spelling("safety", "agreement", ALWAYS_ON),
+        Spelling("agrement", None, dict.fromkeys(CHECK_INTERFACES, "agreement") | ALWAYS_ON),
+    ],
+)
+
 KINDS = {
+    "figure": FIGURES,
+    "check": CHECKS,
     "node": NODES,
 }
 

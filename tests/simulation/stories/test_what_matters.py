@@ -130,7 +130,7 @@ def test_the_table_of_a_variation_shows_the_only_currency_of_business():
     market = scenario(script(IN_RUPEES), down("c", "2m"), duration="10m", settings=RUPEES)
     (table,) = tables([measure(market, ("seed=1",))], 400)
     cells = {column.header: str(*column.cells) for column in table.columns}
-    assert cells["held up"] == "5,000.00 INR (never)"
+    assert cells["value\nheld up"] == "5,000.00 INR (never)"
 
 
 def test_business_in_two_currencies_is_added_up_in_the_home_currency():

@@ -63,7 +63,7 @@ def test_a_figure_has_one_value_in_an_expectation_a_ranking_and_a_chart(name):
     assert ranking.value(varied_runs()[1], asset) == figure.value
     assert values == sorted(values, reverse=not metric.lower_is_worse)
     text = printed(*ranking_view(ranking, lambda _row: "", 80))
-    assert all(word in text for word in (metric.heading or name).split())
+    assert all(word in text for word in metric.label.split())
     assert ("others" in text) == (name == "value_on_others")
 
     panel = figure_of([HeatMap(ranking, asset, name)]).axes[0]

@@ -75,7 +75,7 @@ def test_search_rejects_an_invalid_range(ends: tuple[str, str]) -> None:
 
 @pytest.mark.parametrize("text", ["finality <= 1s", "finality_p99 1s", "finality_p99 <= 1", ""])
 def test_parse_limit_rejects_an_invalid_expression(text: str) -> None:
-    with pytest.raises(ValueError, match=r"expected|unknown metric"):
+    with pytest.raises(ValueError, match=r"expected|unknown figure"):
         parse_limit(text)
 
 
@@ -117,14 +117,15 @@ def test_vary_moves_columns_that_do_not_fit_to_a_further_table(
     varied = ("--vary", f"faults=[],[{pause},{crash}]")
     narrow = chainsim("run", small, *varied).stdout.splitlines()
     assert max(map(len, narrow)) <= 80
-    heading, quiet, failing, _ = chainsim("run", small, *varied, COLUMNS="200").stdout.splitlines()
+    wide = chainsim("run", small, *varied, COLUMNS="200").stdout.splitlines()
+    _, heading, quiet, failing, _ = wide
     assert quiet.split("holds")[0].strip() == "none"
     assert failing.split("holds")[0].strip() == "pause v1 + crash v1"
     headings = [line for line in narrow if line.split()[:1] == ["faults"]]
     assert len(headings) > 1
-    for column in (*filter(None, (metric.column for metric in METRICS.values())), *COSTS):
-        assert column in heading.split()
-        assert sum(column in line.split() for line in headings) == 1
+    last_words = [metric.label.split()[-1] for metric in METRICS.values() if metric.has_column]
+    assert heading.split() == ["faults", "verdict", *last_words, *COSTS]
+    assert [word for line in headings for word in line.split()[1:]] == heading.split()[1:]
 
 
 @pytest.mark.parametrize("width", [30, 50, 80])
@@ -138,9 +139,9 @@ def test_vary_table_shortens_labels_and_never_figures(width: int) -> None:
     text = console.file.getvalue()
     assert "…" not in text
     assert max(map(len, text.splitlines())) <= width
-    for name in (name for name, metric in METRICS.items() if metric.column):
+    for name in (name for name, metric in METRICS.items() if metric.has_column):
         assert text.count(str(row.figure(name))) >= 2
-    first, second = text.splitlines()[1:3]
+    first, second = text.splitlines()[-2:]
     assert first != second
 
 
@@ -175,9 +176,9 @@ def test_vary_csv_has_a_row_per_setting_and_seed(
         (["--vary", "network.loss"], "--vary requires PATH=A,B,C"),
         (["--vary", "network.loss=0..0.5"], "a search requires one range and a limit"),
         (["--vary", "network.loss=0,1", "--chart", "x.gif"], ".svg, .png or .pdf"),
-        (["--limit", "finality_p99 <= 1s"], "require --vary"),
+        (["--limit", "finality_p99 <= 1s", "--burst"], "--burst requires --limit and --vary"),
         (["--vary", "network.loss=0,1", "--burst"], "--burst requires --limit"),
-        (["--vary", "network.loss=0..0.5", "--limit", "speed <= 1s"], 'unknown metric "speed"'),
+        (["--vary", "network.loss=0..0.5", "--limit", "speed <= 1s"], 'unknown figure "speed"'),
     ],
 )
 def test_vary_rejects_invalid_options(
@@ -208,7 +209,7 @@ def test_vary_reports_a_stall_regardless_of_expectations(expected: str, tmp_path
     (table,) = tables([row], 200)
     cells = {str(column.header): next(iter(column.cells)) for column in table.columns}
     assert str(cells["verdict"]) == "STALLS"
-    assert str(cells["p99"]).startswith("at least "), "requests are pending"
+    assert str(cells["finality\np99"]).startswith("at least "), "requests are pending"
     draw([row], tmp_path / "chart.svg")
     assert "still open" in (tmp_path / "chart.svg").read_text()
 
@@ -283,13 +284,13 @@ def test_vary_prints_one_table_on_a_terminal_and_all_tables_with_verbose(
     varied = ("run", small, "--vary", "consensus.protocol=pbft,qbft")
     piped = chainsim(*varied).stdout
     monkeypatch.setattr(output, "on_terminal", lambda: True)
-    heading, pbft, _, hint = chainsim(*varied).stdout.splitlines()
+    _, heading, pbft, _, hint = chainsim(*varied).stdout.splitlines()
     assert heading.split()[:4] == ["protocol", "verdict", "p50", "p99"]
-    assert piped.splitlines()[1].split()[:6] == pbft.split()[:6]
+    assert piped.splitlines()[2].split()[:6] == pbft.split()[:6]
     assert "--verbose" in hint
     assert chainsim(*varied, "--verbose").stdout == piped
     narrow = chainsim(*varied, COLUMNS="28").stdout.splitlines()
-    assert narrow[0].split() == ["protocol", "verdict", "p99"]
+    assert narrow[1].split() == ["protocol", "verdict", "p99"]
 
 
 def test_interrupted_search_prints_its_bounds_and_exits_with_130(
@@ -340,7 +341,7 @@ def test_table_chart_and_api_give_the_same_median(
         for ms in group
     ]
     (table,) = tables(rows, 400)
-    (cell,) = next(column for column in table.columns if column.header == "p50").cells
+    (cell,) = next(column for column in table.columns if column.header == "finality\np50").cells
     assert str(cell) == "at least " * is_bound + f"{median_ms} ms"
 
     with patch.object(variation_chart, "write") as write:
@@ -359,6 +360,10 @@ def test_up_and_down_agree_and_the_seeds_with_an_outage_are_counted(one_run: Run
     rows = [one_run, replace(one_run, metrics=one_run.metrics | outage)]
     (table,) = tables(rows, 400)
     cells = {column.header: str(*column.cells) for column in table.columns}
-    assert (cells["up"], cells["down"], cells["outage in"]) == ("100.00 %", "0 s", "1 of 2")
+    assert (cells["uptime"], cells["time\ndown"], cells["outage\nin"]) == (
+        "100.00 %",
+        "0 s",
+        "1 of 2",
+    )
     (medians,) = Variation(rows, {"network.loss=0": 0}).medians.rows()
     assert (medians["uptime_ppm"], medians["seeds_with_outage"]) == (1_000_000, 1)

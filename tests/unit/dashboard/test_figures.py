@@ -65,13 +65,13 @@ def test_open_requests_count_with_their_wait_so_far_during_an_outage() -> None:
     until(app.run, 11_000_000)
     text = screen(app, 80, 24)
     assert "p99 at least 10 s" in label(text, "FINALITY")
-    assert "no quorum; up " in label(text, "SERVICE")
-    assert ", down at least 10" in label(text, "SERVICE")
+    assert "no quorum; uptime " in label(text, "SERVICE")
+    assert ", time down at least 10" in label(text, "SERVICE")
     assert re.search(r" p99   .█\S+ peak 10 s", screen(app, 200, 60))
 
 
 def test_newly_declared_figure_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(METRICS, "answer", Metric("count", "", row="novel", short="answer"))
+    monkeypatch.setitem(METRICS, "answer", Metric("count", "", row="novel", label="answer"))
     monkeypatch.setitem(FORMULAS, "answer", lambda _: 42)
     assert "NOVEL    answer 42" in screen(App(live(), 1_000), 200, 60)
 
@@ -86,7 +86,7 @@ def test_figures_of_a_large_run_refresh_rarely_but_are_exact_when_paused(
         until(app.run, at_us)
         read_us.append(app.scene().reading.requests.end_us)
     assert read_us == [500_000] * 5 + [1_000_000] * 3
-    assert label(screen(app, 80, 24), "FINALITY").startswith("at 1 s: p50 ")
+    assert label(screen(app, 80, 24), "FINALITY").startswith("at 1 s: finality p50 ")
     app.press("space")
     assert app.scene().reading.requests.end_us == 1_200_000
     assert app.scene().reading is app.scene().reading

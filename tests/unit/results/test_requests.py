@@ -31,8 +31,7 @@ def test_every_declared_figure_has_a_formula_and_complete_labels():
     assert sorted((*FORMULAS, *MONEY_FORMULAS)) == sorted(METRICS)
     assert set(MONEY_FORMULAS) == set(MONEY_FIGURES)
     for name, metric in METRICS.items():
-        assert bool(metric.row) == bool(metric.short), name
-        assert metric.label or not (metric.row or metric.column or metric.plain), name
+        assert metric.is_listed or not (metric.row or metric.has_column or metric.plain), name
 
 
 @pytest.mark.parametrize(

@@ -27,7 +27,7 @@ from scenarios.faults.byzantine import ByzantineFault
 from scenarios.keys import Keys
 from scenarios.loader import load, load_text, resolved_toml, shipped
 from scenarios.market.genesis import make_genesis
-from scenarios.metrics import DURATION, METRICS
+from scenarios.metrics import METRICS
 from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
@@ -71,7 +71,7 @@ def everything(scenario: Scenario, planned: list[tuple[Submission, int]]) -> Fac
     """Synthetic results with every figure at the maximum that the scenario allows."""
     views = scenario.duration // scenario.consensus.view_change_timeout
     maxima = {
-        name: scenario.duration if metric.value == DURATION else MANY
+        name: scenario.duration if metric.unit == "duration" else MANY
         for name, metric in METRICS.items()
     } | {"view": views, "view_changes": views, "beside_throughput_ppm": 1_000_000}
     receipts = [receipt for row in scenario.expect.receipts for receipt in all_of(row, planned)]

@@ -42,7 +42,7 @@ def _plot_load(figure: Figure, rows: Sequence[RunRow]) -> None:
     panels = figure.subplots(len(PANELS), 1, sharex=True)
     for axes, (panel, (label, unit)) in zip(panels, PANELS.items(), strict=True):
         for name, metric in METRICS.items():
-            if metric.row == panel and metric.column:
+            if metric.row == panel and metric.has_column:
                 _line(axes, tick_labels, groups, name, unit)
         axes.set_ylabel(label)
         axes.set_ylim(bottom=0)

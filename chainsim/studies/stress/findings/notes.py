@@ -220,4 +220,4 @@ def _errors(estimate: Money, full: Money) -> Iterator[str]:
                     if metric.unit == "money"
                     else seconds(abs(error))
                 )
-                yield f"{size} too {'high' if error > 0 else 'low'} ({metric.heading})"
+                yield f"{size} too {'high' if error > 0 else 'low'} ({metric.label})"

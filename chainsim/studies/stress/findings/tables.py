@@ -211,9 +211,7 @@ class StressTables:
                 if any(amounts):
                     columns.append(("still open", *map(self._number, amounts)))
                 continue
-            columns.append(
-                (METRICS[name].heading or name, *(self._cell(row, name) for row in rows))
-            )
+            columns.append((METRICS[name].label, *(self._cell(row, name) for row in rows)))
             if name == HELD_UP:
                 # The amount alone would make a hold-up of a minute look like one of a day.
                 lengths = (row.money.settled_within(self._asset) for row in rows)

@@ -30,7 +30,7 @@ class Wording:
         self.section: Final = section
         self.money: Final = money
         self._metric: Final = METRICS[findings.ranked_by]
-        self.figure_name: Final = self._metric.label or findings.ranked_by
+        self.figure_name: Final = self._metric.label
         self._extreme: Final = "lowest" if self._metric.lower_is_worse else "highest"
         self.no_outage: Final = "no tested outage" if findings.is_complete else "so far, no outage"
 
@@ -130,9 +130,9 @@ class Wording:
         has_own_figure = self.findings.ranked_by != HELD_UP
         headings = [f"Amounts in {scale.label}" if held else "Target", "worst start"]
         if has_own_figure:
-            headings.append(self._metric.heading or self.figure_name)
+            headings.append(self.figure_name)
         if held:
-            headings += ["held up", "average wait", "failed"]
+            headings += [METRICS[HELD_UP].label, "average wait", "failed"]
         failures = {outage.target: outage for outage in self.section.failures}
         if held and failures:
             headings.append("largest failure")

@@ -20,10 +20,9 @@ from chainsim.studies.stress.screening.refusals import obstacle_in
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios.by_hand import as_option
-from scenarios.errors import did_you_mean
 from scenarios.faults.base import Fault
 from scenarios.market.genesis import has_assets
-from scenarios.metrics import METRICS, MONEY_FIGURES
+from scenarios.metrics import MONEY_FIGURES, figure_named
 from scenarios.moved_outages import with_moved_outages
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
@@ -77,7 +76,7 @@ class Variants:
         points = list(self.outages or (_points(load, varied) if self._has_ranges else grid(varied)))
         first = self._first(load, (*points[0], *self._sites(points[0])))
         if rank is not None:
-            require_figure("--rank", rank, first)
+            rank = require_figure("--rank", rank, first)
         default = BY_MONEY if has_assets(first) else BY_WAIT
         self.figure: Final = rank or (default if self.is_stress_test else None)
         """The figure by which the runs are ranked; None if they keep their order."""
@@ -195,14 +194,15 @@ def _loading_key(point: Point) -> tuple[Point, bool]:
     return market_settings(point), any("city:" in setting for setting in point)
 
 
-def require_figure(option: str, name: str, scenario: Scenario) -> None:
-    """Raise ``Refused`` unless runs of the scenario can be ranked by the figure ``name``."""
-    if name not in METRICS:
-        hint = did_you_mean(name, METRICS)
-        hint = hint or "; docs/reference/figures.md lists them"
-        raise Refused(f'{option}: there is no metric "{name}"{hint}')
+def require_figure(option: str, text: str, scenario: Scenario) -> str:
+    """The name of the figure ``text``. Raises ``Refused`` unless it can rank a scenario's runs."""
+    try:
+        name = figure_named(text)
+    except ValueError as error:
+        raise Refused(f"{option}: {error}") from None
     if name in MONEY_FIGURES and not has_assets(scenario):
         raise Refused(f"{option}: {scenario.name} has no assets; try {option} {BY_WAIT}")
+    return name
 
 
 def _has_range(path: str, values: Sequence[str]) -> bool:

@@ -13,6 +13,7 @@ from chainsim.studies.stress.findings.values import Outage
 from chainsim.studies.stress.findings.wording import ESTIMATE, Wording, marked, mean_wait
 from chainsim.studies.stress.ranking import HELD_UP
 from chainsim.support.text.quantities import plural
+from scenarios.metrics import METRICS
 
 MAX_COLUMNS: Final = 12
 
@@ -72,8 +73,9 @@ class Grid:
         self._scale: Final = wording.money.scale(amounts, section.asset)
         self.unit: Final = self._scale.label if amounts else ""
         """The unit of all amounts; empty if the grid has none."""
-        heading = self._metric.heading or wording.figure_name
-        self.figure_heading: Final = "held up" if self.shows_waits else heading
+        self.figure_heading: Final = (
+            METRICS[HELD_UP].label if self.shows_waits else wording.figure_name
+        )
 
         worst_day = _day(analysis, analysis.row(worst), worst)
         common = [

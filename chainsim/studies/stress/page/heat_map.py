@@ -160,7 +160,7 @@ class HeatMap:
 
 def _title(name: str) -> str:
     metric = METRICS[name]
-    title = metric.label.capitalize() or name
+    title = metric.label.capitalize()
     return f"{title} because of the fault" if metric.per_asset and metric.needs_baseline else title
 
 

@@ -167,10 +167,7 @@ def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterat
     """Yield a paragraph for each assumption that the scenarios make."""
     used = [scenarios[row.point] for row in ranking.rows]
     protocols = _either(it.consensus.protocol for it in used)
-    yield (
-        f"Outages are ranked by {ranking.metric.label or ranking.figure} "
-        f"({ranking.metric.plain_meaning})."
-    )
+    yield (f"Outages are ranked by {ranking.metric.label} ({ranking.metric.plain_meaning}).")
     if ranking.figure == HELD_UP:
         yield (
             "An outage whose waits all last under a minute ranks below those that do longer harm."

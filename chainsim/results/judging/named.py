@@ -1,0 +1,76 @@
+"""Judges the checks, groups of checks and limits that a test passes to ``check``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from chainsim.checks.base import CheckResult
+from chainsim.checks.suite import RANKS
+from chainsim.results.expectations.bounds import limit_line
+from chainsim.results.judging.outcome import CHECK_GROUPS, is_named
+from chainsim.results.run_result import RunResult
+from chainsim.results.summary import CheckLine, RunSummary
+from chainsim.support.advisories import NoVerdict, advise
+from chainsim.support.exit_codes import Refused
+from scenarios.errors import nearest
+from scenarios.expect_spec import ExpectMetric
+from scenarios.limits import EXAMPLE, read_limit
+from scenarios.market.genesis import make_genesis
+from scenarios.metrics import METRICS
+from scenarios.schema import Scenario
+from scenarios.validation.expect import limit_problems
+from scenarios.validation.genesis import cheap_keys
+from scenarios.verbs.names import Names
+from scenarios.verbs.typed import amounts_of
+
+
+def named_complaints(
+    run: RunResult | RunSummary, scenario: Scenario, names: Sequence[str]
+) -> list[str]:
+    """A line for each named check that fails, and for each unmet limit. Raises ``Refused``."""
+    checks: Sequence[CheckResult | CheckLine] = run.checks
+    known = [*CHECK_GROUPS, *(it.name for it in RANKS), *(scenario.expect.checks or ())]
+    for name in names:
+        if name not in known and not _is_limit(name):
+            hint = nearest(name, known) or f"; known: {', '.join(known)}, or a limit like {EXAMPLE}"
+            raise Refused(f'unknown check "{name}"{hint}')
+    lines = [
+        f"{check.name}: {check.detail}"
+        for check in checks
+        if not check.ok and any(is_named(name, check.name, check.kind) for name in names)
+    ]
+    for text in filter(_is_limit, names):
+        figures = run.measured if isinstance(run, RunSummary) else run.measures.figures
+        line = limit_line(_valid_limit(text, scenario), scenario, figures, run.money)
+        if not line.ok:
+            lines.append(f"{line.title}: wanted {line.shown.wanted}, got {line.shown.got}")
+    return lines
+
+
+def warn_if_unjudged(names: Iterable[str], checks: Sequence[CheckResult | CheckLine]) -> None:
+    """Warn the caller of ``check`` of each named check or group that has no verdict."""
+    for name in names:
+        meant = [check for check in checks if is_named(name, check.name, check.kind)]
+        if not (_is_limit(name) or any(check.judged for check in meant)):
+            reason = meant[0].detail if meant else "it does not apply to this run"
+            advise(NoVerdict(f'the check "{name}" has no verdict: {reason}'), stacklevel=3)
+
+
+def _valid_limit(text: str, scenario: Scenario) -> ExpectMetric:
+    """Reads a limit as the scenario's file would. Raises ``Refused``."""
+    genesis = make_genesis(scenario, cheap_keys(scenario))
+    try:
+        table = read_limit(text)
+        if METRICS[table["name"]].unit == "money":
+            amounts = amounts_of(Names(genesis), comma_thousands=scenario.meanings.comma_thousands)
+            table["value"] = amounts.plain(str(table["value"]))
+    except ValueError as error:
+        raise Refused(f"{text}: {error}") from None
+    limit = ExpectMetric(**table)
+    if problem := next(limit_problems("", limit, scenario, genesis), None):
+        raise Refused(f"{text}: {problem.message}")
+    return limit
+
+
+def _is_limit(text: str) -> bool:
+    return any(sign in text for sign in "<>=")

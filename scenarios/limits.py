@@ -1,0 +1,51 @@
+"""Reads limits on figures, such as ``longest outage <= 3s``, wherever users write them."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from typing import Any, Final
+
+from scenarios.errors import ScenarioError, quoted
+from scenarios.metrics import METRICS, figure_named
+
+EXAMPLE: Final = '"longest outage <= 3s"'
+_LIMIT: Final = re.compile(r"\s*([\w ]+?)\s*(<=|>=|<|>|==|!=)\s*(\S.*?)\s*")
+_WHOLE_NUMBER: Final = re.compile(r"\d+|\d{1,3}(,\d{3})+")
+
+
+def read_limit(text: str) -> dict[str, Any]:
+    """The table of ``expect.metric`` that a limit stands for. Raises ``ValueError``."""
+    found = _LIMIT.fullmatch(text)
+    if found is None:
+        raise ValueError(f"expected FIGURE OPERATOR VALUE, like {EXAMPLE}, got {quoted(text)}")
+    figure, op, value = found.groups()
+    bound = int(value.replace(",", "")) if _WHOLE_NUMBER.fullmatch(value) else value
+    return _resolved({"name": figure, "op": op, "value": bound})
+
+
+def _resolved(limit: dict[str, Any]) -> dict[str, Any]:
+    """A limit with the name of its figure in place of a label. Raises ``ValueError``."""
+    name, value = figure_named(limit["name"]), limit.get("value")
+    if METRICS[name].unit == "share" and name != limit["name"] and isinstance(value, int):
+        # In millionths, "uptime >= 99" would always hold. As text, the number is refused.
+        limit = limit | {"value": str(value)}
+    return limit | {"name": name}
+
+
+def expand_limits(document: dict[str, Any]) -> list[ScenarioError]:
+    """Turn each entry of a raw scenario's ``expect.metric`` into a table that names its figure."""
+    expect, errors = document.get("expect"), []
+    limits = expect.get("metric") if isinstance(expect, dict) else None
+    if not isinstance(limits, list):
+        return []
+    for index, limit in enumerate(limits):
+        if isinstance(limit, str):
+            try:
+                limits[index] = read_limit(limit)
+            except ValueError as error:
+                errors.append(ScenarioError(f"expect.metric[{index}]", str(error)))
+        elif isinstance(limit, dict) and isinstance(limit.get("name"), str):
+            with suppress(ValueError):  # validation reports an unknown name
+                limits[index] = _resolved(limit)
+    return errors
