@@ -173,7 +173,9 @@ class LiveVerbs:
         judged = [(lane, self._judge(lane)) for lane in runs]
         failed = next((pair for pair in judged if not pair[1].ok), None)
         last = max(judged, key=lambda pair: pair[1].receipt.height if pair[1].receipt else 0)
-        sent.run, sent.outcome = failed or last
+        sent.run, outcome = failed or last
+        leftovers = tuple(left for lane, _ in judged for left in lane.leftovers)
+        sent.outcome = msgspec.structs.replace(outcome, leftovers=leftovers)
 
     def _judge(self, run: VerbRun) -> VerbOutcome:
         receipts = [self._receipt(step) for step in run.steps]

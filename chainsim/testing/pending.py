@@ -165,7 +165,7 @@ def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
     outcome, run = original.outcome, original.run
     assert outcome is not None
     assert run is not None
-    step = run.steps[outcome.position]
+    step, units = run.steps[outcome.position], scenario_units(stepper.simulation.scenario)
     intent = _intent(stepper, step.operation or step.plan.operation)
     if (run.stop or run.seat) and not outcome.ok:
         reason = stop_reason(outcome, run.verb, step.plan)
@@ -180,14 +180,13 @@ def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
     else:
         result = _result(stepper, intent, step.answer or _from_block(intent, step.receipt))
         if result.ok and not outcome.ok:
-            units = scenario_units(stepper.simulation.scenario)
             detail = shortfall(outcome, run.verb, units) or "nothing was delivered"
             result = replace(result, code=outcome.code or None, detail=detail)
         else:
             result = readable(stepper, result, step.plan)
     return replace(
         result,
-        detail="; ".join(filter(None, (result.detail, remark(outcome, run.verb)))),
+        detail="; ".join(filter(None, (result.detail, remark(outcome, run.verb, units)))),
         reference=sent.verb.spec.reference or "",
         repeated=result.repeated or sent is not original,
     )

@@ -19,7 +19,7 @@ from consensus.types import Digest, NodeId, Sequence, View
 from nodes.block import Block, Header
 from nodes.ledger.values.receipts import Posting
 from nodes.touched import Deeds
-from scenarios.verbs.spec import Seat
+from scenarios.verbs.spec import Leftover, Seat
 
 
 class Record(msgspec.Struct, frozen=True, tag_field="record"):
@@ -201,6 +201,14 @@ class SeatDecided(Record, frozen=True, tag="seat"):
     step: int | msgspec.UnsetType
     """The position of its last step in the plan; unset for a verb that a test has added."""
     seat: Seat
+
+
+class LaneEnded(Record, frozen=True, tag="lane-ended"):
+    """A ``move`` to the custodian ``node`` has ended for one customer."""
+
+    step: int | msgspec.UnsetType
+    """The position of that customer's first step; unset for a verb that a test has added."""
+    leftovers: tuple[Leftover, ...]
 
 
 class AccessChanged(Record, frozen=True, tag="access"):
@@ -576,6 +584,7 @@ _Note = (
     | Deferred
     | Dropped
     | SeatDecided
+    | LaneEnded
     | AccessChanged
     | Refused
     | Violation

@@ -37,9 +37,10 @@ from scenarios.places.sites import standby_cities, stated_standbys
 from scenarios.plan.attackers import busy_problems, client_problems
 from scenarios.plan.clients import fault_selectors
 from scenarios.plan.membership import council_secretary
-from scenarios.plan.newcomers import all_ledger_nodes, newcomers
+from scenarios.plan.newcomers import all_ledger_nodes, governance_verbs, newcomers
 from scenarios.plan.node_names import NodeNames
 from scenarios.plan.owners import ALL_VALIDATORS, OWNER, owners
+from scenarios.plan.remedies import names_of
 from scenarios.plan.selectors import group_selectors
 from scenarios.plan.submissions import context_of, revocation_problems, submissions
 from scenarios.schema import (
@@ -75,6 +76,8 @@ from scenarios.validation.schedule import schedule_problems
 from scenarios.validation.sites import entry_problems, standby_problems
 from scenarios.workload import Workload
 from scenarios.workload.evidence import EvidenceDesk
+from scenarios.workload.script import Script
+from scenarios.workload.verbs import Verbs
 
 _ENDLESS_US: Final = 10**18
 
@@ -434,7 +437,25 @@ def _workloads(
         yield from _recovery_proposer(scenario, genesis, keys)
         yield from _evidence_senders(scenario, genesis, keys)
         yield from room_problems(scenario, genesis, keys)
+        if any(verb.move for verb in governance_verbs(scenario)):
+            yield from _emptied_accounts(scenario, genesis, keys)
         yield from busy_problems(scenario, submissions(scenario, genesis, keys))
+
+
+def _emptied_accounts(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
+    """Report a workload that goes on with an account after a ``move`` has emptied it. Verbs and
+    ``trades`` follow the move, and a script names its accounts itself."""
+    left: set[str] = set()
+    for step in submissions(scenario, genesis, keys):
+        if step.lane:
+            left.update(step.lane.accounts[:-1])
+        if step.workload is None or isinstance(scenario.workload[step.workload], Verbs | Script):
+            continue
+        if accounts := left.intersection(names_of(step, None)):
+            problem = f"its {step.type} uses {min(accounts)}, which a `move` has emptied"
+            remedy = "end the workload before the move, or leave that investor out"
+            yield ScenarioError(f"workload[{step.workload}]", f"{problem}; {remedy}")
+            return
 
 
 def _readable(workload: Workload) -> bool:

@@ -94,7 +94,7 @@ class Governance:
             case "onboard":
                 return self._onboarding(verb)
             case "move":
-                return move_parts(self._names, verb, self._move(verb, at_us))
+                return move_parts(self._surroundings, self._names, verb, self._move(verb, at_us))
             case "license":
                 return self._licence(verb)
             case "suspend" | "revoke":
@@ -158,7 +158,7 @@ class Governance:
 
     def _move(self, verb: Verb, at_us: int) -> Move:
         subject, to = self._party(verb.subject, "move"), self._party(str(verb.to), "to")
-        return Move(at_us, subject, to, self._names.roles[subject] in CUSTODIANS)
+        return Move(at_us, subject, to, bool(verb.typed))
 
     # Licences
 

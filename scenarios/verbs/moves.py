@@ -10,13 +10,15 @@ from itertools import product
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.parties import CUSTODIANS
+from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.outcomes.custody import MOVE_ORDER, move_hash
 from scenarios.verbs.names import Move, Names
 from scenarios.verbs.parts import Part
 from scenarios.verbs.spec import Lane, Verb, VerbError
+from scenarios.verbs.surroundings import Surroundings
 
 
-def move_parts(names: Names, verb: Verb, move: Move) -> list[Part]:
+def move_parts(surroundings: Surroundings, names: Names, verb: Verb, move: Move) -> list[Part]:
     """The transactions of all lanes, one lane after the other. Raises ``VerbError``."""
     if names.roles[move.to] not in CUSTODIANS or move.to == move.subject:
         raise VerbError("to", "expected another bank or exchange, which takes the holdings over")
@@ -24,14 +26,21 @@ def move_parts(names: Names, verb: Verb, move: Move) -> list[Part]:
         raise VerbError("by", "expected the licensor; without `by`, the customers act themselves")
     cosigners = (names.with_role("sbp"),) if verb.by else ()
     assets, parts = (*names.currencies, *names.series), []
-    for investor in names.roles if move.is_of_firm else [move.subject]:
-        kept, home = names.custody(investor, move.at_us, move)
+    today, recorded = surroundings.date_at(move.at_us), []
+    for series in names.series.values():
+        coupons = schedule(series, surroundings.days.closed)
+        if any(coupon.record_date < today <= coupon.payment_date for coupon in coupons):
+            recorded.append(series.id)
+    for investor in names.roles if names.roles[move.subject] in CUSTODIANS else [move.subject]:
+        if investor != move.subject and names.joins_us.get(investor, 0) > move.at_us:
+            continue
+        kept, home = names.custody(investor, (*names.moves(investor, move.at_us), move))
         sources = [
             id_ for id_, at in kept.items() if id_ != home and move.subject in (investor, at)
         ]
         if not (home and sources):
             continue
-        lane = Lane(investor, (*sources, home), 1 + len(sources) * len(assets))
+        lane = Lane(investor, (*sources, home), 1 + len(sources) * len(assets), tuple(recorded))
         # A repetition has this step too, since the ledger may have refused it the first time.
         opening = tx.AccountOpen(id=home, owner=investor)
         parts.append(Part(kept[home], opening, (investor,), lane=lane))

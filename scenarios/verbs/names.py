@@ -34,7 +34,7 @@ class Move(NamedTuple):
     at_us: int
     subject: str
     to: str
-    is_of_firm: bool
+    is_typed: bool
 
 
 class Names:
@@ -116,23 +116,28 @@ class Names:
             self._all_accounts[owner].append(id_)
 
     def add_move(self, move: Move) -> None:
-        self._moves["" if move.is_of_firm else move.subject].append(move)
+        self._moves[move.subject if self.roles[move.subject] == "investor" else ""].append(move)
+
+    def moves(self, party: str, at_us: int) -> list[Move]:
+        """The moves up to a time that may concern a party, in their order."""
+        planned = (*self._moves.get("", ()), *self._moves.get(party, ()))
+        joins_us = self.joins_us.get(party, 0)
+        due = (move for move in planned if joins_us <= move.at_us <= at_us)
+        return sorted(due, key=attrgetter("at_us"))
 
     def home(self, party: str, at_us: int) -> str:
         """The account to which an investor has last moved by a time; empty if there is none."""
-        return self.custody(party, at_us)[1] if self._moves else ""
+        return self.custody(party, self.moves(party, at_us))[1] if self._moves else ""
 
-    def custody(self, party: str, at_us: int, *further: Move) -> tuple[dict[str, str], str]:
-        """The custodian of each of an investor's accounts, and its ``home``, after the moves up to
-        a time and any ``further`` ones. Moves may be planned out of order, so they are replayed."""
+    def custody(self, party: str, moves: Iterable[Move]) -> tuple[dict[str, str], str]:
+        """The custodian of each of an investor's accounts, and its ``home``, after some moves.
+        Workloads may plan moves out of order, so they are replayed for each question."""
         if self.roles.get(party) != "investor":
             return {}, ""
         kept = {id_: min(self._custodians_of(id_)) for id_ in self._all_accounts[party]}
         home, current = "", set(kept.values())
-        planned = (*self._moves.get("", ()), *self._moves.get(party, ()), *further)
-        for move in sorted(planned, key=attrgetter("at_us")):
-            is_in_time = self.joins_us.get(party, 0) <= move.at_us <= at_us
-            if not is_in_time or move.subject not in (party, *current) or current <= {move.to}:
+        for move in moves:
+            if move.subject not in (party, *current) or current <= {move.to}:
                 continue
             # Only the opening of an account changes the custodian, so a return needs another id.
             ids = (f"{party}/{move.to}" + (f"-{n}" if n > 1 else "") for n in count(1))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from enum import Enum, auto
 from typing import Final
 
@@ -14,7 +14,7 @@ from nodes.ledger.outcomes.deals import ENDINGS, step_of, types_of
 from nodes.ledger.request_checks.references import first_result
 from nodes.ledger.values.codes import E_AMOUNT, E_DEADLINE, E_DUP, E_PAUSED, E_STATE, OK
 from nodes.ledger.values.receipts import Receipt
-from scenarios.verbs.spec import Purchase, Seat, Verb
+from scenarios.verbs.spec import Leftover, Purchase, Seat, Verb
 
 MAY_LAPSE: Final = types_of("auction", "offer", effect="settles")
 """The transactions that are accepted even if they deliver nothing."""
@@ -65,6 +65,7 @@ class VerbOutcome(msgspec.Struct, frozen=True):
     """What ``admit``, ``expel`` or ``revoke`` did to the seat; None until that is in force."""
     delivered: int | None = None
     """The minor units that the buyer got, if other orders took a share of an issue."""
+    leftovers: tuple[Leftover, ...] = ()
 
     @property
     def ok(self) -> bool:
@@ -82,7 +83,7 @@ def judge(
     receipts: Sequence[Receipt | None],
     clean_up: Sequence[Receipt] = (),
     stop: Stop | None = None,
-    skipped: Sequence[int] = (),
+    skipped: Container[int] = (),
     purchase: Purchase | None = None,
 ) -> VerbOutcome:
     """The outcome of a verb, given the receipt, or None, of each of its transactions in order, and
@@ -103,7 +104,9 @@ def judge(
         return VerbOutcome(OK, position, receipts[position])
     remainder = _remainder([*filter(None, receipts), *clean_up])
     is_paused = bool(remainder and clean_up and clean_up[-1].code == E_PAUSED)
-    if stop:  # The transaction that was given up may still have got a result afterwards.
+    # The transaction that was given up may still have got a result afterwards. Only in a move can
+    # another one have been refused before it.
+    if stop and not (code and position < stop.position):
         return VerbOutcome(stop.code, stop.position, None, remainder, is_paused)
     decisive = receipts[position]
     outcome = VerbOutcome(code, position, decisive, remainder, is_paused)

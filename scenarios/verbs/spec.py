@@ -215,6 +215,18 @@ class Lane(NamedTuple):
     """The accounts that it empties, and last the one that it fills."""
     length: int
     """The number of its transactions."""
+    recorded: tuple[str, ...]
+    """The series that are between a coupon's record date and its payment date."""
+
+
+class Leftover(msgspec.Struct, frozen=True):
+    """What a ``move`` has left in an old account."""
+
+    account: str
+    asset: str
+    amount: int
+    """In minor units; 0 for a coupon."""
+    kind: Literal["free", "reserved", "frozen", "coupon"]
 
 
 class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):

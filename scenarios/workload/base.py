@@ -280,6 +280,12 @@ class Submission(msgspec.Struct, frozen=True):
         """Whether it belongs to a ``move``, so that its planned amount is only a placeholder."""
         return self.lane is not None
 
+    @property
+    def run_id(self) -> str:
+        """The id of the verb, or of the lane of a ``move``, whose steps depend on each other."""
+        assert self.verb is not None
+        return f"{self.verb.id}/{self.lane.customer}" if self.lane else self.verb.id
+
     def for_fault(self, index: int) -> Submission:
         """A copy of the submission that carries out fault ``index`` and waits for no step."""
         return msgspec.structs.replace(self, path=f"faults[{index}]", ordering="none", fault=index)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import datetime
 from collections import Counter, defaultdict
 from collections.abc import Iterator
+from contextlib import suppress
 from heapq import heappop, heappush
 from itertools import pairwise
 from typing import Final
@@ -25,7 +26,7 @@ from scenarios.verbs.spec import DEADLINE_US, VerbError
 from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.script import Script
 from scenarios.workload.steady import Steady
-from scenarios.workload.verbs import Verbs
+from scenarios.workload.verbs import Verbs, planner_after
 
 MAX_PERCENT: Final = 5
 """A trade takes at most this share of the seller's holding, or of the buyer's cash."""
@@ -33,6 +34,8 @@ SPREAD: Final = 200
 """A price differs from that of its series by at most one part in this many: 0.5 %."""
 DRAWS: Final = 20
 """The number of times that an arrival looks for a buyer who can pay, before it is left out."""
+MOVE_US: Final = 5_000_000
+"""The time after its `move` in which an investor doesn't trade, as a move may have no order."""
 
 Holding = tuple[str, str]
 """(account, asset)."""
@@ -81,7 +84,7 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
                 return
             if (deal := market.draw(at_us, settles_us)) is None:
                 continue
-            delivery, payment = deal
+            delivery, payment = (market.after_moves(leg, at_us) for leg in deal)
             seller, buyer = market.owner(delivery.source), market.owner(payment.source)
             id_ = f"{delivery.amount.asset}/{context.index}/{count}"
             proposal = tx.DvpPropose(
@@ -122,6 +125,8 @@ class _Market:
         self._genesis: Final = context.genesis
         self._days: Final = context.planned_days or context.timetable(0)
         self._names: Final = Names(context.genesis)
+        self._planned: Final = planner_after(context, len(context.workloads)).names
+        """The names with all moves. The holdings here stay under their accounts of the genesis."""
         self._traders: Final = _traders(context)
         self._prices_e4: Final = _prices_e4(context)
         self._free: Final[Counter[Holding]] = Counter()
@@ -135,7 +140,11 @@ class _Market:
         for balance in context.genesis.balances:
             if balance.partition == "free":
                 self._credit((balance.account, balance.asset), balance.amount)
-        for at_us, holding, change in _planned_changes(context):
+        for at_us, (account, asset), change in _planned_changes(context):
+            holding, party = (account, asset), account.partition("/")[0]
+            if party in traders and account == self._planned.home(party, at_us):
+                with suppress(VerbError):  # It had several accounts, and so doesn't trade.
+                    holding = self._names.account(party, asset, "").id, asset
             if change < 0:  # It is set aside from the start, so that no trade makes its step fail.
                 self._free[holding] += change
             else:
@@ -146,7 +155,13 @@ class _Market:
         self._stream, self._without = stream, without
 
     def owner(self, account: str) -> str:
-        return self._names.owner(account, "")
+        return self._planned.owner(account, "")
+
+    def after_moves(self, leg: tx.Leg, at_us: int) -> tx.Leg:
+        """A leg between the accounts to which its parties have moved by a time."""
+        source = self._planned.home(self.owner(leg.source), at_us) or leg.source
+        target = self._planned.home(self.owner(leg.target), at_us) or leg.target
+        return tx.Leg(source, target, leg.amount)
 
     def _credit(self, holding: Holding, amount: int) -> None:
         self._free[holding] += amount
@@ -163,13 +178,22 @@ class _Market:
         held = [self._names.series[id_] for id_ in self._prices_e4 if self._holders[id_]]
         choices = [series for series in held if self._is_alive(series, day)]
         for _ in range(DRAWS if choices else 0):
-            if deal := self._try(self._stream.pick(choices), day):
+            deal = self._try(self._stream.pick(choices), day)
+            parties = (self.owner(leg.source) for leg in deal or ())
+            if deal and not any(self._is_moving(party, at_us, settles_us) for party in parties):
                 for leg in deal:
                     asset, amount = leg.amount.asset, leg.amount.amount
                     self._free[leg.source, asset] -= amount
                     heappush(self._credits, (settles_us, (leg.target, asset), amount))
                 return deal
         return None
+
+    def _is_moving(self, party: str, at_us: int, settles_us: int) -> bool:
+        """Whether a party moves during a trade, or just before. A typed move comes unforeseen."""
+        names = self._planned
+        moves = names.moves(party, settles_us)
+        known = (move for move in moves if move.at_us <= at_us or not move.is_typed)
+        return names.custody(party, known)[1] != names.home(party, at_us - MOVE_US)
 
     def _is_alive(self, series: Series, day: datetime.date) -> bool:
         if series.metal:

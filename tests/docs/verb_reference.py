@@ -22,6 +22,8 @@ TRANSACTIONS = (
     ("license", "", "LICENCE_SET"),
     ("suspend", "", "LICENCE_SET"),
     ("revoke", "", "LICENCE_SET"),
+    ("move", "to a custodian", "ACCOUNT_OPEN"),
+    ("move", "with `by`", "FORCED_TRANSFER"),
     ("admit", "", "VALIDATOR_UPDATE"),
     ("expel", "", "VALIDATOR_UPDATE"),
 )

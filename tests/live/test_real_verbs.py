@@ -28,6 +28,23 @@ expect.balance = [
 """
 
 
+def test_a_move_takes_what_is_free_and_lists_what_is_frozen():
+    steps = """duration = "60s"
+    steps = [
+      { onboard = "joe", by = "bourse" },
+      { pay = "5 USD", from = "north", to = "joe" },
+      { freeze = "joe/cash" },
+      { move = "bourse", to = "west", expect_code = "E_FROZEN" },
+      { pay = "1000 USD", from = "ida", to = "north" },
+    ]"""
+    scenario = possible(chainsim.load(market(steps)), skip_faults=False)
+    with started(scenario, Recorder()) as run:
+        result = run.finish()
+    lines = summarise(scenario, result, 0).expectations
+    assert [line for line in lines if not line.ok] == []
+    assert any("left behind: 5.00 USD frozen in joe/cash" in line.got for line in lines)
+
+
 def test_verbs_complete_and_clean_up_after_their_leader_is_killed():
     scenario = chainsim.load(market(SCENARIO))
     with started(scenario, Recorder()) as run:

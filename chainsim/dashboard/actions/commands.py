@@ -166,7 +166,7 @@ def _result(run: LiveRun, sent: SentVerb, *, is_paused: bool) -> tuple[str, str]
         return f"{state} {run.model.info.clock.at(due_us)}{hint}", "warn"
     if outcome is None:
         return "its sender got no receipt", "bad"
-    parts = _ending(run, sent, outcome), remark(outcome, sent.verb)
+    parts = _ending(run, sent, outcome), remark(outcome, sent.verb, run.model.subjects.units)
     return "; ".join(filter(None, parts)), "ok" if outcome.ok else "bad"
 
 

@@ -40,6 +40,7 @@ _PARENT_RECORDS: Final = (
     records.Deferred,
     records.Dropped,
     records.SeatDecided,
+    records.LaneEnded,
     records.FaultChanged,
     records.FaultTouched,
     records.Held,

@@ -23,7 +23,7 @@ from nodes.ledger.values.receipts import Receipt
 from scenarios.client_ids import party_of
 from scenarios.schema import Scenario, is_cut
 from scenarios.verbs.outcome import Stop, VerbOutcome, judge, with_seat
-from scenarios.verbs.spec import ANY_CODE, NEEDLESS, PlannedVerb
+from scenarios.verbs.spec import ANY_CODE, NEEDLESS, Leftover, PlannedVerb
 from scenarios.workload import Submission
 
 
@@ -37,6 +37,7 @@ class _Verbs:
                 self.steps[row.plan.verb].append(row)
         self._stops: Final = requests.stops
         self._seats: Final = requests.seats
+        self._leftovers: Final = requests.leftovers
         self._clean_up: Final[dict[int | None, list[RequestRow]]] = defaultdict(list)
         for row in requests.rows if self.steps else ():
             if row.cleans_up is not None:
@@ -50,13 +51,15 @@ class _Verbs:
 
         rows, stop = self.steps[verb], None
         clean_up: list[Receipt] = []
+        leftovers: list[Leftover] = []
         for position, row in enumerate(rows):
             clean_up += filter(None, map(receipt_of, self._clean_up.get(row.step, ())))
-            if row.step is not None and row.step in self._stops:
+            leftovers += self._leftovers.get(row.step, ())
+            if stop is None and row.step is not None and row.step in self._stops:
                 stop = Stop(position, self._stops[row.step])
-        skipped = [position for position, row in enumerate(rows) if row.reason == NEEDLESS]
+        skipped = {position for position, row in enumerate(rows) if row.reason == NEEDLESS}
         outcome = judge([receipt_of(row) for row in rows], clean_up, stop, skipped, verb.purchase)
-        last = rows[-1].step
+        outcome, last = replace(outcome, leftovers=tuple(leftovers)), rows[-1].step
         return with_seat(outcome, verb.spec, None if last is None else self._seats.get(last))
 
 
@@ -85,7 +88,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             got += f", after {root.party} had become absent"
         if outcome.code not in ("", OK) and verb.spec.expect_code is None:
             got += f'; if that is intended, add expect_code = "{outcome.code}"'
-        covered = remark(outcome, judged) if outcome.ok else ""
+        covered = remark(outcome, judged, units) if outcome.ok else ""
         text, place = with_unit(verb.spec, units), verb.spec.origin or _plans(rows)[0].path
         result = line(f"{text} ({place})", wanted in (outcome.code, IGNORED), wanted, got, covered)
         is_open = not outcome.code and outcome.receipt is None
@@ -156,4 +159,4 @@ def _result(
         reason = f"nothing was delivered, because {refusal(code)}"
     else:
         reason = refusal(code, details.readable(outcome.detail, step), limit_in(outcome.detail))
-    return code, "; ".join(filter(None, (reason, remark(outcome, verb))))
+    return code, "; ".join(filter(None, (reason, remark(outcome, verb, units))))

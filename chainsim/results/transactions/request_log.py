@@ -132,6 +132,7 @@ class RequestLog:
         self.candidates: Final[set[NodeId]] = set()
         self.seats: Final[dict[int, Seat]] = {}
         self.seated_us: Final[dict[int | None, int]] = {}
+        self.lanes: Final[list[records.LaneEnded]] = []
         self.dropped: Final[dict[int, Dropped]] = {}
         """The steps of the verbs that have ended without them, by position."""
         self.deferred: Final[dict[int, NodeId]] = {}
@@ -159,6 +160,7 @@ class RequestLog:
         recorder.subscribe(Offered, self._on_offered)
         recorder.subscribe(Held, self._on_held)
         recorder.subscribe(SeatDecided, self._on_seat)
+        recorder.subscribe(records.LaneEnded, self.lanes.append)
         recorder.subscribe(AccessChanged, self._on_access)
         recorder.subscribe(Dropped, self._on_dropped)
         recorder.subscribe(Deferred, self._on_deferred)

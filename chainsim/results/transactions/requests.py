@@ -31,7 +31,7 @@ from chainsim.results.transactions.sequence import set_turns
 from consensus.lazy import lazy
 from consensus.types import Digest, NodeId
 from nodes.ledger.values.receipts import Receipt
-from scenarios.verbs.spec import Seat
+from scenarios.verbs.spec import Leftover, Seat
 from scenarios.workload import Submission
 
 Outcome = Literal["final", "open", "never-sent", "executed", "no-result", "held", "not-due"]
@@ -80,6 +80,8 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """When each of those verbs ended."""
     seats: Mapping[int, Seat] = {}
     """By last step: what each verb that has taken effect did to its subject's seat."""
+    leftovers: Mapping[object, tuple[Leftover, ...]] = {}
+    """By the first step of each lane of a ``move`` that has ended: what it has left."""
     candidates: frozenset[NodeId] = frozenset()
     """The nodes whose ``admit`` has given them access, and has no outcome yet."""
     probes: frozenset[Digest] = frozenset()
@@ -303,6 +305,7 @@ def read_requests(
         stops={n: it.code for n, it in log.dropped.items() if it.is_cause},
         stopped_us={n: it.at_us for n, it in log.dropped.items() if it.is_cause},
         seats=dict(log.seats),
+        leftovers={lane.step: lane.leftovers for lane in log.lanes},
         candidates=frozenset(log.candidates),
         probes=frozenset(row.digest for row in log.probes if row.digest),
         later=later,

@@ -40,7 +40,7 @@ class Roots:
                 continue
             root = self._of_steps[row.step] = self._find(row, row.plan)
             if row.plan.verb:
-                self._of_verbs[row.plan.verb.id] = root
+                self._of_verbs[row.plan.run_id] = root
             if isinstance(body, PartyRegister):
                 self._unregistered[body.id] = root
 
@@ -56,8 +56,8 @@ class Roots:
 
     def _find(self, row: RequestRow, plan: Submission) -> RootCause:
         requests = self._requests
-        if plan.verb and plan.verb.id in self._of_verbs:
-            return self._of_verbs[plan.verb.id]
+        if plan.verb and plan.run_id in self._of_verbs:
+            return self._of_verbs[plan.run_id]
         is_unsent = row.offered_us is None
         needed = plan.verb.newcomers if plan.verb else (plan.party, *plan.cosigners)
         for party in needed:

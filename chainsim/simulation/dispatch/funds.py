@@ -23,6 +23,8 @@ class Funds:
 
     def __init__(self, opening: Iterable[OpeningBalance]) -> None:
         self._free: Final[Counter[Holding]] = Counter()
+        self.bound: Final[Counter[tuple[str, str, str]]] = Counter()
+        """By account, asset and partition: the amounts that are not free."""
         self._due: Final[Counter[Holding]] = Counter()
         """The total debits of all steps that have become due."""
         self._ended: Final[Counter[Holding]] = Counter()
@@ -33,6 +35,8 @@ class Funds:
         for balance in opening:
             if balance.partition == "free":
                 self._free[balance.account, balance.asset] += balance.amount
+            else:
+                self.bound[balance.account, balance.asset, balance.partition] += balance.amount
 
     def on_due(self, step: DispatchStep) -> None:
         for holding, amount in step.debits:
@@ -44,6 +48,8 @@ class Funds:
             for posting in receipt.postings:
                 if posting.partition == "free":
                     self._free[posting.account, posting.asset] += posting.delta
+                else:
+                    self.bound[posting.account, posting.asset, posting.partition] += posting.delta
 
     def set_balances(self, free: Mapping[Holding, int]) -> None:
         for holding, amount in free.items():

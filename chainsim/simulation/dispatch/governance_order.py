@@ -1,7 +1,7 @@
 """Finds the governance that a verb waits for, even with ``wait = false``.
 
 - Every verb follows the onboarding and the licensing of the parties that it needs.
-- A verb with ``wait = false`` follows the moves of its parties, unless it is a freeze.
+- Every verb but a freeze follows the moves of its parties. The plan orders two ordered ones.
 - The changes of one licence keep their order.
 - A ``revoke`` follows its firm's admission if either is strict, until the new node is absent.
 - ``admit`` and ``expel`` keep their order, because each decides whether the next leaves a quorum.
@@ -99,14 +99,14 @@ def _is_held_up(run: VerbRun) -> bool:
 def _follows(verb: PlannedVerb, earlier: PlannedVerb) -> bool:
     """Whether a verb waits for an earlier verb of governance about one of its parties."""
     spec = earlier.spec
+    if spec.move:
+        return False in (verb.wait, earlier.wait) and not verb.spec.freeze
     if spec.expel or not _may_wait_for(verb, earlier):
         return False
     if spec.admit and verb.spec.revoke:  # It would take away the seat that is being granted.
         return bool(verb.wait or earlier.wait)
     if spec.admit:  # Only with a second transaction does it register its party.
         return earlier.length > 1 and not (verb.spec.admit or verb.spec.expel)
-    if spec.move:
-        return verb.wait is False and not verb.spec.freeze
     if spec.onboard:
         return True
     return not verb.spec.expel and (bool(spec.license) or verb.spec.is_governance)

@@ -117,6 +117,7 @@ Note = (
     | records.Awaited
     | records.Dropped
     | records.SeatDecided
+    | records.LaneEnded
     | records.AccessChanged
 )
 """A record to add to the trace. ``AccessChanged`` is also an order to the validators' operators."""

@@ -7,6 +7,7 @@ none is under way together with a freeze of its account.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from collections.abc import Iterator
 from typing import Final
 
 from msgspec.structs import replace
@@ -17,6 +18,7 @@ from nodes.block import Block
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import OK
 from scenarios.plan.order import body_of
+from scenarios.verbs.spec import Leftover
 
 
 class Sweeps:
@@ -48,6 +50,22 @@ class Sweeps:
         if not free or (is_frozen and isinstance(body, tx.ForcedTransfer)):
             return b""
         return tx.Transaction(replace(body, amount=tx.Money(body.amount.asset, free))).encode()
+
+    def leftovers(self, step: DispatchStep) -> Iterator[Leftover]:
+        """Yield what a transfer of a move that has ended leaves of its holding."""
+        body, lane = body_of(step.plan), step.plan.lane
+        if lane is None or not isinstance(body, tx.Transfer | tx.ForcedTransfer):
+            return
+        account, asset = body.source, body.amount.asset
+        # A real client may report a success before its block has changed the balance.
+        if step.code != OK and (free := self._funds.free(account, asset)):
+            is_frozen = self._freezes[account] or self._freezes[lane.customer]
+            yield Leftover(account, asset, free, "frozen" if is_frozen else "free")
+        for partition in ("frozen", "reserved"):
+            if amount := self._funds.bound[account, asset, partition]:
+                yield Leftover(account, asset, amount, partition)
+        if step.code == OK and asset in lane.recorded:
+            yield Leftover(account, asset, 0, "coupon")
 
     def on_offered(self, step: DispatchStep) -> None:
         if account := _ordered_account(step):

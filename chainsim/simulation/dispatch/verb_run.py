@@ -20,7 +20,7 @@ from chainsim.trace import records
 from consensus.types import NodeId
 from nodes.ledger.values.codes import E_PAUSED, E_STATE, OK
 from scenarios.verbs.outcome import Stop, is_harmless, shows_trade_ended
-from scenarios.verbs.spec import PlannedVerb, Seat
+from scenarios.verbs.spec import Leftover, PlannedVerb, Seat
 from scenarios.workload.base import Submission
 
 
@@ -58,6 +58,7 @@ class VerbRun:
         self.taking_effect: DispatchStep | None = None
         """Stands for the wait until its change of seats is in force; it is never sent."""
         self.seat: Seat | None = None
+        self.leftovers: tuple[Leftover, ...] = ()
         self.clean_up: Final[list[DispatchStep]] = []
         """The transactions of the clean-up so far."""
         self.cleaning: DispatchStep | None = None
@@ -139,18 +140,12 @@ class VerbRun:
             self.undo.clear()  # The rest could deliver what the verb has reported as failed.
 
 
-def run_id(step: Submission) -> str:
-    """The id of the verb, or of the lane of a ``move``, that a step belongs to."""
-    assert step.verb is not None
-    return f"{step.verb.id}/{step.lane.customer}" if step.lane else step.verb.id
-
-
 def lane_verb(verb: PlannedVerb, step: Submission) -> PlannedVerb:
     """The lane of a step as a verb of its own, which needs none of the other customers."""
     assert step.lane is not None
-    customer, _, length = step.lane
+    customer, length = step.lane.customer, step.lane.length
     newcomers = tuple(party for party in (customer, step.party) if party in verb.newcomers)
-    own = replace(verb, id=run_id(step), parties=(customer,), newcomers=newcomers)
+    own = replace(verb, id=step.run_id, parties=(customer,), newcomers=newcomers)
     return replace(own, length=length, binding=length - 1)
 
 

@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections import defaultdict, deque
 from collections.abc import Iterable, Mapping
+from itertools import chain
 from typing import Final
 
 from msgspec import UNSET
@@ -30,7 +31,7 @@ from chainsim.simulation.dispatch.seat_changes import SeatChanges
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Sender
 from chainsim.simulation.dispatch.sweeps import Sweeps
 from chainsim.simulation.dispatch.verb_order import VerbOrder
-from chainsim.simulation.dispatch.verb_run import VerbRun, lane_verb, run_id
+from chainsim.simulation.dispatch.verb_run import VerbRun, lane_verb
 from chainsim.simulation.dispatch.waiting import Waiting
 from chainsim.simulation.settings import WorldSettings
 from chainsim.trace import records
@@ -96,7 +97,7 @@ class Verbs:
         self._clients: Final[dict[NodeId, Sender]] = defaultdict(lambda: Sender(client_queue=0))
 
     def _run_of(self, step: DispatchStep) -> VerbRun:
-        return self._runs[run_id(step.plan)]
+        return self._runs[step.plan.run_id]
 
     def on_due(self, now_us: int, step: DispatchStep) -> None:
         """Enter a step into its verb, which begins with its first."""
@@ -106,7 +107,7 @@ class Verbs:
                 self._opening[step] = None
             self._governance.on_due(step)
             return
-        if (run := self._runs.get(run_id(step.plan))) is None:
+        if (run := self._runs.get(step.plan.run_id)) is None:
             if step.plan.is_move:
                 verb = lane_verb(verb, step.plan)
             run = self._runs[verb.id] = VerbRun(verb)
@@ -123,6 +124,8 @@ class Verbs:
         if step.place:
             return
         self.held.add(step)
+        if step.plan.is_move:  # Nothing tells an absence here, so its followers hold up no round.
+            step.absent = step.client
         if verb.first and not verb.is_conflict and verb.first.id not in self._concluded:
             self._repetitions[verb.first.id].append(step)
 
@@ -389,6 +392,11 @@ class Verbs:
 
     def _conclude(self, now_us: int, run: VerbRun) -> None:
         self.candidates.end(now_us, run)
+        if run.verb.spec.move:
+            run.leftovers = tuple(chain.from_iterable(map(self._sweeps.leftovers, run.steps)))
+            first = run.steps[0]
+            index = first.index if first.index >= 0 else UNSET
+            self._effects.append(records.LaneEnded(now_us, first.client, index, run.leftovers))
         self._effects.append(run)
         if run.verb.spec.reference and run.has_outcome:
             self._concluded.add(run.verb.id)

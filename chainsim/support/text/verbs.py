@@ -7,8 +7,9 @@ from typing import Final
 from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PLAIN_UNITS, Units
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.values.codes import E_DUP, E_UNVERIFIED
+from scenarios.short_lists import listed
 from scenarios.verbs.outcome import Remainder, VerbOutcome
-from scenarios.verbs.spec import PlannedVerb, Verb
+from scenarios.verbs.spec import Leftover, PlannedVerb, Verb
 from scenarios.workload.base import Submission
 
 _REMAINDERS: Final = {
@@ -80,8 +81,16 @@ def unfinished_change(verb: PlannedVerb) -> str:
     return "the removal of the seat is ordered, but not in force yet"
 
 
-def remark(outcome: VerbOutcome, verb: PlannedVerb) -> str:
-    """A clause on the deal that a failed verb leaves, on a seat, or on an unpaid `price`."""
+def _leftover(left: Leftover, units: Units) -> str:
+    if left.kind == "coupon":
+        return f"any unpaid coupon of {left.asset} that was recorded for {left.account}"
+    return f"{units.text(left.amount, left.asset)} {left.kind} in {left.account}"
+
+
+def remark(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:
+    """A clause on what a move or a failed verb leaves, on a seat, or on an unpaid `price`."""
+    if outcome.leftovers:
+        return f"left behind: {listed(_leftover(left, units) for left in outcome.leftovers)}"
     if outcome.seat:
         return _SEATS.get((verb.spec.kind, outcome.seat), "").format(verb.spec.subject)
     if outcome.remainder:

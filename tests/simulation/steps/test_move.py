@@ -1,0 +1,275 @@
+"""The verb ``move``, which takes an investor or a firm's customers to another custodian."""
+
+import tomllib
+import warnings
+from datetime import date
+
+import pytest
+
+import chainsim
+from chainsim.support.exit_codes import Refused
+from chainsim.testing import cluster
+from tests.simulation.steps.verb_market import codes, outcomes
+
+MARKET = """
+schema = 6
+name = "custodians"
+validators = 4
+duration = "2m"
+consensus.signatures = "fast"
+calendar.start = 2027-03-01
+
+[genesis]
+include = "none"
+currencies = ["USD"]
+policies.travel_rule_threshold = "10 USD"
+parties = [
+  { id = "ministry", role = "ministry", balance = ["9000 USD"] },
+  { id = "cb", role = "central-bank" },
+  { id = "regulator", role = "licensor" },
+  { id = "north", role = "bank", balance = ["3000 USD", "3000 USD BOND"] },
+  { id = "south", role = "bank", balance = ["2000 USD"] },
+  { id = "old", role = "exchange", balance = [] },
+  { id = "new", role = "exchange", balance = [] },
+  { id = "applicant", role = "exchange", licence = "NOC_GRANTED" },
+  { id = "ida", role = "investor", custodian = "old", balance = ["1000 USD", "2000 USD BOND"] },
+  { id = "joe", role = "investor", custodian = "old", balance = ["500 USD"] },
+]
+
+[[genesis.series]]
+id = "BOND"
+instrument = "bond"
+coupon = "6%"
+issue_date = 2025-09-15
+maturity_date = 2030-09-15
+"""
+MOVE = {"at": "10s", "move": "old", "to": "new"}
+BY_ORDER = MOVE | {"by": "regulator"}
+PAYMENT = {"pay": "1 USD", "from": "ida", "to": "north"}
+MOVED = {("ida/new", "USD"): 1000, ("ida/new", "BOND"): 2000, ("joe/new", "USD"): 500}
+
+
+def market(*steps, **more):
+    return tomllib.loads(MARKET) | {"steps": list(steps)} | more
+
+
+def ran(*steps, **more):
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")
+        run = chainsim.run(chainsim.load(market(*steps, **more)))
+    assert run.failures == ()
+    return run
+
+
+def held(run):
+    """The investors' holdings in whole units, by account and asset."""
+    totals = {}
+    for row in run.balances.rows():
+        if row["account"][:3] in ("ida", "joe") and row["amount_minor"]:
+            key = row["account"], row["asset"]
+            totals[key] = totals.get(key, 0) + row["amount_minor"] // 100
+    return totals
+
+
+def covered(run):
+    """The remark on the one verb of a run, which has succeeded."""
+    [line] = (line for line in run.summary.expectations if line.subject == "verb")
+    return line.covered
+
+
+def order(at, tx, **body):
+    return {"at": at, "from": "cb", "tx": tx, "body": body | {"order": "writ"}}
+
+
+def away(node, length="40s"):
+    return {"kind": "crash", "node": node, "at": "5s", "for": length}
+
+
+def final_s(run, client, type_):
+    """When each of a client's requests of a type became final."""
+    rows = (row for row in run.requests.rows() if (row["client"], row["type"]) == (client, type_))
+    return [row["final_us"] / 1e6 for row in rows if row["final_us"]]
+
+
+@pytest.mark.parametrize("move", [MOVE, BY_ORDER, MOVE | {"wait": False}])
+def test_all_customers_leave_a_revoked_exchange_that_is_down(move):
+    run = ran({"at": "2s", "revoke": "old"}, move, faults=[away("old", "1h")])
+    assert held(run) == MOVED
+
+
+@pytest.mark.parametrize("wait", [{}, {"wait": False}])
+def test_one_investor_moves_to_a_bank_and_its_name_means_the_new_account(wait):
+    run = ran(
+        {"move": "ida", "to": "south"} | wait,
+        {"sell": "1000 USD BOND", "from": "ida", "to": "north", "for": "900 USD"},
+        {"pay": "5 USD", "from": "joe", "to": "ida", "travel_data": "joe to ida"},
+    )
+    expected = {("ida/south", "USD"): 1905, ("ida/south", "BOND"): 1000, ("joe/cash", "USD"): 495}
+    assert held(run) == expected
+
+
+def test_a_refused_customer_holds_back_no_other_and_a_repetition_fetches_the_rest():
+    steps = {"freeze": "ida"}, MOVE | {"expect_code": "E_FROZEN"}
+    run = ran(*steps)
+    assert held(run)["joe/new", "USD"] == 500
+    assert "left behind: 1,000.00 USD frozen in ida/cash, 2,000.00 USD of BOND" in outcomes(run)[1]
+    assert held(ran(*steps, {"unfreeze": "ida"}, MOVE | {"at": "20s"})) == MOVED
+
+
+@pytest.mark.parametrize("wait", [{}, {"wait": False}])
+@pytest.mark.parametrize("early_ms", [-3000, -1, 1, 60, 120, 180, 240, 300])
+def test_an_order_never_takes_anything_out_of_a_frozen_account(early_ms, wait):
+    freeze = {"at": f"{10_000 + early_ms}ms", "freeze": "joe/cash"}
+    run = ran(freeze | wait, BY_ORDER | wait, duration="20s")
+    types = [row["type"] for row in run.transactions.rows() if row["code"] == "OK"]
+    moves = [row for row in run.postings.rows() if row["account"] == "joe/cash" and row["height"]]
+    frozen = next(row for row in run.transactions.rows() if row["type"] == "FREEZE")
+    assert "FORCED_TRANSFER" in types
+    assert all(row["height"] < frozen["height"] for row in moves)
+
+
+def test_a_freeze_does_not_pass_the_order_of_a_licensor_that_is_cut_off():
+    cut = {"kind": "isolate", "node": "regulator", "at": "9s", "for": "50s"}
+    run = ran(BY_ORDER, order("11s", "FREEZE", account="joe/cash", amount="200 USD"), faults=[cut])
+    assert not any(row["partition"] == "frozen" for row in run.postings.rows())
+
+
+@pytest.mark.parametrize("move", [MOVE, BY_ORDER])
+def test_frozen_and_reserved_amounts_stay_and_are_listed(move):
+    delivery = {"source": "ida/cash", "target": "north/cash", "amount": "1000 USD BOND"}
+    payment = {"source": "north/cash", "target": "ida/cash", "amount": "900 USD"}
+    trade = {"id": "t", "counterparty": "north", "delivery": delivery, "payment": payment}
+    script = [
+        order("3s", "FREEZE", account="joe/cash", amount="200 USD"),
+        {"at": "4s", "from": "ida", "tx": "DVP_PROPOSE", "body": trade | {"deadline": "1h"}},
+        {"at": "5s", "from": "north", "tx": "DVP_ACCEPT", "body": {"id": "t"}},
+    ]
+    run = ran(*script, move)
+    stayed = {("ida/cash", "BOND"): 1000, ("joe/cash", "USD"): 200}
+    assert held(run) == MOVED | stayed | {("ida/new", "BOND"): 1000, ("joe/new", "USD"): 300}
+    left = "1,000.00 USD of BOND reserved in ida/cash, 200.00 USD frozen in joe/cash"
+    assert left in covered(run)
+
+
+def test_a_recorded_coupon_is_listed_and_paid_to_the_old_account():
+    calendar = {"start": date(2027, 3, 10), "day": "20s"}
+    days = [{"kind": "days"}, {"kind": "coupons"}]
+    late = MOVE | {"at": "61s"}
+    run = ran(late, calendar=calendar, workload=days, duration="3m")
+    assert held(run) == MOVED | {("ida/cash", "USD"): 60}
+    assert "any unpaid coupon of BOND that was recorded for ida/cash" in covered(run)
+    assert not covered(ran(MOVE, calendar=calendar, workload=days))
+
+
+@pytest.mark.parametrize("wait", [{}, {"wait": False}])
+def test_an_absent_customer_delays_no_other_and_no_unrelated_step(wait):
+    run = ran(
+        MOVE | wait,
+        {"at": "10.01s", "freeze": "ministry"},
+        {"at": "10.02s", "onboard": "kim", "by": "north"},
+        {"at": "10.03s", "pay": "1 USD", "from": "north", "to": "south"},
+        {"at": "10.04s", "pay": "1 USD", "from": "joe", "to": "south"},
+        faults=[away("ida")],
+    )
+    assert held(run) == MOVED | {("joe/new", "USD"): 499}
+    assert min(final_s(run, "ida", "TRANSFER")) > 45
+    others = final_s(run, "north", "TRANSFER") + final_s(run, "joe", "TRANSFER")
+    assert len(others) == 3
+    assert max(others + final_s(run, "cb", "FREEZE")) < 12
+
+
+def test_the_authorities_move_a_customer_that_is_away():
+    assert held(ran(BY_ORDER, faults=[away("ida", "1h")])) == MOVED
+
+
+def test_an_order_against_the_new_custodian_waits_for_the_move():
+    assert held(ran(MOVE, {"at": "10.001s", "suspend": "new"})) == MOVED
+
+
+def test_a_former_customer_is_not_pulled_back_and_a_return_opens_another_account():
+    run = ran(
+        {"move": "ida", "to": "south"},
+        {"pay": "7 USD", "from": "north", "to": "ida/cash"},
+        {"move": "old", "to": "new"},
+        {"move": "joe", "to": "north"},
+        {"move": "joe", "to": "new"},
+    )
+    expected = {("ida/south", "USD"): 1007, ("ida/south", "BOND"): 2000, ("joe/new-2", "USD"): 500}
+    assert held(run) == expected
+
+
+def test_a_move_to_an_unlicensed_exchange_fails_and_changes_no_name():
+    run = ran(
+        {"move": "ida", "to": "applicant", "expect_code": "E_LICENCE"},
+        {"pay": "1 USD", "from": "ida", "to": "north"},
+    )
+    assert held(run)["ida/cash", "USD"] == 999
+
+
+def test_a_failed_onboarding_holds_back_no_other_customer():
+    run = ran(
+        {"suspend": "old"},
+        {"onboard": "kim", "by": "old", "expect_code": "E_LICENCE"},
+        MOVE | {"expect_code": "E_UNVERIFIED"},
+    )
+    assert held(run) == MOVED
+
+
+def test_a_move_in_a_later_workload_decides_the_names_of_earlier_ones():
+    first = {"kind": "verbs", "steps": [MOVE | {"at": "20s"}, PAYMENT]}
+    second = {"kind": "verbs", "steps": [{"at": "5s", "move": "ida", "to": "south"}]}
+    run = ran(workload=[first, second])
+    assert held(run)["ida/south", "USD"] == 999
+
+
+def test_random_trades_follow_a_move():
+    trades = {"kind": "trades", "rate": "2/s", "stop": "40s"}
+    document = market({"at": "15s", "move": "old", "to": "new"}, workload=[trades])
+    for party in document["genesis"]["parties"][3:]:
+        party["balance"] = ["9m USD", "9m USD BOND"] if party.get("balance") else []
+    run = chainsim.run(chainsim.load(document | {"expect": {"refusals": "named"}}))
+    assert run.failures == ()
+    assert {account for account, _ in held(run)} == {"ida/new", "joe/new"}
+    assert any(
+        row["account"] == "ida/new" and row["type"] == "DVP_SETTLE" for row in run.postings.rows()
+    )
+
+
+def test_loading_refuses_a_workload_that_goes_on_with_an_old_account():
+    transfers = {"kind": "transfers", "rate": "1/s", "between": ["ida/cash", "north/cash"]}
+    chainsim.load(market(MOVE, workload=[transfers | {"stop": "9s"}]))
+    with pytest.raises(Refused, match="uses ida/cash, which a `move` has emptied"):
+        chainsim.load(market(MOVE, workload=[transfers | {"stop": "20s"}]))
+
+
+@pytest.mark.parametrize(
+    ("step", "problem"),
+    [
+        ({"move": "ida", "to": "old"}, "ida has no accounts to move"),
+        ({"move": "cb", "to": "new"}, "cb has no accounts to move"),
+        ({"move": "new", "to": "old"}, "new has no accounts to move"),
+        ({"move": "old", "to": "joe"}, "expected another bank or exchange"),
+        ({"move": "ida/cash", "to": "new"}, "expected a party"),
+        ({"move": "old", "to": "new", "by": "north"}, "expected the licensor"),
+    ],
+)
+def test_loading_refuses_a_move_that_makes_no_sense(step, problem):
+    with pytest.raises(Refused, match=problem):
+        chainsim.load(market(step))
+
+
+def test_the_test_kit_moves_customers_and_its_saved_run_is_the_same(tmp_path):
+    net = cluster(scenario=chainsim.load(market()))
+    net.run_for("5s")
+    assert net.party("cb").freeze("ida").ok
+    result = net.party("new").move("old")
+    assert result.code == "E_FROZEN"
+    assert "left behind: 1,000.00 USD frozen in ida/cash" in result.detail
+    assert net.party("joe").pay("1 USD", to="north").ok
+    assert net.party("cb").unfreeze("ida").ok
+    assert net.party("new").move("old", by="regulator").ok
+    assert net.party("new").move("old").ok
+    net.save(tmp_path / "moved.toml")
+    run = chainsim.run(chainsim.load(tmp_path / "moved.toml"))
+    assert codes(run) == ["OK", "E_FROZEN", "OK", "OK", "OK", "OK"]
+    assert held(run) == MOVED | {("joe/new", "USD"): 499}
