@@ -72,7 +72,11 @@ def _verb(draw: Stream, model: Model, number: int) -> tuple[dict, str]:
     """The next verb, with its code."""
     firm = draw.pick(list(model.licences))
     kinds = ("firm", "investor", "pay", "noc", "license", "license", "suspend", "revoke")
-    kind = draw.pick((*kinds, "admit", "admit", "admit", "expel", "expel")) if number else "firm"
+    kind = (
+        draw.pick((*kinds, "move", "admit", "admit", "admit", "expel", "expel"))
+        if number
+        else "firm"
+    )
     if kind == "firm":
         model.licences[f"firm{number}"] = "none"
         return {"onboard": f"firm{number}", "as": "exchange", "country": "SG"}, "OK"
@@ -81,7 +85,12 @@ def _verb(draw: Stream, model: Model, number: int) -> tuple[dict, str]:
         code = "any" if model.custodians[investor] else "E_UNVERIFIED"
         payer, payee = draw.sample(("bank", investor), 2)
         return {"pay": "1.00 USD", "from": payer, "to": payee}, code
-    if kind in ("investor", "pay"):
+    if kind == "move" and model.custodians:
+        investor = draw.pick(list(model.custodians))
+        code = "OK" if model.custodians[investor] else "E_UNVERIFIED"
+        by = draw.pick(({}, {"by": "regulator"}))
+        return {"move": investor, "to": draw.pick(("bank", "b2"))} | by, code
+    if kind in ("investor", "pay", "move"):
         investor = f"saver{number}"
         return {"onboard": investor, "by": firm}, model.onboard_investor(investor, firm)
     if kind == "admit":
@@ -121,10 +130,12 @@ def governed_market(seed: int) -> dict:
     schema, network = draw.pick((5, 6)), draw.pick(({}, {}, {"transport": "tcp"}, {"loss": 0.02}))
     workloads = draw.pick(([], [load], [load | {"ordered": True}]))
     faults = _faults(draw, nodes, at_ms, is_strict=style == "strict")
+    is_silent, are_seats_known = faults[-1].get("behaviour") == "silent", True
     for step in steps:
-        is_silent = faults[-1].get("behaviour") == "silent"
         if is_silent and step.get("admit") == faults[-1]["node"]:
-            step["expect_code"] = "any"  # A node that asks for nothing may never catch up.
+            are_seats_known = False  # A node that asks for nothing may never catch up.
+        if not are_seats_known and ("admit" in step or "expel" in step):
+            step["expect_code"] = "any"
     return {
         "schema": schema,
         "name": "generated-governance",

@@ -81,7 +81,7 @@ def site_market(
 
 
 def _add_governance(draw: Stream, market: Table) -> None:
-    """An exchange is licensed, takes a client and a seat, and loses its licence again."""
+    """An exchange is licensed, takes a client and a seat, and loses its licence and the client."""
     for role in ("licensor", "registrar"):
         market["genesis"]["parties"].append({"id": role, "role": role, "city": _cities(market)[0]})
     verbs = [
@@ -93,6 +93,9 @@ def _add_governance(draw: Stream, market: Table) -> None:
     if market["consensus"]["protocol"] != "raft":
         verbs += {"admit": "bourse"}, {"expel": draw.pick(market["validators"])["id"]}
     verbs.append({draw.pick(("suspend", "revoke")): "bourse"})
+    by = draw.pick(({}, {"by": "licensor"}))
+    verbs.append({"move": draw.pick(("bourse", "saver")), "to": draw.pick(BANKS)} | by)
+    verbs.append({"pay": "40.00 EUR", "from": "saver", "to": draw.pick(BANKS)})
     minutes = sorted(draw.between(OPENS, CLOSES - 10) for _ in verbs)
     timed = zip(verbs, minutes, strict=True)
     steps = [verb | {"at": f"{minute}m", "expect_code": "any"} for verb, minute in timed]

@@ -15,6 +15,7 @@ from tools.growth.parts import (
     BANKS,
     BOND,
     RATE,
+    SCENARIO,
     START,
     Files,
     bond,
@@ -74,6 +75,13 @@ def verbs(n: int) -> Files:
     payment = '[[workload.steps]]\nat = "{}"\npay = "1 PKR"\nfrom = "bank-a"\nto = "bank-b"\n'
     steps = "".join(payment.format(ms(2 + i / RATE)) for i in range(n))
     return scenario(n / RATE, workload("verbs") + steps)
+
+
+def moves(n: int) -> Files:
+    """a customer that a `move` takes to another custodian, with cash and a bond"""
+    customers = crowd(n, "1000.00 PKR", "100.00 PKR B", investors=True)
+    move = workload("verbs") + table("workload.steps", at="2s", move="bank-a", to="bank-b")
+    return {SCENARIO: "schema = 6" + scenario(n / RATE, bond("B"), customers, move)[SCENARIO]}
 
 
 def backlog(n: int) -> Files:
@@ -415,6 +423,7 @@ _SIZES: Final[dict[Callable[[int], Files], int]] = {
     requests: 200,
     steps: 150,
     verbs: 200,
+    moves: 100,
     backlog: 40,
     log: 120,
     days: 50,
