@@ -32,15 +32,15 @@ from __future__ import annotations
 
 import datetime
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from decimal import Context, Decimal, Inexact, InvalidOperation, Overflow
 from itertools import pairwise
 from typing import Annotated, Any, Final
 
 import msgspec
 
+from nodes.ledger.conventions.currencies import COMMODITY_UNITS, MAX_DECIMALS, OUNCES
 from nodes.ledger.conventions.currencies import CURRENCIES as CURRENCIES  # noqa: PLC0414
-from nodes.ledger.conventions.currencies import MAX_DECIMALS
 from nodes.ledger.conventions.currencies import NO_DECIMALS as NO_DECIMALS  # noqa: PLC0414
 from nodes.ledger.conventions.currencies import Decimals as Decimals  # noqa: PLC0414
 from nodes.ledger.conventions.currencies import places_of as places_of  # noqa: PLC0414
@@ -405,6 +405,8 @@ def decimals_advice(token: str) -> str:
     return f"a token has the decimals of genesis.decimals, like {{ {token} = {MAX_DECIMALS} }}"
 
 
+WEIGHT: Final = re.compile(r"([0-9]+)(\.[0-9]+)? oz (\S+)")
+"""Ounces of a metal. In a verb they count as plain notation, so that messages keep the unit."""
 _USUAL_MONEY: Final = re.compile(r"([0-9]{1,15})\.([0-9]+) ([A-Z]{3})")
 """Matches the output of ``show_amount``, which can be parsed without decimal arithmetic."""
 
@@ -457,6 +459,27 @@ def parse_major(text: str, series_places: Decimals) -> Amount | None:
     if (series := with_point(text)) not in series_places:
         return None
     return whole_amount(_match(_MONEY, text, _MONEY_WANTED)[0], series, series_places[series])
+
+
+def resolve_amount(text: str, decimals: Decimals, units: Mapping[str, str]) -> Amount:
+    """Parse any amount in plain notation. ``units`` has each series' currency or commodity's unit.
+    Raises ``UnitError``."""
+    if (weight := WEIGHT.fullmatch(text)) and units.get(weight[3]) == OUNCES:
+        text = f"{weight[1]}{weight[2] or '.0'} {weight[3]}"
+    if face := parse_face(text, decimals):
+        amount, currency = face
+        if units.get(amount.asset) in COMMODITY_UNITS:
+            raise UnitError(f"{amount.asset} has no face value")
+        if (own := units.get(amount.asset, currency)) != currency:
+            raise UnitError(f"{amount.asset} is in {own}, not {currency}")
+        return amount
+    asset = text.split()[-1] if text.strip() else ""
+    if asset not in units:
+        return parse_amount(text, decimals)
+    if asset in CURRENCIES and not with_point(text):
+        raise UnitError(f"expected a decimal point, because {asset} is a series here")
+    places = {asset: places_of(units[asset], decimals)}
+    return parse_major(text, places) or parse_amount(text)
 
 
 def show_amount(amount: Amount, decimals: Decimals = NO_DECIMALS) -> str:

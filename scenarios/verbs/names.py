@@ -14,9 +14,8 @@ from nodes.ledger.request_checks.access import row_for
 from nodes.ledger.transactions import Money, Transfer
 from nodes.ledger.values.records import MAX_AMOUNT, Account, Role, Series
 from scenarios.errors import did_you_mean, quoted
-from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.market.genesis_spec import plain_role
-from scenarios.units import UnitError
+from scenarios.units import UnitError, resolve_amount
 from scenarios.verbs.spec import VerbError
 
 
@@ -59,7 +58,6 @@ class Names:
             id_: commodity_unit(series.metal, series.unit) or series.currency
             for id_, series in self.series.items()
         }
-        self._amounts: Final = TypedAmounts(self.currencies, self.tokens, self.units)
         self.joins_us: Final[dict[str, int]] = {}
         """For each party outside genesis, the planned time of its first registration."""
         self.keyless: Final[set[str]] = set()
@@ -161,7 +159,7 @@ class Names:
     def money(self, text: str, field: str) -> Money:
         """An amount in plain notation; ``scenarios.verbs.typed`` rewrites the others."""
         try:
-            amount = self._amounts.amount(text)
+            amount = resolve_amount(text, self.tokens, self.units)
         except UnitError as error:
             raise VerbError(field, f"{error}, got {quoted(text)}") from None
         if amount.asset not in self.currencies and amount.asset not in self.series:
