@@ -64,7 +64,7 @@ class ExpectBalance(Table, frozen=True, kw_only=True):
     """The expected balance of an account at the end of the run."""
 
     account: str
-    """The account, for instance exchange-a/cash."""
+    """An account's id, like exchange-a/cash, or a party's for the account that a verb would use."""
     amount: Money
     """The expected amount, with its currency or series."""
     partition: Literal["free", "reserved", "frozen", "pledged"] = "free"

@@ -186,6 +186,7 @@ class Cluster(Readings):
         at_us = self._stepper.now_us + 1
         if not self._recording.add_verb(at_us, verb):
             self._stepper.rebuild()
+        self._simulation.measurement.names = self._recording.live.planner.names
         if warning := self._recording.warning(self._recording.verbs[-1]):
             warnings.warn(warning, stacklevel=6)
         self._run(at_us)

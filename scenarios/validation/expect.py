@@ -21,11 +21,14 @@ from scenarios.expect_spec import (
 from scenarios.faults import FAULTS
 from scenarios.market.exchange_rates import stated_rates
 from scenarios.metrics import METRICS, comparable, unknown_figure
+from scenarios.plan.context import planned_names
 from scenarios.plan.owners import named_owners, owner_of
 from scenarios.schema import Scenario, declared, ledger_nodes, seats
 from scenarios.syntax.conversion import entries, whole
 from scenarios.units import UnitError, parse_amount
 from scenarios.users_checks import reads_consensus
+from scenarios.verbs.names import Names
+from scenarios.verbs.spec import VerbError
 from scenarios.workload.bodies import CODES
 from scenarios.workload.script import Script, Step
 
@@ -157,19 +160,26 @@ def _is_converted(currency: str, scenario: Scenario, genesis: Genesis) -> bool:
 
 
 def _balances(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioError]:
-    accounts = account_names(scenario, genesis)
+    if not scenario.expect.balance:
+        return
+    names = planned_names(scenario, genesis)
+    known = account_names(scenario, names)
     series = (item.id for item in genesis.series)
     assets = [*(genesis.currencies or ("PKR",)), *series, *_created(scenario)]
     for path, row in entries("expect.balance", scenario.expect.balance, ExpectBalance):
-        yield from unknown(f"{path}.account", "account", row.account, accounts)
+        yield from unknown(f"{path}.account", "account", row.account, known)
         if whole(row.amount):
             asset = parse_amount(row.amount).asset
             yield from unknown(f"{path}.amount", "currency or series", asset, assets)
+            try:
+                names.balance_account(str(row.account), asset, scenario.duration)
+            except VerbError as error:
+                yield ScenarioError(f"{path}.account", str(error))
 
 
-def account_names(scenario: Scenario, genesis: Genesis) -> list[str]:
-    """The ids of the genesis accounts, and of the accounts and series that scripts create."""
-    return [*(account.id for account in genesis.accounts), *_created(scenario)]
+def account_names(scenario: Scenario, names: Names) -> set[str]:
+    """The ids of all parties and accounts, even those that a script fails to open."""
+    return {*names.roles, *names.account_ids, *_created(scenario)}
 
 
 def _created(scenario: Scenario) -> list[str]:

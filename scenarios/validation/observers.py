@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from nodes.ledger.genesis import Genesis
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_merge import merged
+from scenarios.plan.context import planned_names
 from scenarios.schema import Observer, Scenario
 from scenarios.syntax.conversion import entries
 from scenarios.validation.expect import account_names
@@ -14,11 +15,11 @@ from scenarios.validation.expect import account_names
 
 def observer_problems(scenario: Scenario, genesis: Genesis | None) -> Iterator[ScenarioError]:
     """Report invalid ``watch`` lists, and light observers that share an id with a party."""
-    known: list[str] = []
+    known: set[str] = set()
     parties: list[str] = []
-    if genesis is not None:
+    if genesis is not None and scenario.observers:
         parties = [party.id for party in merged(scenario).parties]
-        known = [*account_names(scenario, genesis), *parties]
+        known = account_names(scenario, planned_names(scenario, genesis))
     for path, observer in entries("observers", scenario.observers, Observer):
         if observer.light is not True:
             if observer.watch:
