@@ -19,10 +19,9 @@ from typing import Any, Final
 from msgspec import inspect
 
 from nodes.ledger.conventions.calendar import is_business_day
-from nodes.ledger.conventions.currencies import COMMODITY_UNITS
 from nodes.ledger.instruments.validation import LATEST_YEAR
 from nodes.ledger.transactions import BODIES
-from nodes.ledger.values.codes import OK
+from nodes.ledger.values.codes import E_CURRENCY, OK
 from scenarios.calendar import default_times
 from scenarios.calendar.business_days import LAST_DAY
 from scenarios.calendar.real_weeks import RealWeeks
@@ -37,7 +36,7 @@ from scenarios.market.raw_genesis import Raw, RawGenesis
 from scenarios.meanings import Meanings
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter, entries, whole
-from scenarios.syntax.minor_units import minor_codes, token_decimals
+from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import Rows, to_document
 from scenarios.units import (
@@ -49,10 +48,10 @@ from scenarios.units import (
     as_written,
     is_bare_clock,
     padded_clock,
+    parse_amount,
     parse_duration,
     parse_face,
     parse_hours,
-    parse_major,
     parse_moment,
     show_amount,
     show_duration,
@@ -89,8 +88,8 @@ class Notation:
         self._document: Final = document
         self._tokens: Final = token_decimals(document.get("genesis"))
         self._places: Final = series_places
-        self._faces: Final[dict[tuple[str, str], str]] = {}
-        """(series, stated currency) -> the path of the first face value with that pair."""
+        self._faces: Final[dict[tuple[str, str], tuple[str, str]]] = {}
+        """(series, stated currency) -> the path and text of the first face value with that pair."""
         self._points: Final[dict[str, tuple[str, str, str]]] = {}
         """Series -> the path, text and value of its first amount like "10.00 RTB-31"."""
         self._fractions: Final[dict[str, Decimal]] = {}
@@ -107,10 +106,10 @@ class Notation:
         if unit == "time":
             return self._plain_time(value, path)
         if unit == "price" and (price := without_percent_sign(value)) is not value:
-            if self._prices_commodity(path):
+            if self._commodity_at(path):
                 raise UnitError("a commodity has no face value; expected the price of one unit")
             return price
-        if unit == "price" and isinstance(value, str) and self._prices_commodity(path):
+        if unit == "price" and isinstance(value, str) and self._commodity_at(path):
             return self._unit_price(value)
         if unit == "percent":
             is_number = isinstance(value, Decimal) and value.is_finite()
@@ -119,16 +118,22 @@ class Notation:
             elif is_number and 0 < value.copy_abs() < _smallest_usual_percent(path):
                 self._fractions[path] = value
             return without_percent_sign(value)
+        if unit == "quantity" and isinstance(value, str):
+            quantity = parse_amount(self.plain("money", value, path))
+            if quantity.asset != self._commodity_at(path):
+                raise UnitError('expected a quantity of the workload\'s series, like "400 oz"')
+            return quantity.minor
         if unit == "money" and isinstance(value, str):
             typed = value
             if not path.startswith(self._imported):
                 value = self._plain_amount(typed, path)
             if (face := parse_face(value, self._tokens)) is not None:
                 amount, currency = face
-                self._faces.setdefault((amount.asset, currency), path)
+                self._faces.setdefault((amount.asset, currency), (path, value))
                 return show_amount(amount)
             # ``from_minor`` has converted the amounts of series that are named like currencies.
-            if with_point(value) not in CURRENCIES and (major := parse_major(value, self._places)):
+            if (series := with_point(value)) in self._places and series not in CURRENCIES:
+                major = self._amounts.amount(value)
                 if value == typed:
                     self._points.setdefault(major.asset, (path, value, show_amount(major)))
                 return show_amount(major)
@@ -168,20 +173,24 @@ class Notation:
             raise UnitError(f"expected the price of one unit in the home currency, {home}")
         return Decimal(words[0])
 
-    def _prices_commodity(self, path: str) -> bool:
-        """Whether the price at ``path`` is in a table that names a commodity."""
+    def _commodity_at(self, path: str) -> str:
+        """The commodity that a table around the value at ``path`` names; empty if there is none."""
         names = [path.rpartition(".")[2]]  # the keys of ``prices`` are series
         table: Any = self._document
-        naming = ("id",) if path.startswith("genesis.series[") else _NAMING_SERIES
         for key in re.findall(r"[^.\[\]]+", path):
-            if isinstance(table, list):
+            if isinstance(table, list) and key.isdecimal():
                 table = table[int(key)]
             elif isinstance(table, dict):
+                is_series = path.startswith("genesis.series[") or "instrument" in table
+                naming = ("id",) if is_series else _NAMING_SERIES
                 names += (str(table[field]) for field in naming if field in table)
                 table = table.get(key)
-        return any(self._amounts.is_commodity(name.rpartition(" ")[2]) for name in names)
+        last_words = (name.rpartition(" ")[2] for name in names)
+        return next(filter(self._amounts.is_commodity, last_words), "")
 
     def _plain_amount(self, typed: str, path: str) -> str:
+        if self._amounts.lacks_commodity(typed) and not path.startswith(self._literal_bodies):
+            typed = f"{typed} {self._commodity_at(path)}".rstrip()
         text = self._amounts.plain(typed)
         if text == typed:
             if doubt := self._amounts.doubt(text):
@@ -234,12 +243,12 @@ class Notation:
         if not self._faces or not whole(scenario.genesis):
             return
         units = RawGenesis(self._document).series_units()
-        currencies = {id_: "" if it in COMMODITY_UNITS else it for id_, it in units.items()}
-        for (series, stated), path in self._faces.items():
-            yield from unknown(path, "series", series, currencies)
-            if (currency := currencies.get(series, stated)) != stated:
-                what = f"is in {currency}, not {stated}" if currency else "has no face value"
-                yield ScenarioError(path, f"{series} {what}")
+        for (series, _), (path, text) in self._faces.items():
+            yield from unknown(path, "series", series, units)
+            try:
+                self._amounts.amount(text)
+            except UnitError as error:
+                yield ScenarioError(path, str(error))
 
     def bare_clock_problems(
         self, scenario: Scenario, written_path: Callable[[str], str]
@@ -311,6 +320,17 @@ class Notation:
                 remedy = "set schema = 3 to simulate weekends and holidays"
                 raise UnitError(f"{problem} unless you {remedy}")
         return timetable.time_of(moment)
+
+    @cached_property
+    def _literal_bodies(self) -> tuple[str, ...]:
+        """The paths of the bodies in which "50 oz" stays an asset called oz: the first rules ignore
+        that word, and a step may state a wrong one on purpose."""
+        is_ignored = has_first_rules(self._document.get("genesis"))
+        return tuple(
+            f"{path}.body"
+            for path, step in _steps(self._document)
+            if is_ignored or step.get("expect_code") == E_CURRENCY
+        )
 
     @cached_property
     def _sending_times(self) -> set[str]:

@@ -397,6 +397,7 @@ def show_ppm(ppm: int) -> Decimal:
     return Decimal(text + "0" if text.endswith(".") else text)
 
 
+_QUANTITY_WANTED: Final = 'a quantity with its unit, like "400 oz", or an integer of thousandths'
 _MONEY_WANTED: Final = 'an amount with its currency or series, like "1000000.00 PKR"'
 
 
@@ -515,6 +516,12 @@ def whole_amount(number: Decimal, asset: str, places: int) -> Amount:
     return Amount(_whole(number, 10**places, f"{places} decimal places"), asset)
 
 
+def _parse_quantity(value: Any) -> int:
+    if type(value) is not int:  # The loader has converted a text.
+        raise UnitError(f"expected {_QUANTITY_WANTED}")
+    return value
+
+
 def _canonical_money(value: Any) -> str:
     return show_amount(parse_amount(value))
 
@@ -534,6 +541,7 @@ UNITS: Final[dict[str, Unit]] = {
     "factor": Unit(_FACTOR_WANTED, parse_factor, show_ppm),
     "percent": Unit(_PERCENT_WANTED, _parse_percent, Decimal),
     "price": Unit(_PRICE_WANTED, _parse_price, Decimal),
+    "quantity": Unit(_QUANTITY_WANTED, _parse_quantity, int),
     "money": Unit(_MONEY_WANTED, _canonical_money, str),
 }
 """The units by name, as referenced by a type's ``Meta.extra["unit"]``."""
@@ -569,5 +577,9 @@ Price = Annotated[Decimal, _number_or_percentage("price")]
 Factor = Annotated[
     int,
     msgspec.Meta(extra={"unit": "factor"}, extra_json_schema={"x-unit": "number", "minimum": 0}),
+]
+Quantity = Annotated[
+    int,
+    msgspec.Meta(extra={"unit": "quantity"}, extra_json_schema={"x-unit": ["integer", "string"]}),
 ]
 Money = Annotated[str, _text("money", re.compile(r".*\d.*"), "1000000.00 PKR")]

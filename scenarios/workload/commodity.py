@@ -14,7 +14,7 @@ from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import AccountId
 from scenarios.syntax.conversion import whole
-from scenarios.units import Time, UnitError, ten_thousandths
+from scenarios.units import Quantity, Time, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload, size_problems
 
 ROLES = ("sbp", "mof", "vault")
@@ -46,12 +46,12 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
     """The price of the series' unit, such as a fine ounce, in the home currency."""
     bars: int = 4
     """The initial number of bars or other lots in the vault."""
-    bar: int = 400_000
-    """The quantity of a bar or lot, in thousandths of the series' unit."""
-    mint: int = 0
-    """The amount minted each day, in thousandths; at least 1 if there is an ``account``."""
-    redeem: int = 0
-    """The amount redeemed each day, in thousandths."""
+    bar: Quantity = 400_000
+    """The quantity of a bar or lot, like ``"400 oz"``. An integer counts thousandths."""
+    mint: Quantity = 0
+    """The quantity minted each day; above zero if there is an ``account``."""
+    redeem: Quantity = 0
+    """The quantity redeemed each day."""
     count: Annotated[int, msgspec.Meta(ge=1, le=10_000)] | None = None
     """The number of days. Left out: all that begin before the end of the run."""
     silent: tuple[int, ...] = ()

@@ -16,7 +16,9 @@ from chainsim.dashboard.actions.commands import execute
 from chainsim.studies.attack.members import Members
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import WrongUse, cluster
+from nodes.ledger.transactions import decode
 from scenarios.metrics import METRICS
+from scenarios.units import parse_amount
 from tests.unit.cli.conftest import chainsim
 from tests.unit.dashboard.support import live, until
 
@@ -232,7 +234,112 @@ CHECKS = Kind(
     ],
 )
 
+
+# Accounts: each interface returns the id of the account that it pays or reads.
+
+
+def expecting(account, amount="60 USD"):
+    return f'expect.balance=[{{ account = "{account}", amount = "{amount}" }}]'
+
+
+def balance_line(expectations):
+    return next(line for line in expectations if line["name"].startswith("balance "))
+
+
+def account_in_file(account, chainsim):
+    summary = command(chainsim, "run", "market.toml", extra=expecting(account))
+    return balance_line(summary["expectations"])["name"].removeprefix("balance ")
+
+
+def account_in_option(account, chainsim):
+    summary = command(chainsim, "run", "market.toml", "--set", expecting(account))
+    return balance_line(summary["expectations"])["name"].removeprefix("balance ")
+
+
+def transfer_at_prompt(market, amount, payee):
+    run = live(api.load(market))
+    execute(run, f"pay {amount} from=east to={payee}", "mof")
+    return decode(run.recording.sent[0].submissions[0].operation).body
+
+
+def account_in_show(account, chainsim):
+    command(chainsim, "run", "market.toml")
+    return command(chainsim, "show", "@last", account)["statements"][0]["account"]
+
+
+def account_in_api(account, _):
+    return api.run(MARKET).chain.account(account).statements[0].account
+
+
+def account_in_kit(account, _):
+    network = cluster(scenario=MARKET)
+    balance = network.party("west").balance(account)
+    assert network.balance(account) == balance.free("USD") == 50_00
+    return balance.account
+
+
+ACCOUNTS = Kind(
+    {
+        "file": account_in_file,
+        "option": account_in_option,
+        "prompt": lambda account, _: transfer_at_prompt(MARKET, "1 USD", account).target,
+        "show": account_in_show,
+        "api": account_in_api,
+        "kit": account_in_kit,
+    },
+    [Spelling("west/cash", "west/cash"), Spelling("west", "west/cash")],
+)
+
+
+# Amounts: each interface returns the thousandths of an ounce that it has read.
+
+GOLD = 'genesis.series = [{ id = "GOLD", instrument = "commodity" }]\n'
+
+
+def amount_in_expectation(amount, chainsim):
+    summary = command(chainsim, "run", "market.toml", extra=GOLD + expecting("west", amount))
+    return parse_amount(balance_line(summary["expectations"])["wanted"]).minor
+
+
+def amount_in_option(amount, chainsim):
+    rule = f'genesis.series[0].rules.max_balance="{amount}"'
+    command(chainsim, "run", "market.toml", "--set", rule, extra=GOLD)
+    return command(chainsim, "show", "@last", "GOLD")["terms"]["rules"]["max_balance"]
+
+
+def amount_in_api(amount, _):
+    scenario = api.load(MARKET + GOLD, {"genesis.series[0].rules.supply_limit": amount})
+    return parse_amount(scenario.genesis.series[0].rules.supply_limit).minor
+
+
+def amount_at_prompt(amount, _):
+    return transfer_at_prompt(MARKET + GOLD, amount, "west").amount.amount
+
+
+def amount_in_kit(amount, _):
+    result = cluster(scenario=MARKET + GOLD).party("east").pay(amount, to="west")
+    return result.body["amount"]["amount"]
+
+
+AMOUNTS = Kind(
+    {
+        "file": amount_in_expectation,
+        "option": amount_in_option,
+        "prompt": amount_at_prompt,
+        "api": amount_in_api,
+        "kit": amount_in_kit,
+    },
+    [
+        Spelling("50 oz GOLD", 50_000),
+        Spelling("1 kg GOLD", 32_151),
+        # Only the tables of a series or its workloads say what the ounces are of.
+        Spelling("50 oz", 50_000, dict.fromkeys(("file", "prompt", "kit"), "GOLD")),
+    ],
+)
+
 KINDS = {
+    "account": ACCOUNTS,
+    "amount": AMOUNTS,
     "figure": FIGURES,
     "check": CHECKS,
     "node": NODES,
