@@ -9,7 +9,7 @@ from chainsim.api.results import Run
 from chainsim.chain.browse.statement_values import DealLine
 
 _INCOME = ("coupon", "redemption", "claim")
-_UNLISTED = ("credit", "repayment", "tax")
+_UNLISTED = ("credit", "repayment", "tax", "move")
 """The kinds of deal that have no rows in the table of settlements."""
 
 

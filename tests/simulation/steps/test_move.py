@@ -178,6 +178,18 @@ def test_an_absent_customer_delays_no_other_and_no_unrelated_step(wait):
     assert max(others + final_s(run, "cb", "FREEZE")) < 12
 
 
+def test_the_first_refusal_decides_although_a_later_customer_stays_away_for_a_day():
+    move = MOVE | {"expect_code": "E_FROZEN"}
+    run = ran({"freeze": "ida"}, move, faults=[away("joe", "30h")], duration="26h")
+    assert "500.00 USD free in joe/cash" in outcomes(run)[1]
+
+
+def test_an_issue_to_a_moved_investor_goes_through_its_new_custodian():
+    issue = {"issue": "1000 USD BOND", "to": "ida", "price": 50}
+    run = ran({"revoke": "old"}, {"move": "ida", "to": "new"}, issue)
+    assert held(run)["ida/new", "BOND"] == 3000
+
+
 def test_the_authorities_move_a_customer_that_is_away():
     assert held(ran(BY_ORDER, faults=[away("ida", "1h")])) == MOVED
 
@@ -218,7 +230,8 @@ def test_a_failed_onboarding_holds_back_no_other_customer():
 def test_a_move_in_a_later_workload_decides_the_names_of_earlier_ones():
     first = {"kind": "verbs", "steps": [MOVE | {"at": "20s"}, PAYMENT]}
     second = {"kind": "verbs", "steps": [{"at": "5s", "move": "ida", "to": "south"}]}
-    run = ran(workload=[first, second])
+    balance = [{"account": "ida", "amount": "999 USD"}]
+    run = ran(workload=[first, second], expect={"balance": balance})
     assert held(run)["ida/south", "USD"] == 999
 
 

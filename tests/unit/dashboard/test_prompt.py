@@ -122,7 +122,7 @@ def test_an_incomplete_command_is_explained_and_changes_nothing(line: str, shown
 
 def test_an_unknown_command_lists_all_commands_on_a_small_screen() -> None:
     text = screen(after_typing(":revive v1\r"), 80, 24)
-    assert "governance: onboard, license, suspend, revoke, admit, expel" in text
+    assert "governance: onboard, license, suspend, revoke, move, admit, expel" in text
     assert set(COMMANDS) <= set(re.findall(r"[\w-]+", text))
     assert "did you mean" not in text
 
