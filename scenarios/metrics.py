@@ -339,7 +339,10 @@ _LISTED: Final[dict[str, Metric]] = {
         needs_baseline=True,
     ),
     "urgent_unsettled": Metric(
-        "money", "`value_unsettled` of the urgent payments; unknown without any", per_asset=True
+        "money",
+        "`value_unsettled` of the urgent payments; unknown without any",
+        label="urgent unsettled value",
+        per_asset=True,
     ),
     "urgent_delay": Metric(
         "duration", "`mean_delay` of the urgent payments; unknown without any", per_asset=True

@@ -25,6 +25,7 @@ from chainsim.support.text.names import shown_node
 from chainsim.support.text.parties import with_labels
 from chainsim.support.text.quantities import per_second, percent, ppm_percent, seconds
 from consensus.protocol import known
+from scenarios.metrics import METRICS
 
 KEY_FIGURES: Final = ("uptime_ppm", "time_down", "time_slow", "longest_wait", "finality_p50")
 """The figures that may appear on the report's first screen, most important first."""
@@ -115,7 +116,7 @@ def baseline(summary: RunSummary) -> list[tuple[Number, Number, str]]:
     ]
     for name in ("p50", "p99", "max"):
         times = getattr(one.finality_us, name), getattr(other.finality_us, name)
-        pair = _both(f"finality {name}", f"finality_us.{name}", times, seconds)
+        pair = _both(METRICS[f"finality_{name}"].label, f"finality_us.{name}", times, seconds)
         rows.append((*pair, percent(*times)))
     for name in ("submitted", "final", "view_changes"):
         counts = getattr(one, name), getattr(other, name)

@@ -23,6 +23,7 @@ from scenarios import shell
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import obscured_names
+from scenarios.metrics import METRICS
 from scenarios.places.sites import NEAREST, entry_nodes, party_standbys
 from scenarios.schema import Scenario, Validator
 from scenarios.short_lists import listed
@@ -178,4 +179,4 @@ def _expected(scenario: Scenario) -> Iterable[str]:
         amount = parse_amount(balance.amount)
         yield f"balance {balance.account}{where}: {units.text(amount.minor, amount.asset)}"
     for metric in expect.metric:
-        yield f"{metric.name} {metric_wanted(metric)}"
+        yield f"{METRICS[metric.name].label} {metric_wanted(metric)}"

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
+from decimal import Decimal
 from typing import Final
 
 from msgspec.structs import replace
 
 from chainsim.results.expectations.coverage import of_asset, of_figure
 from chainsim.results.expectations.facts import Facts, line
-from chainsim.results.measuring.measured import FORMATS, Measured
+from chainsim.results.measuring.measured import Measured
 from chainsim.results.money.figures import money_figure
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.summary import ExpectationLine, Shown
@@ -80,7 +81,7 @@ def limit_line(
 ) -> ExpectationLine:
     """The verdict on a valid limit, by the figures that a run has so far."""
     figure, bound = _figure_and_bound(metric, scenario, figures, money)
-    ok, got, words = _compared(figure, metric.op, bound, is_number=isinstance(metric.value, int))
+    ok, got, words = _compared(figure, metric.op, bound)
     wanted, readable = f"{metric.op} {metric.value}", Shown(metric_wanted(metric), words)
     return line(f"metric {metric.name}", ok, wanted, got, "", readable)
 
@@ -106,16 +107,18 @@ def _figure_and_bound(
 
 def metric_wanted(metric: ExpectMetric) -> str:
     """The bound on a metric, for people: ``>= 10,000`` or ``< 2s``."""
+    if METRICS[metric.name].unit == "share" and isinstance(metric.value, int):
+        return f"{metric.op} {_exact_percent(metric.value)}"
     return f"{metric.op} {metric.value:{',' if isinstance(metric.value, int) else ''}}"
 
 
+def _exact_percent(ppm: int) -> str:
+    """A share without rounding, because limits such as 99.999 % depend on the last digit."""
+    return f"{Decimal(ppm) / 10_000} %"
+
+
 def _compared(
-    figure: Measured | None,
-    sign: str,
-    bound: int,
-    missing: str = "nothing measured",
-    *,
-    is_number: bool = False,
+    figure: Measured | None, sign: str, bound: int, missing: str = "nothing measured"
 ) -> tuple[bool, str, str]:
     """Whether a metric certainly satisfies a bound, and its value for programs and for people."""
     if figure is None:
@@ -125,15 +128,13 @@ def _compared(
         got += f" to {_measured(figure, figure.at_most, bound)}"
     elif figure.at_least:
         got = f"at least {got}"
-    return figure.meets(sign, bound), got, _readable(figure, sign, bound, is_number=is_number)
+    return figure.meets(sign, bound), got, _readable(figure, sign, bound)
 
 
-def _readable(figure: Measured, sign: str, bound: int, *, is_number: bool = False) -> str:
+def _readable(figure: Measured, sign: str, bound: int) -> str:
     """A rounded figure, with the margin by which it misses a bound if that is known."""
     unit, excess = figure.metric.unit, figure.value - bound
-    rounded: Callable[[int], str] = figure.format
-    if is_number:  # like its bound, a share is then in millionths
-        rounded = FORMATS["count"]
+    rounded = _exact_percent if unit == "share" else figure.format
     prefix, value = "at least " * figure.at_least, rounded(figure.value)
     if figure.meets(sign, bound):
         return prefix + value if figure.at_most is None else f"{value} to {rounded(figure.at_most)}"

@@ -91,7 +91,7 @@ def test_stress_test_without_urgent_payments_does_not_call_them_unharmed(tmp_pat
     options = ["--vary", "faults[0].at=11h", "--rank", "urgent_unsettled", "--jobs", "1"]
     with pytest.raises(SystemExit, match="0"):
         main(["run", str(path), *options, "--chart", str(page)])
-    assert "Unsettled value of urgent payments is unknown." in page.read_text()
+    assert "Urgent unsettled value is unknown." in page.read_text()
 
 
 def test_transfers_can_be_urgent():

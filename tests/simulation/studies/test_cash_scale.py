@@ -106,7 +106,7 @@ def test_late_value_is_charted_and_harm_without_faults_is_explained():
     rows = [measure(load_text(MARKET, overrides=(*outage, *point)), point) for point in points]
     figure = Figure()
     plot_liquidity(figure, rows)
-    assert figure.axes[1].get_ylabel().startswith("late value")
+    assert figure.axes[1].get_ylabel().startswith("value settled late")
     assert figure.axes[1].lines[0].get_xydata().tolist() == [[10, 0], [100, 20]]
     assert "only what the faults add" in hold_up_note(rows)
     assert not hold_up_note(rows[1:])

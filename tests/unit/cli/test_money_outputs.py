@@ -80,7 +80,7 @@ def lines_of(done):
 
 
 def test_vary_table_and_junit_show_failed_and_late_money(chainsim):
-    heading, calm, harmed, *_ = lines_of(chainsim(*VARY, "--junit", "out.xml"))
+    _, heading, calm, harmed, *_ = lines_of(chainsim(*VARY, "--junit", "out.xml"))
     assert heading.startswith("at verdict failed late")
     assert calm.startswith("10h holds 0 0")
     assert harmed.startswith("895m money failed 700 JPY (1) 950.25 EUR (1)")
@@ -90,7 +90,7 @@ def test_vary_table_and_junit_show_failed_and_late_money(chainsim):
 def test_vary_table_shows_money_that_still_waits_at_the_end(chainsim):
     halted = MARKET.replace('beside = "undisturbed", ', "")
     Path("close.toml").write_text(halted)
-    row = lines_of(chainsim(*VARY[:-1], "duration=898m"))[1]
+    row = lines_of(chainsim(*VARY[:-1], "duration=898m"))[2]
     assert row.startswith("898m money open 950.25 EUR (1) 700 JPY (1)")
 
 

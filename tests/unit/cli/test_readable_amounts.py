@@ -92,7 +92,7 @@ def test_unmet_balance_reads_as_a_face_value_in_every_text(chainsim, market, tmp
     summary = words(chainsim("run", market, "--junit", "junit.xml").stdout)
     assert f"balance a/bonds: wanted {WANTED}, got {GOT}" in summary
     assert "balance mof/cash: 1,234,567 JPY" in summary
-    assert "transactions_offered: <= 20,000, got 0" in summary
+    assert "transactions offered: <= 20,000, got 0" in summary
     assert f"wanted {WANTED}, got {GOT}" in (tmp_path / "junit.xml").read_text()
     assert f"balance a/bonds: {WANTED}" in chainsim("show", market).stdout
     (folder,) = (tmp_path / "runs").glob("yen-*")

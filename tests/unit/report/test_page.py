@@ -52,10 +52,8 @@ def test_every_number_on_the_page_equals_its_summary_value(reader: Reader, summa
 def test_the_page_shows_each_declared_figure_under_its_labels(
     reader: Reader, observed: Observed
 ) -> None:
-    for figure in observed.summary.shown("label"):
-        assert (
-            f"{figure.metric.label.replace('failed', 'refused')}{figure}" in reader.ids["verdict"]
-        )
+    for figure in observed.summary.shown("is_listed"):
+        assert f"{figure.metric.label}{figure}" in reader.ids["verdict"]
     wait = observed.summary.measured["longest_wait"]
     assert f"{wait.metric.plain}{wait}" in reader.ids["answer"]
     assert reader.numbers["figures.longest_wait"]

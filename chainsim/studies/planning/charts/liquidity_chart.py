@@ -45,7 +45,7 @@ def plot_liquidity(figure: Figure, rows: Sequence[RunRow]) -> None:
     for axes, (name, asset) in zip(panels, shown, strict=True):
         unit, size = _unit(rows, name, asset)
         _panel(axes, curves, name, asset, size)
-        title = "late value" if name == LATE else METRICS[name].label
+        title = "value settled late" if name == LATE else METRICS[name].label
         axes.set_ylabel(literal(f"{title}\n({unit})"))
     panels[-1].set_xlabel(label)
 

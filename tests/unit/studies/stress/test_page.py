@@ -105,7 +105,7 @@ def test_failed_and_late_value_have_a_column_and_a_map_each_and_failure_ranks_fi
     ranking = ranked([costing(rows[0], late=4 * 10**14), costing(rows[1], failed=4 * 10**14)])
     grid = StressTables(ranking, "EUR").worst()
     assert grid.title.endswith("in trillion EUR")
-    assert grid.figures[:2] == [("failed", "4.00", "0"), ("late", "0", "4.00")]
+    assert grid.figures[:2] == [("failed value", "4.00", "0"), ("late value", "0", "4.00")]
     failed, late, *_ = figure_of(maps_of(ranking, "EUR")).axes
     assert failed.collections[1].get_array().tolist() == [[4e14], [None]]
     assert late.collections[1].get_array().tolist() == [[None], [4e14]]
@@ -124,11 +124,11 @@ def test_screened_rows_are_marked_and_an_error_below_the_rounding_is_shown(rows)
     assert [it.get_xy() for it in figure_of(maps_of(ranking, "EUR")).axes[0].patches] == [(0, 0)]
     head, _, assumptions = text_of(ranking).partition("Details")
     assert "Full runs corrected 1 of the 1 estimate" in head
-    assert "0.01 EUR too low (late)" in assumptions
+    assert "0.01 EUR too low (late value)" in assumptions
     assert "Only screened: 1 of 2 runs" in assumptions
     assert {it.tone for it in notes(ranked([replace(full, estimate=full.money)]))} == {"good"}
     same_rank = ranked([replace(full, estimate=costing(rows[0], failed=10**14).money)])
-    assert "too low (late)" in text_of(same_rank).partition("Details")[2]
+    assert "too low (late value)" in text_of(same_rank).partition("Details")[2]
 
 
 def test_page_of_an_interrupted_screening_claims_no_recovery(rows):
