@@ -13,6 +13,7 @@ from rich.text import Text
 from chainsim.explore.sweep.effect import Effect
 from chainsim.support.text.quantities import plural
 from scenarios import shell
+from scenarios.metrics import METRICS
 
 SHOWN: Final = 3
 """Maximum number of attacks that are reported."""
@@ -71,7 +72,9 @@ class Worst(msgspec.Struct, frozen=True, kw_only=True):
 def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableType]:
     """Format the worst attacks next to the baseline, each with the command that repeats it."""
     usual = worst.baseline
-    title = f"{'Lowest' if worst.lowest else 'Highest'} {worst.metric} found for "
+    name, _, asset = worst.metric.partition(":")
+    figure = METRICS[name].label + (f" in {asset}" if asset else "")
+    title = f"{'Lowest' if worst.lowest else 'Highest'} {figure} found for "
     title += plural(worst.attackers, "attacking validator")
     title += f" ({', '.join(worst.named)})" if worst.named else ""
     yield Text(f"\n{title}{', leaving no evidence' * worst.no_evidence}", "bold")

@@ -104,7 +104,7 @@ def _usual_debt(row: RunRow, asset: str) -> int:
 def _gaps(ranking: Ranking) -> Iterator[str]:
     rows = ranking.rows
     if unknown := sum(ranking.value(row, ranking.assets[0]) is None for row in rows):
-        yield f"{ranking.figure} is unknown in {plural(unknown, 'run')}, ranked last."
+        yield f"The {ranking.metric.label} is unknown in {plural(unknown, 'run')}, ranked last."
     if ranking.untried and ranking.is_money:
         advice = (UNTRIED[gap].format(start) for gap, start in ranking.untried.items())
         yield f"The worst outage may be missing. {' '.join(advice)}"

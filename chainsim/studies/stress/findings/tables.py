@@ -164,9 +164,9 @@ class StressTables:
         mildest = max(worst.values()) if ranking.metric.lower_is_worse else min(worst.values())
         best = [name for name in worst if worst[name] == mildest]
         if len(best) == len(worst):
-            yield f"By {ranking.figure}, the worst case is the same with each setting."
+            yield f"By {ranking.metric.label}, the worst case is the same with each setting."
         else:
-            yield f"By {ranking.figure}, the worst case is mildest with {' or '.join(best)}."
+            yield f"By {ranking.metric.label}, the worst case is mildest with {' or '.join(best)}."
 
     def _worst_of_each(
         self, title: str, groups: Sequence[list[RunRow]], names: list[Column], notes: list[str]
