@@ -72,9 +72,10 @@ def option_advice(option: str) -> str:
 
 
 def nearest(wrong: str, known: Iterable[str]) -> str:
-    """A hint such as ``; did you mean "mof"?``, or "" if no known name is a close match."""
+    """A hint such as ``; did you mean "mof"?``, or "" if no name has or resembles the word."""
     names = {name.lower(): name for name in sorted(known, reverse=True)}
-    near = get_close_matches(wrong.lower(), names, n=1, cutoff=0.6)
+    longer = [name for name in sorted(names, key=len) if wrong.lower() in name.split()]
+    near = longer or get_close_matches(wrong.lower(), names, n=1, cutoff=0.6)
     return f'; did you mean "{names[near[0]]}"?' if near else ""
 
 

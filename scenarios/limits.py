@@ -18,7 +18,8 @@ def read_limit(text: str) -> dict[str, Any]:
     """The table of ``expect.metric`` that a limit stands for. Raises ``ValueError``."""
     found = _LIMIT.fullmatch(text)
     if found is None:
-        raise ValueError(f"expected FIGURE OPERATOR VALUE, like {EXAMPLE}, got {quoted(text)}")
+        problem = f"expected FIGURE OPERATOR VALUE, like {EXAMPLE}, got {quoted(text)}"
+        raise ValueError(f"{problem}; equality is ==, and checks such as safety always run")
     figure, op, value = found.groups()
     bound = int(value.replace(",", "")) if _WHOLE_NUMBER.fullmatch(value) else value
     return _resolved({"name": figure, "op": op, "value": bound})

@@ -68,6 +68,7 @@ class _DeployedParty:
             plain = plain_amount(amounts_of(self._names), amount, "pay")
             money = self._names.money(plain, "pay")
             source = self._names.account(self.id, money.asset, "from").id
+            to = self._names.id_of(to, "to")
             # An account that was opened later is known only by its full id. A guess from a party's
             # name could pay whoever has opened an account of that name.
             target = to if "/" in to else self._names.account(to, money.asset, "to").id

@@ -97,7 +97,8 @@ class Converter:
     def _member(self, family: Mapping[str, type], value: Any, path: str) -> Any:
         """Convert a tagged table to the class of ``family`` that its ``kind`` selects."""
         if not isinstance(value, dict):
-            return self.reject(path, f"expected a table with a kind, got {kind_of(value)}")
+            word = next((it for it in str(value).split() if it in family), "KIND")
+            return self.reject(path, f'expected a table, like {{ kind = "{word}", KEY = "VALUE" }}')
         kind = value.get("kind")
         if kind is None:
             return self.reject(join(path, "kind"), f"missing; one of {', '.join(sorted(family))}")

@@ -167,14 +167,15 @@ def _balances(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioError]:
     series = (item.id for item in genesis.series)
     assets = [*(genesis.currencies or ("PKR",)), *series, *_created(scenario)]
     for path, row in entries("expect.balance", scenario.expect.balance, ExpectBalance):
-        yield from unknown(f"{path}.account", "account", row.account, known)
-        if whole(row.amount):
-            asset = parse_amount(row.amount).asset
-            yield from unknown(f"{path}.amount", "currency or series", asset, assets)
-            try:
+        try:
+            if whole(row.account):
+                yield from unknown(f"{path}.account", "account", names.id_of(row.account), known)
+            if whole(row.amount):
+                asset = parse_amount(row.amount).asset
+                yield from unknown(f"{path}.amount", "currency or series", asset, assets)
                 names.balance_account(str(row.account), asset, scenario.duration)
-            except VerbError as error:
-                yield ScenarioError(f"{path}.account", str(error))
+        except VerbError as error:
+            yield ScenarioError(f"{path}.account", str(error))
 
 
 def account_names(scenario: Scenario, names: Names) -> set[str]:

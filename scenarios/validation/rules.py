@@ -128,7 +128,9 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
     ]
     if not (found or invalid):  # Only a valid scenario has a plan, which shows who sends.
         found += placement_problems(scenario)
-    return [error for error in found if error.path not in invalid]
+    # A wrong node gets one error: the last, whose rule knows which nodes fit the kind of fault.
+    last = {error.path: error for error in found if error.path.endswith(".node")}
+    return [it for it in found if it.path not in invalid and last.get(it.path, it) is it]
 
 
 def outage_problems(scenario: Scenario) -> list[ScenarioError]:
@@ -379,10 +381,12 @@ def _selector_problem(selector: str, scenario: Scenario, names: NodeNames) -> st
         for kind in ("role", "city")
         for it in validators
     }
-    hint = nearest(selector, [*known, *groups]) or nearest(selector, names.ids)
+    with_id = ".".join(map(names.selector, selector.rsplit(".", 1)))  # as in "East Bank.desk"
+    hint = nearest(selector, () if "." in selector else [*known, *groups])
+    hint = hint or nearest(with_id, names.ids)
     for name, group in groups.items():
         hint = hint if name in known else hint.replace(f'"{name}"', f'"{group}"')
-    hint = hint or nearest(selector, dict(names.named).values())
+    hint = hint or nearest(selector, dict(names.named).values()).replace('"?', '", in quotes?')
     hint = hint or did_you_mean(selector, names.ids if what == "node" else known)
     if "," in selector or selector.isdecimal():  # as in a typed fault
         hint = '; for several, write nodes = ["a", "b"] or node = "random:2"'
@@ -399,7 +403,7 @@ def _random_problem(count: str, n: int, fault_model: Bound) -> str:
 
 
 def _fault_nodes(scenario: Scenario) -> Iterator[ScenarioError]:
-    names = NodeNames.of(scenario)
+    names, owned = NodeNames.of(scenario), owners(scenario)
     for path, selector in fault_selectors(scenario):
         if not selector.startswith((OWNER, ALL_VALIDATORS)):
             if problem := _selector_problem(selector, scenario, names):
@@ -409,8 +413,9 @@ def _fault_nodes(scenario: Scenario) -> Iterator[ScenarioError]:
             if selector == ALL_VALIDATORS:
                 group = f"{ALL_VALIDATORS}; list their ids"
             yield ScenarioError(path, f"only node and nodes can name {group}")
-        elif selector != ALL_VALIDATORS:
-            yield from unknown(path, "owner", selector.removeprefix(OWNER), owners(scenario))
+        elif selector != ALL_VALIDATORS and (owner := selector.removeprefix(OWNER)) not in owned:
+            hint = did_you_mean(names.selector(owner), owned)
+            yield ScenarioError(path, f"unknown owner {quoted(owner)}{hint}")
 
 
 def selectable_cities(scenario: Scenario) -> list[str]:

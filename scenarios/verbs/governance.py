@@ -52,7 +52,7 @@ class Governance:
                 return
         if isinstance(body, tx.PartyRegister):
             can_sign = body.public_key == self._surroundings.keys.party(body.id).public_key
-            self._names.add_party(body.id, body.role, at_us, can_sign=can_sign)
+            self._names.add_party(body.id, body.role, at_us, can_sign=can_sign, name=body.name)
         elif isinstance(body, tx.AccountOpen):
             self._names.add_account(body.id, body.owner, sender)
         else:

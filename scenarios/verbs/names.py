@@ -15,6 +15,7 @@ from nodes.ledger.transactions import Money, Transfer
 from nodes.ledger.values.records import MAX_AMOUNT, Account, Role, Series
 from scenarios.errors import did_you_mean, quoted
 from scenarios.market.genesis_spec import plain_role
+from scenarios.market.party_names import name_key
 from scenarios.units import UnitError, resolve_amount
 from scenarios.verbs.spec import VerbError
 
@@ -43,6 +44,7 @@ class Names:
     def __init__(self, genesis: Genesis, later_series: Iterable[Series] = ()) -> None:
         self.series: Final = {series.id: series for series in (*genesis.series, *later_series)}
         self.roles: Final = {party.id: party.role for party in genesis.parties}
+        self._display_names: Final = {party.id: party.name for party in genesis.parties}
         self._first_custodians: Final = {party.id: party.custodian for party in genesis.parties}
         self.currencies: Final = genesis.currencies
         self._accounts: Final = {account.id: account for account in genesis.accounts}
@@ -78,12 +80,13 @@ class Names:
     def is_taken(self, name: str) -> bool:
         return name in self.roles or name in self._accounts or name in self.series
 
-    def add_party(self, id_: str, role: Role, at_us: int, *, can_sign: bool) -> None:
+    def add_party(self, id_: str, role: Role, at_us: int, *, can_sign: bool, name: str) -> None:
         """Learn of a party that is registered during the run."""
         if id_ in self.joins_us:
             self.joins_us[id_] = min(at_us, self.joins_us[id_])
         elif id_ not in self.roles and id_ not in self._accounts:
             self.roles[id_] = role
+            self._display_names[id_] = name
             self.joins_us[id_] = at_us
             self._owned[id_] = []
             if not can_sign:
@@ -169,12 +172,23 @@ class Names:
             raise VerbError(field, "expected an amount above zero, of at most 10^17 minor units")
         return Money(amount.asset, amount.minor)
 
+    def id_of(self, name: str, field: str = "") -> str:
+        """The id of the party with this display name. An id or an unknown word stays as it is."""
+        if name in self.roles or name in self.account_ids or not (key := name_key(name)):
+            return name
+        ids = [id_ for id_, shown in self._display_names.items() if name_key(shown) == key]
+        if len(ids) > 1:
+            raise VerbError(field, f"{quoted(name)} names {' and '.join(ids)}; give one id")
+        return ids[0] if ids else name
+
     def owner(self, name: str, field: str) -> str:
         """The party with this id, or the owner of the account with this id."""
         if name in self.roles:
             return name
         if name not in self._accounts:
-            hint = did_you_mean(name, self._accounts if "/" in name else self.roles)
+            hint = did_you_mean(
+                self.id_of(name, field), self._accounts if "/" in name else self.roles
+            )
             raise UnknownName(field, name, hint)
         return self._accounts[name].owner
 
@@ -210,6 +224,7 @@ class Names:
     def balance_account(self, name: str, asset: str, at_us: int) -> str:
         """The id of the account that ``name`` means in a question about a balance at a time. Unlike
         in a verb, an account's own id goes before a party's."""
+        name = self.id_of(name)
         if name in self.account_ids or name not in self.roles:
             return name
         self.at_us = at_us

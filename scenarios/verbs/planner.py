@@ -90,6 +90,9 @@ class Planner:
         """The transactions of a verb, from its ``at`` or else from ``default_us``.
         Raises ``VerbError``, and then plans later verbs as if it had not been called."""
         verb.check_fields()
+        for field in ("from_", "to", "freeze", "unfreeze", "license", "suspend", "revoke", "move"):
+            if name := getattr(verb, field):
+                verb = replace(verb, **{field: self.names.id_of(name, field.rstrip("_"))})
         at_us = default_us if verb.at is None else verb.at
         self._pass_foreseen(at_us)
         self.names.at_us = at_us

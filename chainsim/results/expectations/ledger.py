@@ -110,11 +110,10 @@ def balances(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     if not scenario.expect.balance:
         return
     units = scenario_units(scenario)
-    names = None
+    names = facts.names() if facts.names else None
     for row in scenario.expect.balance:
         wanted, account = parse_amount(row.amount), row.account
-        if account in facts.parties and facts.names and facts.requests:
-            names = names or facts.names()
+        if names and facts.requests:
             account = names.balance_account(account, wanted.asset, facts.requests.end_us)
         held = facts.balance(account, wanted.asset, row.partition)
         got = show_amount(msgspec.structs.replace(wanted, minor=held), units.decimals)

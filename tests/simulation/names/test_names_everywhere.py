@@ -195,6 +195,7 @@ FIGURES = Kind(
         Spelling("longest_recovery", "longest outage"),
         Spelling("longest outage", "longest outage"),
         Spelling("Longest wait", "longest wait"),
+        Spelling("refused", None, dict.fromkeys(FIGURE_INTERFACES, "transactions refused")),
         Spelling("longest outtage", None, dict.fromkeys(FIGURE_INTERFACES, "longest outage")),
     ],
 )
@@ -258,7 +259,7 @@ def account_in_option(account, chainsim):
 
 def transfer_at_prompt(market, amount, payee):
     run = live(api.load(market))
-    execute(run, f"pay {amount} from=east to={payee}", "mof")
+    execute(run, f"pay {amount} from=east to={typed(payee)}", "mof")
     return decode(run.recording.sent[0].submissions[0].operation).body
 
 
@@ -269,6 +270,10 @@ def account_in_show(account, chainsim):
 
 def account_in_api(account, _):
     return api.run(MARKET).chain.account(account).statements[0].account
+
+
+def account_in_verb(account, _):
+    return cluster(scenario=MARKET).party("east").pay("1 USD", to=account).body["target"]
 
 
 def account_in_kit(account, _):
@@ -286,8 +291,9 @@ ACCOUNTS = Kind(
         "show": account_in_show,
         "api": account_in_api,
         "kit": account_in_kit,
+        "verb": account_in_verb,
     },
-    [Spelling("west/cash", "west/cash"), Spelling("west", "west/cash")],
+    [Spelling(text, "west/cash") for text in ("west/cash", "west", "West Bank", "west bank")],
 )
 
 
@@ -363,3 +369,42 @@ def test_name_gives_its_result_or_a_refusal_with_the_right_spelling(
         assert spelling.refusals[interface] in str(refusal.value)
     else:
         assert use(spelling.text, chainsim) == spelling.result
+
+
+TWO_WESTS = MARKET.replace("East Exchange", "West Bank")
+LINE = 'crash node="Central Bank" at=1s for=1s'
+
+
+def with_fault(node):
+    return api.load(MARKET, {"faults": [pause(node)]})
+
+
+def with_balance(market, account):
+    return api.load(market, {"expect.balance": [{"account": account, "amount": "60 USD"}]})
+
+
+REFUSALS = {
+    "shared-file": (lambda: with_balance(TWO_WESTS, "West Bank"), "east and west"),
+    "shared-step": (lambda: api.load(TWO_WESTS.replace('"west" }', '"West Bank" }')), "east and"),
+    "shared-balance": (lambda: cluster(scenario=TWO_WESTS).balance("West Bank"), "east and west"),
+    "line-file": (
+        lambda: api.load(MARKET, {"faults": [LINE]}),
+        '{ kind = "crash", KEY = "VALUE" }',
+    ),
+    "line-kit": (
+        lambda: cluster(scenario=MARKET).fault(LINE),
+        'fault("crash", node="ID", at="5s")',
+    ),
+    "desk": (lambda: with_fault("East Exchange.desk"), '"east.desk"'),
+    "owner": (lambda: with_fault("owner:East Exchange"), 'did you mean "east"'),
+    "unquoted": (lambda: with_fault("Securities"), '"Securities Commission", in quotes'),
+    "equals": (lambda: api.load(MARKET, {"expect.metric": ["view changes = 0"]}), "=="),
+    "check": (lambda: api.load(MARKET, {"expect.metric": ["safety"]}), "always run"),
+}
+
+
+@pytest.mark.parametrize(("use", "remedy"), REFUSALS.values(), ids=REFUSALS)
+def test_refusal_says_what_to_write(use, remedy):
+    with pytest.raises((Refused, WrongUse)) as refusal:
+        use()
+    assert remedy in str(refusal.value)

@@ -93,5 +93,8 @@ def test_malformed_node_id_is_reported_when_the_scenario_has_an_evidence_workloa
 ) -> None:
     desk = '[[workload]]\nkind = "evidence"\nfrom = "secp"\n'
     fault = f'[[faults]]\nkind = "{kind}"\nnode = "exchange-"\nat = "5s"\n'
-    with pytest.raises(ScenarioErrors, match=r"faults\[0\]\.node: expected an id"):
+    with pytest.raises(ScenarioErrors) as refusal:
         load_text(TEXT + desk + fault)
+    [error] = refusal.value.errors
+    assert error.path == "faults[0].node"
+    assert '"exchange-"' in error.message
