@@ -19,6 +19,7 @@ from chainsim.support import event_loop
 from nodes.ledger.request_checks import references
 from nodes.ledger.transactions import decode
 from nodes.ledger.versions import RULES_V1
+from scenarios.errors import did_you_mean
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import VerbError
 
@@ -26,15 +27,19 @@ T = TypeVar("T")
 FoundBy = Literal["", "reference", "number"]
 
 
-class Balance(msgspec.Struct, frozen=True):
+class Balance(msgspec.Struct, frozen=True, omit_defaults=True):
     """An account's holdings after block ``height``, in minor units."""
 
     account: str
     height: int
     holdings: tuple[Holding, ...]
+    assets: tuple[str, ...] = ()
+    """All assets of the ledger, or empty if they are unknown, as in a deployment."""
 
     def free(self, asset: str) -> int:
         """The minor units of ``asset`` that are neither reserved nor frozen."""
+        if self.assets and asset not in self.assets:
+            raise ValueError(f'unknown asset "{asset}"{did_you_mean(asset, self.assets)}')
         return sum(it.free for it in self.holdings if it.asset == asset)
 
 

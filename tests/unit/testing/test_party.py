@@ -193,3 +193,13 @@ def test_an_offer_whose_day_never_opens_is_refused_before_it_locks_cash():
     c.run_for("65s")
     with pytest.raises(WrongUse, match="never opens; raise duration"):
         c.party("ministry").issue("10 USD BOND", to="bob")
+
+
+def test_a_balance_refuses_an_asset_that_the_ledger_does_not_know():
+    c = cluster(scenario=BUSY)
+    assert c.party("ministry").issue("5 oz GOLD", to="bob").ok
+    balance = c.party("alice").balance()
+    assert balance.free("GOLD") == 0
+    for typed, meant in (("gold", "GOLD"), ("USF", "USD")):
+        with pytest.raises(ValueError, match=f'unknown asset "{typed}"; did you mean "{meant}"'):
+            balance.free(typed)
