@@ -20,8 +20,9 @@ from chainsim.api.attributes import refuse_unknown
 from chainsim.checks.base import moment
 from chainsim.protocols.external.replica import ExternalReplica
 from chainsim.results.judging.complaints import complaints
-from chainsim.results.judging.named import named_complaints, warn_if_unjudged
+from chainsim.results.judging.named import named_complaints, unmet_limits, warn_if_unjudged
 from chainsim.results.run_result import RunResult
+from chainsim.results.summary import ExpectationLine
 from chainsim.results.transactions.request_log import Ticket
 from chainsim.runs.recording import Recording, ended
 from chainsim.runs.settings import world_settings
@@ -39,6 +40,7 @@ from chainsim.trace.records import Record
 from nodes.byzantine.users import Attack
 from nodes.ledger.transactions import Transaction
 from scenarios.errors import did_you_mean
+from scenarios.expect_spec import ExpectMetric
 from scenarios.faults import Fault
 from scenarios.faults.membership import VERB_OF, verb_table
 from scenarios.loader import resolved_toml
@@ -116,6 +118,8 @@ class Cluster(Readings):
         """Whether ``run`` has run the scenario to its end."""
         self.cut_short = False
         """Whether a test time-out or Ctrl-C interrupted an operation."""
+        self.unmet_limits: dict[ExpectMetric, ExpectationLine] = {}
+        """The limits that the last ``check`` found unmet, until the run continues."""
         self._invariants: Final[list[Callable[[Cluster], object]]] = []
         self._predicates: Final = Predicates()
         self._stepper = Stepper(self._recording, messages=messages, memoise=self._MEMOISES)
@@ -388,6 +392,7 @@ class Cluster(Readings):
 
     def _run(self, until_us: int, stop: Callable[[], bool] | None = None) -> None:
         self._predicates.refuse_operation()
+        self.unmet_limits = {}
         black_box.keep(self, self._recording, until_us)
         try:
             self._stepper.advance(
@@ -476,6 +481,7 @@ class Cluster(Readings):
             found = (
                 named_complaints(result, base, names) if names else complaints(result, base.expect)
             )
+        self.unmet_limits = unmet_limits(result, base, names)
         if found:
             raise CheckFailed(verdict.failure(result, found), self)
         warn_if_unjudged(names or base.expect.checks or (), result.checks)
@@ -485,8 +491,10 @@ class Cluster(Readings):
 
     @property
     def scenario(self) -> Scenario:
-        """A scenario that reproduces all operations so far, and ends at the current time."""
-        return self._recording.up_to(self.now_us)
+        """A scenario that reproduces all operations, ends now, and expects ``unmet_limits``."""
+        scenario = self._recording.up_to(self.now_us)
+        limits = dict.fromkeys((*scenario.expect.metric, *self.unmet_limits))
+        return replace(scenario, expect=replace(scenario.expect, metric=tuple(limits)))
 
     def reproduces(self) -> bool:
         """Whether running ``scenario`` gives this run's digest. It does, unless the test patched

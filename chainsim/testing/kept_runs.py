@@ -19,8 +19,9 @@ from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
 if TYPE_CHECKING:
-    from chainsim.results.summary import RunSummary
+    from chainsim.results.summary import ExpectationLine, RunSummary
     from chainsim.simulation.status import Progress
+    from scenarios.expect_spec import ExpectMetric
 
 LONGEST_S: Final = 60.0
 """The wall-clock limit for re-running a failed test's cluster; a longer run is saved in part."""
@@ -34,6 +35,7 @@ class Savable(Protocol):
 
     cut_short: bool
     has_ended: bool
+    unmet_limits: dict[ExpectMetric, ExpectationLine]
 
     @property
     def scenario(self) -> Scenario: ...
@@ -78,6 +80,10 @@ def _recorded(cluster: Savable, code: str) -> str:
         if isinstance(error, ChildFailure):  # it wraps the exception of a ``Node``
             error = error.__cause__ or error
         return f"{command}\nIt ends in {error!r}."
+    # A run that ends here may measure otherwise, or excuse a limit that later steps could meet.
+    missed = [line.shown for line in summary.expectations if not line.ok]
+    if any(line.shown not in missed for line in cluster.unmet_limits.values()):
+        return f"The run is in {summary.run_dir}, but its replay would judge the limit differently."
     warning = _divergence_warning(cluster, summary)
     return (
         f"{_replay_command(summary.run_dir, cluster.scenario, code)}\n{_verdict(summary)}{warning}"
@@ -93,6 +99,7 @@ def _replay_command(folder: str | Path, scenario: Scenario, code: str) -> str:
 def _verdict(summary: RunSummary) -> str:
     head = f"Seed {summary.seed}, {summary.virtual_time_us} us, digest {summary.digest[:16]}: "
     broken = [check.name for check in summary.checks if not check.ok]
+    broken += [it.title for it in summary.expectations if not it.ok and it.subject == "metric"]
     found = f"breaks {', '.join(broken)}." if broken else "no property is broken."
     return head + found + (" It was stopped with work left." * (summary.ended == "interrupted"))
 

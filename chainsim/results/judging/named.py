@@ -9,7 +9,7 @@ from chainsim.checks.suite import RANKS
 from chainsim.results.expectations.bounds import limit_line
 from chainsim.results.judging.outcome import CHECK_GROUPS, is_named
 from chainsim.results.run_result import RunResult
-from chainsim.results.summary import CheckLine, RunSummary
+from chainsim.results.summary import CheckLine, ExpectationLine, RunSummary
 from chainsim.support.advisories import NoVerdict, advise
 from chainsim.support.exit_codes import Refused
 from scenarios.errors import nearest
@@ -39,12 +39,19 @@ def named_complaints(
         for check in checks
         if not check.ok and any(is_named(name, check.name, check.kind) for name in names)
     ]
-    for text in filter(_is_limit, names):
-        figures = run.measured if isinstance(run, RunSummary) else run.measures.figures
-        line = limit_line(_valid_limit(text, scenario), scenario, figures, run.money)
-        if not line.ok:
-            lines.append(f"{line.title}: wanted {line.shown.wanted}, got {line.shown.got}")
+    for line in unmet_limits(run, scenario, names).values():
+        lines.append(f"{line.title}: wanted {line.shown.wanted}, got {line.shown.got}")
     return lines
+
+
+def unmet_limits(
+    run: RunResult | RunSummary, scenario: Scenario, names: Sequence[str]
+) -> dict[ExpectMetric, ExpectationLine]:
+    """The limits among ``names`` that the run misses, with their verdicts. Raises ``Refused``."""
+    figures = run.measured if isinstance(run, RunSummary) else run.measures.figures
+    limits = [_valid_limit(text, scenario) for text in filter(_is_limit, names)]
+    lines = {limit: limit_line(limit, scenario, figures, run.money) for limit in limits}
+    return {limit: line for limit, line in lines.items() if not line.ok}
 
 
 def warn_if_unjudged(names: Iterable[str], checks: Sequence[CheckResult | CheckLine]) -> None:
