@@ -37,7 +37,6 @@ from scenarios.market.genesis import (
     USUAL_START,
     first_business_day,
     has_assets,
-    make_genesis,
     rules_version,
 )
 from scenarios.market.genesis_merge import merged
@@ -51,9 +50,9 @@ from scenarios.notation import Notation, rewrite_early, written
 from scenarios.overridden import lost_city_warnings, override_warnings
 from scenarios.places.city_names import unify_cities
 from scenarios.plan import needed_days
+from scenarios.plan.context import cheap_context
 from scenarios.plan.node_names import resolve_nodes
 from scenarios.plan.selectors import with_owners_resolved
-from scenarios.plan.submissions import context_of
 from scenarios.programmes.expansion import Programmes
 from scenarios.programmes.first_week import first_week_warnings
 from scenarios.programmes.rollover import rollover_warnings
@@ -77,7 +76,6 @@ from scenarios.validation.collateral import collateral_warnings
 from scenarios.validation.country_codes import code_warnings
 from scenarios.validation.even_load import lock_warnings
 from scenarios.validation.expect import placement_warnings
-from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.issue_rates import rate_warnings, verb_warnings
 from scenarios.validation.old_rules import upgrade_warnings
 from scenarios.validation.permissions import permission_warnings
@@ -443,8 +441,7 @@ def _add_remarks(scenario: Scenario, summaries: list[FileSummary | str]) -> None
     for index, workload in enumerate(scenario.workload):
         summary = by_field.get(f"workload[{index}].rows")
         if isinstance(workload, Log):
-            keys = cheap_keys(scenario)
-            context = context_of(scenario, make_genesis(scenario, keys), keys, index)
+            context = cheap_context(scenario, index)
             if summary is not None:
                 summary.notes += workload.remarks(context)
             elif matched := workload.similar_names(context):

@@ -17,6 +17,7 @@ from chainsim.results.storage import run_folder
 from chainsim.results.summary import RunSummary
 from consensus.protocol import without_users_code
 from nodes.ledger.genesis import Genesis
+from scenarios.market.genesis import cheap_genesis
 
 
 class RunChain(Chain):
@@ -62,10 +63,8 @@ def chain_of_validator(path: Path) -> Iterator[Chain]:
 def _earlier_genesis(folder: Path) -> Genesis:
     """The parties and assets of a run whose database has no genesis. Its keys may be wrong."""
     from chainsim.api.loading import load_recorded
-    from scenarios.keys import Keys
-    from scenarios.market.genesis import make_genesis
 
     if (stored := folder / run_folder.GENESIS).is_file():
         return read_genesis(stored)
     scenario = load_recorded(folder)
-    return make_genesis(scenario, Keys(scenario.seed, "fast"))
+    return cheap_genesis(scenario)

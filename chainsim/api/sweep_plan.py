@@ -29,11 +29,10 @@ from chainsim.support.exit_codes import Refused
 from consensus.errors import ConfigurationError
 from nodes.byzantine import is_users
 from scenarios.errors import did_you_mean
-from scenarios.market.genesis import has_assets, make_genesis
+from scenarios.market.genesis import cheap_genesis, has_assets
 from scenarios.schema import Scenario, declared
 from scenarios.users_checks import reads_consensus
 from scenarios.users_classes import find_attack
-from scenarios.validation.genesis import cheap_keys
 
 MAX_VALIDATORS: Final = 512
 
@@ -153,7 +152,7 @@ def _with_goal(job: Job, goal: Goal, plan: Plan) -> Job:
 
 def _require_unit(asset: str, base: Scenario) -> None:
     """Raise ``Refused`` unless the faults' harm in ``asset`` has a total of its own."""
-    genesis = make_genesis(base, cheap_keys(base))
+    genesis = cheap_genesis(base)
     known = (*genesis.currencies, *(it.id for it in genesis.series))
     known_names("--worst", asset, known)
     if (unit := Valuation(base, genesis).unit_of(asset)) != asset:

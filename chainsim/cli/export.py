@@ -15,6 +15,7 @@ from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_files import write_file
 from chainsim.support.system.files import require_valid_name
+from scenarios.market.genesis import cheap_genesis
 
 if TYPE_CHECKING:
     from chainsim.chain.entries import Chain
@@ -128,8 +129,6 @@ def _of_run(run: str) -> Iterator[_Source]:
     from chainsim.api.chains import read_genesis
     from chainsim.chain.schema import NO_LEDGER
     from consensus.protocol import without_users_code
-    from scenarios.keys import Keys
-    from scenarios.market.genesis import make_genesis
 
     folder = run_folder.find(run)
     with without_users_code():
@@ -141,7 +140,7 @@ def _of_run(run: str) -> Iterator[_Source]:
 
     @without_users_code()  # the exports read parties and currencies, and nothing of the protocol
     def genesis() -> Genesis:
-        return make_genesis(scenario, Keys(scenario.seed, "fast"))
+        return cheap_genesis(scenario)
 
     database = None if scenario.schedule is not None else folder / run_folder.CHAIN
     if database is None:

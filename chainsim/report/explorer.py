@@ -26,8 +26,7 @@ from chainsim.results.summary import RunSummary
 from chainsim.support.text.json_input import decode_json
 from chainsim.support.text.prose import listed
 from nodes.ledger.genesis import Genesis
-from scenarios.keys import Keys
-from scenarios.market.genesis import make_genesis
+from scenarios.market.genesis import cheap_genesis
 from scenarios.schema import Scenario
 
 SHARES: Final = {
@@ -166,7 +165,7 @@ def explorer_of(folder: Path, summary: RunSummary, scenario: Scenario) -> Explor
         """Stands in for the genesis that earlier releases did not store in the database."""
         if (stored := folder / run_folder.GENESIS).is_file():
             return decode_json(stored.read_bytes(), Genesis)
-        return make_genesis(scenario, Keys(scenario.seed, "fast"))
+        return cheap_genesis(scenario)
 
     source = Source(folder / run_folder.CHAIN, summary.scenario, earlier_genesis, summary)
     with source.reading():  # otherwise each of the many screens would open the database again

@@ -18,12 +18,12 @@ from nodes.ledger.transactions import FxFixing
 from nodes.ledger.values.records import Series
 from scenarios.errors import ScenarioError
 from scenarios.market.cash_accounts import paying_accounts, usual_cash_accounts
-from scenarios.market.genesis import has_new_defaults, make_genesis
+from scenarios.market.genesis import cheap_genesis, cheap_keys, has_new_defaults, make_genesis
 from scenarios.market.genesis_merge import by_key, merged
 from scenarios.market.genesis_spec import AccountSpec, SeriesSpec
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario
-from scenarios.validation.genesis import cheap_keys, checked_genesis
+from scenarios.validation.genesis import checked_genesis
 from scenarios.validation.planned_issues import outline
 from scenarios.workload import Workload
 
@@ -70,7 +70,7 @@ def uncounted_series(scenario: Scenario) -> list[str]:
     """If a scenario states a cap, the series with opening holdings that have no stated rate."""
     if scenario.genesis.policies.programme_cap is None:
         return []
-    held = {it.asset for it in make_genesis(scenario, cheap_keys(scenario)).balances}
+    held = {it.asset for it in cheap_genesis(scenario).balances}
     unrated = (it for it in merged(scenario).series if (it.per_usd, it.pkr_per_usd) == (None, None))
     return [it.id for it in unrated if it.id in held]
 

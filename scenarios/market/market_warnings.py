@@ -26,10 +26,10 @@ from scenarios.market.genesis import (
 from scenarios.market.genesis_merge import NOTHING, merged
 from scenarios.market.implied import uncounted_series
 from scenarios.market.unequal_coupons import unequal_coupon_warnings
-from scenarios.plan.submissions import context_of, workload_name
+from scenarios.plan.context import cheap_context
+from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
 from scenarios.short_lists import listed
-from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.planned_issues import issues, outline
 from scenarios.workload.base import Context
 from scenarios.workload.dvp import Dvp
@@ -40,8 +40,7 @@ def market_warnings(scenario: Scenario) -> Iterator[str]:
     """Yield the warnings of a valid scenario."""
     if not merged(scenario).series and not any(isinstance(it, Script) for it in scenario.workload):
         return
-    keys = cheap_keys(scenario)
-    context = context_of(scenario, make_genesis(scenario, keys), keys)
+    context = cheap_context(scenario)
     if uncounted := uncounted_series(scenario):
         yield (
             "genesis.policies.programme_cap doesn't count the opening holdings of "
@@ -50,7 +49,7 @@ def market_warnings(scenario: Scenario) -> Iterator[str]:
     yield from _stranded_income(scenario, context)
     yield from unequal_coupon_warnings(scenario, context)
     if scenario.genesis.include == NOTHING and not has_new_defaults(scenario):
-        neutral = make_genesis(under_rules(replace(scenario, schema=3), RULES_V5), keys)
+        neutral = make_genesis(under_rules(replace(scenario, schema=3), RULES_V5), context.keys)
         for find in (_cap, _auction_policies, _countries):
             if text := next(find(context, neutral), ""):
                 yield f"{text}, or set {new_defaults_setting(scenario)}"

@@ -14,7 +14,7 @@ from scenarios.client_ids import party_of
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import CommitteeChange, MembershipFault, RevokeLicence
 from scenarios.keys import Keys
-from scenarios.market.genesis import registration_country
+from scenarios.market.genesis import cheap_keys, make_genesis, registration_country
 from scenarios.market.genesis_spec import SeriesSpec
 from scenarios.places.cities import latency_cities
 from scenarios.plan.openings import hours_of, planned_timetable, real_weeks_of
@@ -55,9 +55,15 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
     )
 
 
+def cheap_context(scenario: Scenario, index: int = 0) -> Context:
+    """The ``context_of`` a scenario with ``cheap_keys``, for a caller that runs nothing."""
+    keys = cheap_keys(scenario)
+    return context_of(scenario, make_genesis(scenario, keys), keys, index)
+
+
 def planned_names(scenario: Scenario, genesis: Genesis) -> Names:
     """The parties and accounts of a genesis, and those that the scenario's workloads add."""
-    context = context_of(scenario, genesis, Keys(scenario.seed, "fast"))
+    context = context_of(scenario, genesis, cheap_keys(scenario))
     return planner_after(context, len(context.workloads)).names
 
 

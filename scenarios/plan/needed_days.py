@@ -15,11 +15,9 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_DATE, E_FX_STALE, E_LATE, E_STALE_ATTEST, OK
-from scenarios.keys import Keys
-from scenarios.market.genesis import make_genesis
 from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.market.raw_genesis import Raw, RawGenesis, tables
-from scenarios.plan.context import context_of
+from scenarios.plan.context import cheap_context
 from scenarios.plan.openings import planned_timetable
 from scenarios.plan.order import body_of
 from scenarios.schema import Scenario
@@ -88,8 +86,7 @@ def _expects_no_day(document: Raw) -> bool:
 
 def _dated_steps(scenario: Scenario) -> Iterator[str]:
     """Yield the paths of the planned steps that need a business day."""
-    keys = Keys(scenario.seed, "fast")
-    context = context_of(scenario, make_genesis(scenario, keys), keys)
+    context = cheap_context(scenario)
     last_day = planned_timetable(scenario).date_at(scenario.duration - 1)
     owners = {account.id: account.owner for account in context.genesis.accounts}
     known = context.definitions()

@@ -6,9 +6,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from nodes.ledger.transactions import ValidatorUpdate
-from scenarios.keys import Keys
-from scenarios.market.genesis import make_genesis
-from scenarios.plan.context import context_of, fault_changes
+from scenarios.plan.context import cheap_context, fault_changes
 from scenarios.plan.newcomers import governance_verbs
 from scenarios.schema import Scenario, seats
 from scenarios.verbs.register import PlannedChange, Register
@@ -34,8 +32,7 @@ def planned_register(scenario: Scenario) -> tuple[Register, list[PlannedChange]]
     """
     if not has_seat_verbs(scenario):
         return Register(seat.id for seat in seats(scenario)), fault_changes(scenario)
-    keys = Keys(scenario.seed, "fast")
-    context = context_of(scenario, make_genesis(scenario, keys), keys)
+    context = cheap_context(scenario)
     planner = planner_after(context, len(context.workloads))
     return Register.of(context.genesis), planner.governance.changes
 

@@ -16,7 +16,7 @@ from nodes.ledger.transactions import LicenceSet
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.faults.membership import RevokeLicence
 from scenarios.keys import Keys
-from scenarios.market.genesis import make_genesis
+from scenarios.market.genesis import cheap_keys, make_genesis
 from scenarios.market.genesis_spec import plain_role
 from scenarios.plan.context import context_of as context_of  # noqa: PLC0414
 from scenarios.plan.context import fault_changes
@@ -50,7 +50,7 @@ def submissions(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Su
 
 def plan_of(scenario: Scenario) -> list[Submission]:
     """A scenario's planned submissions, for a caller that reads them and runs nothing."""
-    keys = Keys(scenario.seed, "fast")
+    keys = cheap_keys(scenario)
     return list(submissions(scenario, make_genesis(scenario, keys), keys))
 
 

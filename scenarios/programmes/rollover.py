@@ -6,11 +6,10 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from nodes.ledger.transactions import Redeem
 from scenarios.calendar.timetable import timetable_of
-from scenarios.market.genesis import make_genesis
+from scenarios.market.genesis import cheap_keys, make_genesis
 from scenarios.plan.order import body_of
 from scenarios.plan.submissions import of_workload
 from scenarios.schema import Scenario
-from scenarios.validation.genesis import cheap_keys
 from scenarios.workload.auction import Auction
 from scenarios.workload.coupons import Coupons
 

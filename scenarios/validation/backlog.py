@@ -10,14 +10,12 @@ from msgspec.structs import replace
 from consensus.types import quorum_size
 from scenarios.faults import Fault
 from scenarios.faults.network import Partition
-from scenarios.market.genesis import make_genesis
 from scenarios.places.cities import client_cities
 from scenarios.plan.attackers import client_targets
+from scenarios.plan.context import cheap_context
 from scenarios.plan.selectors import selected
-from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario, configured_bound
 from scenarios.units import CLOCK_DAY_US
-from scenarios.validation.genesis import cheap_keys
 from scenarios.workload.transfers import Transfers
 
 MIN_OUTAGE_US: Final = 60_000_000
@@ -31,8 +29,7 @@ def backlog_warnings(scenario: Scenario) -> Iterator[str]:
     outages = [fault for fault in scenario.faults if fault.OUTAGE]
     if scenario.calendar.day != CLOCK_DAY_US or not outages:
         return
-    keys = cheap_keys(scenario)
-    context = context_of(scenario, make_genesis(scenario, keys), keys)
+    context = cheap_context(scenario)
     for index, load in enumerate(scenario.workload):
         if not isinstance(load, Transfers) or load.ordering(context) != "none":
             continue

@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from nodes.ledger.instruments.bonds import coupon_dates
-from scenarios.market.genesis import make_genesis
+from scenarios.market.genesis import cheap_genesis
 from scenarios.schema import Scenario
 from scenarios.short_lists import listed
-from scenarios.validation.genesis import cheap_keys
 from scenarios.workload.intraday_credit import NO_CREDIT, IntradayCredit
 
 
@@ -17,7 +16,7 @@ def collateral_warnings(scenario: Scenario) -> Iterator[str]:
     for index, credit in enumerate(scenario.workload):
         if not isinstance(credit, IntradayCredit) or credit.haircut == NO_CREDIT:
             continue
-        genesis = make_genesis(scenario, cheap_keys(scenario))
+        genesis = cheap_genesis(scenario)
         held = {balance.asset for balance in genesis.balances}
         # A bill that is issued during the run is pledged only from the next day on.
         has_later_days = scenario.duration > scenario.calendar.day

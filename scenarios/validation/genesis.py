@@ -45,11 +45,6 @@ MAX_CROWD_ID: Final = 56
 _PLACE: Final = re.compile(r"(parties|accounts|series|balances)\[([0-9]+)\](.*)", re.DOTALL)
 
 
-def cheap_keys(scenario: Scenario) -> Keys:
-    """Keys of the fast signature scheme, which suffice for validation."""
-    return Keys(scenario.seed, "fast")
-
-
 def checked_genesis(
     scenario: Scenario, keys: Keys, *, is_complete: bool = True
 ) -> tuple[Genesis | None, list[ScenarioError]]:

@@ -11,11 +11,11 @@ from datetime import date
 from nodes.ledger.conventions.calendar import business_days_before
 from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.values.codes import E_FX_STALE
-from scenarios.market.genesis import make_genesis, new_defaults_setting
+from scenarios.market.genesis import new_defaults_setting
 from scenarios.market.genesis_merge import NOTHING
-from scenarios.plan.submissions import context_of, workload_name
+from scenarios.plan.context import cheap_context
+from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
-from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.planned_issues import issues
 from scenarios.validation.step_roles import role_warnings
 from scenarios.workload.auction import Auction
@@ -30,8 +30,7 @@ def verb_warnings(scenario: Scenario) -> Iterator[str]:
     """Yield a warning for each price or time of an issue's business that its verb doesn't show,
     and for each verb that its parties' roles forbid."""
     if Verbs in map(type, scenario.workload):
-        keys = cheap_keys(scenario)
-        context = context_of(scenario, make_genesis(scenario, keys), keys)
+        context = cheap_context(scenario)
         planner, plan = planner_after(context, 0), []
         for workload in context.workloads:
             if isinstance(workload, Verbs):
@@ -48,8 +47,7 @@ def rate_warnings(scenario: Scenario) -> Iterator[str]:
         return  # a market draws its own days and fixings
     if any(it.code == E_FX_STALE for it in scenario.expect.receipts):
         return
-    keys = cheap_keys(scenario)
-    context = context_of(scenario, make_genesis(scenario, keys), keys)
+    context = cheap_context(scenario)
     if not context.genesis.policies.has_cap:
         return
     own, warned, alternative = scenario.genesis, set(), ""

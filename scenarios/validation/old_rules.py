@@ -8,10 +8,9 @@ from nodes.ledger.outcomes.later_rules import refusals
 from nodes.ledger.transactions import RulesUpgrade, decode
 from nodes.ledger.values.codes import OK
 from nodes.ledger.versions import LATEST_RULES
-from scenarios.market.genesis import make_genesis, rules_version
+from scenarios.market.genesis import cheap_keys, make_genesis, rules_version
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario
-from scenarios.validation.genesis import cheap_keys
 from scenarios.workload.market import Market
 from scenarios.workload.script import Script
 

@@ -9,10 +9,9 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_LICENCE
-from scenarios.market.genesis import make_genesis
-from scenarios.plan.submissions import context_of, workload_name
+from scenarios.plan.context import cheap_context
+from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
-from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.planned_issues import outline
 from scenarios.workload.auction import Auction, no_bidder
 from scenarios.workload.base import Context
@@ -27,8 +26,7 @@ BUSINESS: Final = ("DVP_PROPOSE", "TRANSFER", "PAYMENT_QUEUE")
 def permission_warnings(scenario: Scenario) -> Iterator[str]:
     """Yield the warnings of a valid scenario, at most one of each kind for a party."""
     if any(isinstance(it, Auction | Dvp | Log | Script) for it in scenario.workload):
-        keys = cheap_keys(scenario)
-        context = context_of(scenario, make_genesis(scenario, keys), keys)
+        context = cheap_context(scenario)
         yield from _bidders_without_role(context)
         yield from _exchanges_without_licence(context)
 

@@ -22,6 +22,7 @@ from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, typin
 from scenarios.faults import Fault
 from scenarios.faults.membership import ProactiveRecovery
 from scenarios.keys import Keys
+from scenarios.market.genesis import cheap_keys
 from scenarios.market.genesis_spec import CrowdSpec, PartySpec
 from scenarios.places.cities import (
     CityMatrix,
@@ -62,7 +63,7 @@ from scenarios.units import CLOCK_DAY_US, PPM, UnitError, parse_hours, show_dura
 from scenarios.validation.clients import reply_problems, room_problems
 from scenarios.validation.expect import expect_problems
 from scenarios.validation.faults import fault_problems
-from scenarios.validation.genesis import cheap_keys, checked_genesis
+from scenarios.validation.genesis import checked_genesis
 from scenarios.validation.observers import observer_problems
 from scenarios.validation.placement import (
     missing_cities,

@@ -5,11 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from nodes.ledger.values.codes import E_DUP
-from scenarios.market.genesis import make_genesis
-from scenarios.plan.submissions import context_of
+from scenarios.plan.context import cheap_context
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries
-from scenarios.validation.genesis import cheap_keys
 from scenarios.workload.days import Days
 from scenarios.workload.script import Script
 
@@ -19,8 +17,7 @@ def scripted_rate_warnings(scenario: Scenario) -> Iterator[str]:
     steps = (step for it in scenario.workload if isinstance(it, Script) for step in it.steps)
     if scenario.meanings.scripted_rates or all(step.tx != "FX_FIX" for step in steps):
         return
-    keys = cheap_keys(scenario)
-    context = context_of(scenario, make_genesis(scenario, keys), keys)
+    context = cheap_context(scenario)
     for path, days in entries("workload", scenario.workload, Days):
         if scripted := days.scripted_rates(context):
             day, currency = min(scripted)

@@ -12,10 +12,9 @@ from chainsim.runs.build import build
 from nodes.ledger.genesis import Policies
 from nodes.ledger.values import codes
 from scenarios.loader import load
-from scenarios.market.genesis import _POLICY_NAMES, make_genesis
+from scenarios.market.genesis import _POLICY_NAMES, cheap_keys, make_genesis
 from scenarios.market.genesis_spec import PolicySpec
 from scenarios.metrics import METRICS
-from scenarios.validation.genesis import cheap_keys
 from tests.docs.code_examples import EXAMPLES
 from tests.docs.pages import ROOT
 

@@ -20,11 +20,9 @@ from chainsim.explore.generate.environment import STEADY, with_faults
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
 from scenarios.faults import Fault
 from scenarios.faults.windows import windows
-from scenarios.market.genesis import make_genesis
-from scenarios.plan.submissions import submissions
+from scenarios.plan.submissions import plan_of
 from scenarios.rng import Stream
 from scenarios.schema import Scenario, is_long
-from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.rules import problems
 from scenarios.workload.base import Submission, Workload
 from scenarios.workload.requests import Requests
@@ -98,23 +96,18 @@ def around_traffic(generate: Generator) -> Generator:
 def _with_burst(scenario: Scenario, model: FaultModel) -> tuple[Scenario, Burst]:
     """Pick one of a scenario's moments. Return the scenario, usually cut short after that moment,
     and the period around the moment, with a margin of a quarter time-out."""
-    plan, timeout_us = _plan(scenario), cast_of(scenario).timeout_us
+    plan, timeout_us = plan_of(scenario), cast_of(scenario).timeout_us
     moments_us = moments_of(scenario, plan, model)
     chosen_us = Stream(scenario.seed, "explore/burst").pick(moments_us)
     earliest_us = Budget(scenario).earliest_us  # earlier faults are postponed by this time
     calm_us = chosen_us + HORIZON * timeout_us + (earliest_us if chosen_us < earliest_us else 0)
     short = ended_early(scenario, plan, calm_us, AFTERMATH * timeout_us)
     if short is not scenario:  # its random arrivals have other times
-        moments_us = moments_of(short, _plan(short), model)
+        moments_us = moments_of(short, plan_of(short), model)
         chosen_us = max((it for it in moments_us if it <= chosen_us), default=moments_us[0])
     near_us = [it for it in moments_us if abs(it - chosen_us) <= RADIUS * timeout_us]
     start_us = max(0, near_us[0] - timeout_us // 4)
     return short, Burst(start_us, near_us[-1] + 1 + timeout_us // 4 - start_us, timeout_us)
-
-
-def _plan(scenario: Scenario) -> list[Submission]:
-    keys = cheap_keys(scenario)
-    return list(submissions(scenario, make_genesis(scenario, keys), keys))
 
 
 def moments_of(scenario: Scenario, plan: list[Submission], model: FaultModel) -> list[int]:

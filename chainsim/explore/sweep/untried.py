@@ -21,12 +21,9 @@ from consensus.external import Packet
 from consensus.protocol import PROTOCOLS
 from consensus.types import max_byzantine
 from scenarios.faults.byzantine import ALTER
-from scenarios.keys import Keys
-from scenarios.market.genesis import make_genesis
-from scenarios.plan.submissions import context_of
+from scenarios.plan.context import cheap_context
 from scenarios.schema import Scenario, declared
 from scenarios.users_code import users_code
-from scenarios.workload.base import Context
 from scenarios.workload.market import drawn_kinds, excluded_features
 
 
@@ -101,12 +98,7 @@ def _lies_not_told(job: Job, found: Sweep) -> dict[str, str]:
 
 def features_ruled_out(base: Scenario) -> tuple[str, ...]:
     """The features of a ``market`` workload that the scenario's genesis excludes."""
-    return excluded_features(_context(base)) if has_market(base) else ()
-
-
-def _context(base: Scenario) -> Context:
-    keys = Keys(base.seed, "fast")
-    return context_of(base, make_genesis(base, keys), keys)
+    return excluded_features(cheap_context(base)) if has_market(base) else ()
 
 
 def never_seen(job: Job, coverage: dict[str, int]) -> tuple[str, ...]:
@@ -122,7 +114,7 @@ def _wanted_steps(job: Job, coverage: dict[str, int]) -> Iterator[str]:
     """Yield the names of the transaction kinds and fields that a market should exercise."""
     if has_market(job.base):
         yield from optional_fields()
-        for kind in drawn_kinds(_context(job.base)):
+        for kind in drawn_kinds(cheap_context(job.base)):
             yield from optional_fields(kind) if coverage.get(f"tx:{kind}") else (f"tx:{kind}",)
 
 

@@ -22,13 +22,11 @@ from chainsim.support.text.quantities import seconds
 from chainsim.support.text.transactions import Subjects, transaction_line
 from nodes.ledger import transactions as tx
 from scenarios.errors import printable
-from scenarios.market.genesis import make_genesis
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import obscured_names
 from scenarios.places.cities import own_matrix
-from scenarios.plan.submissions import context_of
+from scenarios.plan.context import cheap_context
 from scenarios.schema import MatrixLatency, Scenario
-from scenarios.validation.genesis import cheap_keys
 from scenarios.workload.auction import Auction
 from scenarios.workload.log import Log
 from scenarios.workload.script import Script
@@ -42,10 +40,9 @@ class Preview:
     """Describes the values that data files have put into the fields of a valid scenario."""
 
     def __init__(self, scenario: Scenario) -> None:
-        keys = cheap_keys(scenario)
         self._scenario: Final = scenario
-        self._genesis: Final = make_genesis(scenario, keys)
-        self._context: Final = context_of(scenario, self._genesis, keys)
+        self._context: Final = cheap_context(scenario)
+        self._genesis: Final = self._context.genesis
         self._owners: Final = {it.id: it.owner for it in self._genesis.accounts}
         self._names: Final = obscured_names(merged(scenario).parties)
         self._units: Final = scenario_units(scenario)

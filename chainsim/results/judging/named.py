@@ -15,11 +15,10 @@ from chainsim.support.exit_codes import Refused
 from scenarios.errors import nearest
 from scenarios.expect_spec import ExpectMetric
 from scenarios.limits import EXAMPLE, read_limit
-from scenarios.market.genesis import make_genesis
+from scenarios.market.genesis import cheap_genesis
 from scenarios.metrics import METRICS
 from scenarios.schema import Scenario
 from scenarios.validation.expect import limit_problems
-from scenarios.validation.genesis import cheap_keys
 from scenarios.verbs.names import Names
 from scenarios.verbs.typed import amounts_of
 
@@ -65,7 +64,7 @@ def warn_if_unjudged(names: Iterable[str], checks: Sequence[CheckResult | CheckL
 
 def _valid_limit(text: str, scenario: Scenario) -> ExpectMetric:
     """Reads a limit as the scenario's file would. Raises ``Refused``."""
-    genesis = make_genesis(scenario, cheap_keys(scenario))
+    genesis = cheap_genesis(scenario)
     try:
         table = read_limit(text)
         if METRICS[table["name"]].unit == "money":

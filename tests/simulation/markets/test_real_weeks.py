@@ -15,9 +15,8 @@ from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.calendar.timetable import timetable_of
 from scenarios.loader import ScenarioErrors, load_text
-from scenarios.market.genesis import make_genesis
+from scenarios.market.genesis import cheap_keys, make_genesis
 from scenarios.plan.submissions import submissions
-from scenarios.validation.genesis import cheap_keys
 from tests.simulation.markets.euro_market import AUCTION, MARKET
 
 HOUR_US = 3_600_000_000

@@ -8,9 +8,8 @@ import pytest
 from chainsim.runs.build import build
 from nodes.ledger.instruments.bonds import coupon_dates
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
-from scenarios.market.genesis import make_genesis, rules_version
+from scenarios.market.genesis import cheap_keys, make_genesis, rules_version
 from scenarios.schema import Scenario
-from scenarios.validation.genesis import cheap_keys
 
 FACE = "1000000000000.00 CAD"
 BOND = """instrument="bond", denomination="100.00 CAD", issuer_account="mof/cash", coupon=5, \

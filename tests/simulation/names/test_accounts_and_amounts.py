@@ -5,8 +5,7 @@ import pytest
 import chainsim
 from chainsim.testing import cluster
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
-from scenarios.market.genesis import make_genesis
-from scenarios.validation.genesis import cheap_keys
+from scenarios.market.genesis import cheap_keys, make_genesis
 
 MARKET = """
 schema = 6

@@ -11,9 +11,8 @@ from chainsim.processes.deployed.folder import Unusable
 from chainsim.processes.deployed.orders import order_of
 from chainsim.support.text.amounts import scenario_units
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
-from scenarios.market.genesis import make_genesis
+from scenarios.market.genesis import cheap_keys, make_genesis
 from scenarios.units import UNITS, Amount, parse_amount, parse_moment
-from scenarios.validation.genesis import cheap_keys
 
 MARKET = """
 schema = %d

@@ -13,7 +13,7 @@ from nodes.ledger.conventions.calendar import add_months
 from nodes.ledger.transactions import SeriesDefine
 from nodes.ledger.values.records import Rules
 from nodes.ledger.versions import RULES_V1, RULES_V3, RULES_V5
-from scenarios.market.genesis import first_business_day, rules_version, under_rules
+from scenarios.market.genesis import cheap_keys, first_business_day, rules_version, under_rules
 from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import (
     PARTY_ROLES,
@@ -27,7 +27,7 @@ from scenarios.market.genesis_spec import (
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
 from scenarios.units import Amount, parse_amount, show_amount
-from scenarios.validation.genesis import cheap_keys, checked_genesis
+from scenarios.validation.genesis import checked_genesis
 from scenarios.workload.market import Market
 from scenarios.workload.market.features import FEATURES
 from scenarios.workload.market.participants import TRADING_ROLES
