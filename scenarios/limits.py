@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from scenarios.errors import ScenarioError, quoted
 from scenarios.metrics import METRICS, figure_named
+from scenarios.syntax.raw import array_at
 
 EXAMPLE: Final = '"longest outage <= 3s"'
 _LIMIT: Final = re.compile(r"\s*([\w ]+?)\s*(<=|>=|<|>|==|!=)\s*(\S.*?)\s*")
@@ -36,10 +37,8 @@ def _resolved(limit: dict[str, Any]) -> dict[str, Any]:
 
 def expand_limits(document: dict[str, Any]) -> list[ScenarioError]:
     """Turn each entry of a raw scenario's ``expect.metric`` into a table that names its figure."""
-    expect, errors = document.get("expect"), []
-    limits = expect.get("metric") if isinstance(expect, dict) else None
-    if not isinstance(limits, list):
-        return []
+    errors = []
+    limits = array_at(document, "expect", "metric")
     for index, limit in enumerate(limits):
         if isinstance(limit, str):
             try:

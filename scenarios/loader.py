@@ -43,7 +43,7 @@ from scenarios.market.genesis_merge import merged
 from scenarios.market.implied import with_implied
 from scenarios.market.market_warnings import market_warnings
 from scenarios.market.party_names import matches_note
-from scenarios.market.raw_genesis import Raw, RawGenesis, tables
+from scenarios.market.raw_genesis import RawGenesis
 from scenarios.meanings import Meanings
 from scenarios.misleading import Origin, judge_amounts, price_warnings
 from scenarios.notation import Notation, rewrite_early, written
@@ -67,6 +67,7 @@ from scenarios.syntax.conversion import Converter, Families, struct_type
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.field_remedies import Homes, homes_of
 from scenarios.syntax.minor_units import from_minor, minor_codes, to_minor
+from scenarios.syntax.raw import Raw, table_at, tables
 from scenarios.syntax.toml_writer import to_toml
 from scenarios.units import show_duration
 from scenarios.validation.backlog import backlog_warnings
@@ -191,7 +192,7 @@ def _load(
     short.move_steps()
     short.name_commodities()
     origin = partial(_origin, parsed, settings)
-    is_day_stated = _states_day(document)
+    is_day_stated = "day" in table_at(document, "calendar")
     _state_clock(parsed, short, origin)
     if added_days:  # last, so that the other workloads keep their random numbers
         document["workload"].append(added_days)
@@ -337,11 +338,6 @@ def _is_saved_run(parsed: Source, scenario: Scenario) -> bool:
         for step in tables(workload, "steps"):
             step.pop("origin", None)  # Loading adds it.
     return all(own.get(key) == brief.get(key) for key in ("calendar", "genesis", "workload"))
-
-
-def _states_day(document: Raw) -> bool:
-    calendar = document.get("calendar")
-    return isinstance(calendar, dict) and "day" in calendar
 
 
 def _state_clock(parsed: Source, short: ShortForms, origin: Origin) -> None:

@@ -32,11 +32,12 @@ from scenarios.files.quantities.quotes import PRICE_FIELDS
 from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.market.genesis import decimals_of, first_business_day
 from scenarios.market.genesis_merge import holders_without_account, merged
-from scenarios.market.raw_genesis import Raw, RawGenesis
+from scenarios.market.raw_genesis import RawGenesis
 from scenarios.meanings import Meanings
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter, entries, whole
 from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
+from scenarios.syntax.raw import Raw, placed_tables, table_at, tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import Rows, to_document
 from scenarios.units import (
@@ -155,8 +156,8 @@ class Notation:
         """The clock time that a date alone has at ``path``; empty unless something begins there."""
         if path.rpartition(".")[2] not in _BEGINNINGS:
             return ""
-        calendar = self._document.get("calendar")
-        if path in self._day_starts or not isinstance(calendar, dict):
+        calendar = table_at(self._document, "calendar")
+        if path in self._day_starts:
             return _MIDNIGHT
         try:
             parse_hours(calendar.get("hours"))
@@ -233,8 +234,8 @@ class Notation:
 
     def add_default_times(self) -> None:
         """Add the times that workloads leave out, in place."""
-        calendar = self._document.get("calendar")
-        if isinstance(calendar, dict) and "hours" in calendar and self._timetable is not None:
+        calendar = table_at(self._document, "calendar")
+        if "hours" in calendar and self._timetable is not None:
             default_times.fill_in(self._document, calendar["hours"], self._timetable)
         default_times.stop_at_end(self._document)
 
@@ -337,15 +338,15 @@ class Notation:
         """The paths of the fields that say when a workload sends a transaction."""
         return {f"{path}.at" for path, _ in _steps(self._document)} | {
             f"{path}.{field}"
-            for path, table in _tables(self._document, "workload")
+            for path, table in placed_tables(self._document, "workload")
             for field in SENDING_TIMES.get(str(table.get("kind")), ())
         }
 
     @cached_property
     def _openings(self) -> dict[str, Any]:
         """The paths of the fields that open a business day, each with its date if it states one."""
-        tables = _tables(self._document, "workload")
-        starts = (f"{path}.start" for path, it in tables if it.get("kind") in ("days", "market"))
+        loads = placed_tables(self._document, "workload")
+        starts = (f"{path}.start" for path, it in loads if it.get("kind") in ("days", "market"))
         return dict.fromkeys(starts) | {
             f"{path}.at": step["body"].get("date")
             for path, step in _steps(self._document)
@@ -356,8 +357,8 @@ class Notation:
     @cached_property
     def _day_starts(self) -> set[str]:
         """The paths of the fields that say when a business day begins."""
-        tables = _tables(self._document, "workload")
-        daily = (path for path, table in tables if table.get("kind") in default_times.DAILY)
+        loads = placed_tables(self._document, "workload")
+        daily = (path for path, table in loads if table.get("kind") in default_times.DAILY)
         return {*self._openings, *(f"{path}.start" for path in daily)}
 
     @cached_property
@@ -386,15 +387,13 @@ def _amounts_of(document: Raw) -> TypedAmounts:
 def rewrite_early(document: Raw) -> None:
     """Rewrite, in place, the typed values that are read before ``Notation`` or without it. A
     denomination gives its series a currency, and a file of bids is compared with the target."""
-    genesis, expect = document.get("genesis"), document.get("expect")
+    genesis = document.get("genesis")
     fields = [(step.get("body"), "denomination") for _, step in _steps(document)]
-    if isinstance(genesis, dict):
-        fields += [(series, "denomination") for _, series in _tables(genesis, "series")]
-    if isinstance(expect, dict):
-        fields += [(metric, "value") for _, metric in _tables(expect, "metric")]
-    for _, workload in _tables(document, "workload"):
+    fields += [(series, "denomination") for series in tables(genesis, "series")]
+    fields += [(metric, "value") for metric in tables(document, "expect", "metric")]
+    for workload in tables(document, "workload"):
         fields.append((workload, "target"))
-        for _, row in _tables(workload, "rows"):
+        for row in tables(workload, "rows"):
             for key in ("time", "deadline"):
                 if isinstance(row.get(key), str | datetime.time):
                     row[key] = padded_clock(str(row[key]))
@@ -442,14 +441,14 @@ def written(scenario: Scenario, *, brief: bool = False) -> Raw:
     if brief and scenario.calendar.hours and scenario.workload:  # they have other default times
         document["workload"] = [to_document(it, money=money) for it in scenario.workload]
     if scenario.meanings.stated_cities:  # A default city must not become a stated one.
-        tables = (*document["validators"], *document.get("observers", ()))
-        for table, node in zip(tables, (*scenario.validators, *scenario.observers), strict=True):
+        nodes = (*document["validators"], *document.get("observers", ()))
+        for table, node in zip(nodes, (*scenario.validators, *scenario.observers), strict=True):
             table["city"] = node.city
             if node.city is DEFAULT_NODE_CITY:
                 del table["city"]
     if scenario.meanings.holder_accounts:  # A generated party must not gain an account.
         without_account = holders_without_account(merged(scenario))
-        for _, party in _tables(document.get("genesis", {}), "parties"):
+        for party in tables(document, "genesis", "parties"):
             if party["id"] in without_account:
                 party["balance"] = "none"
     if scenario.schedule is not None:  # Hundreds of steps get a line each, without their defaults.
@@ -478,14 +477,14 @@ def _read_timetable(document: Raw, time_of: Callable[[datetime.datetime], int]) 
         dated = ("include", "calendar", "weekend", "fx")
         genesis = {key: genesis[key] for key in dated if key in genesis}
     steps = [it for _, it in _steps(document) if it.get("tx") in ("DAY_OPEN", "HOLIDAYS_ADD")]
-    tables = (it for _, it in _tables(document, "workload") if it.get("kind") in ("days", "market"))
+    openers = (it for it in tables(document, "workload") if it.get("kind") in ("days", "market"))
     part = {"name": "days", "duration": "0s", "validators": [], "genesis": genesis}
     part["schema"] = Meanings.of(document).version
     given = document.get("calendar", {})  # wrong opening hours don't keep dates from being placed
     part["calendar"] = (
         given | {"hours": default_times.ALL_DAY} if isinstance(given, dict) else given
     )
-    part["workload"] = [*tables, {"kind": "script", "steps": steps}]
+    part["workload"] = [*openers, {"kind": "script", "steps": steps}]
     converter = Converter({Workload: WORKLOADS}, plain)
     scenario = converter.struct(Scenario, part)
     calendar = scenario.genesis.calendar
@@ -517,12 +516,6 @@ def _place_of(path: str) -> tuple[str, int]:
     return f"{owner}steps", int(rest.partition("]")[0])
 
 
-def _tables(parent: Raw, key: str, prefix: str = "") -> Iterator[tuple[str, Raw]]:
-    """Yield (path, table) for the tables in the array ``key``, which is not validated yet."""
-    items = parent.get(key)
-    return entries(prefix + key, tuple(items) if isinstance(items, list) else (), dict)
-
-
 def _steps(document: Raw) -> Iterator[tuple[str, Raw]]:
-    for path, workload in _tables(document, "workload"):
-        yield from _tables(workload, "steps", f"{path}.")
+    for path, workload in placed_tables(document, "workload"):
+        yield from placed_tables(workload, "steps", f"{path}.")

@@ -16,9 +16,9 @@ from typing import Final
 
 from scenarios.market import genesis_merge
 from scenarios.market.genesis_spec import GenesisSpec
-from scenarios.market.raw_genesis import Raw, tables
 from scenarios.schema import Calendar, Scenario
 from scenarios.syntax.conversion import whole
+from scenarios.syntax.raw import Raw, tables
 from scenarios.units import show_duration
 
 SHORT_DAY: Final = show_duration(Calendar().day)

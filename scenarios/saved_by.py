@@ -7,6 +7,8 @@ import re
 from pathlib import Path
 from typing import Any, Final
 
+from scenarios.syntax.raw import tables
+
 _UNORDERED_RELEASES: Final = ("0.1.0", "0.2.0", "0.3.0", "0.4.0")
 _COMMENTS: Final = re.compile(r"(?:\s*+#.*+)*+")
 _HEADER: Final = re.compile(r"^# Violated \S+, version ([0-9.]+)\.\s*$", re.MULTILINE)
@@ -42,16 +44,10 @@ def keep_behaviour(document: dict[str, Any], text: str, path: Path) -> None:
     if release in _UNORDERED_RELEASES:
         document.setdefault("ordered", False)
     if release == "0.13.0":  # No earlier release has the verb.
-        for table in (document, *_tables(document, "workload")):
-            for step in _tables(table, "steps"):
+        for table in (document, *tables(document, "workload")):
+            for step in tables(table, "steps"):
                 if "admit" in step:
                     step.setdefault("at_once", True)
-
-
-def _tables(parent: dict[str, Any], key: str) -> list[dict[str, Any]]:
-    """The tables in an array of a document that has not been validated."""
-    items = parent.get(key)
-    return [item for item in items if isinstance(item, dict)] if isinstance(items, list) else []
 
 
 def _release_of_run(path: Path) -> object:

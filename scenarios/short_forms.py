@@ -25,12 +25,13 @@ from scenarios.market.genesis_spec import (
     SeriesSpec,
     plain_role,
 )
-from scenarios.market.raw_genesis import Raw, RawGenesis, named_tables, tables
+from scenarios.market.raw_genesis import RawGenesis
 from scenarios.plan.needed_days import opens_days
 from scenarios.schema import Scenario
 from scenarios.sources import Source
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.minor_units import token_decimals
+from scenarios.syntax.raw import Raw, named_tables, placed_tables, tables
 from scenarios.syntax.shorthands import NAMED_BY_PARTY
 from scenarios.table import ROLES
 from scenarios.units import Amount, plain_words, show_amount
@@ -64,14 +65,11 @@ class ShortForms:
         """Make a script of the top-level ``steps``, and move all scripts' verbs into a workload.
         New workloads come last, so that the others keep their random numbers."""
         document = self._document
-        workloads = document.get("workload", [])
-        if not isinstance(workloads, list):
+        if not isinstance(document.get("workload", []), list):
             return
         verbs: dict[str, Any] = {}
-        for path, script in entries("workload", tuple(workloads), dict):
-            steps = script.get("steps")
-            is_listed = script.get("kind") == "script" and isinstance(steps, list)
-            if is_listed and any(map(_has_verb, script["steps"])):
+        for path, script in placed_tables(document, "workload"):
+            if script.get("kind") == "script" and any(map(_has_verb, tables(script, "steps"))):
                 rest = self._split(script["steps"], f"{path}.steps", verbs, _has_verb)
                 script["steps"] = self._moved(rest, path)
         steps = document.pop("steps", [])
@@ -88,11 +86,8 @@ class ShortForms:
 
     def name_commodities(self) -> None:
         """Take a commodity's ``metal`` from its id. Amounts need it, so this precedes them."""
-        genesis = self._document.get("genesis")
-        if not isinstance(genesis, dict):
-            return
         known = RawGenesis(self._document).merged("series")
-        for series in named_tables(genesis, "series"):
+        for series in named_tables(self._document, "genesis", "series"):
             if series.get("instrument") == "commodity" and "metal" not in known[series["id"]]:
                 series["metal"] = series["id"].lower()
 
@@ -137,13 +132,10 @@ class ShortForms:
 
     def note_origins(self, source: Source) -> None:
         """Give each verb its file and line, so that the results of a stored run can name them."""
-        workloads = self._document.get("workload")
-        if not isinstance(workloads, list):
-            return
-        for place, workload in entries("workload", tuple(workloads), dict):
-            if workload.get("kind") != "verbs" or not isinstance(workload.get("steps"), list):
+        for place, workload in placed_tables(self._document, "workload"):
+            if workload.get("kind") != "verbs":
                 continue
-            for path, verb in entries(f"{place}.steps", tuple(workload["steps"]), dict):
+            for path, verb in placed_tables(workload, "steps", f"{place}."):
                 found = source.located(ScenarioError(self.written_path(path), ""))
                 if found.line is not None:
                     name = Path(found.file or source.name).name
@@ -151,11 +143,8 @@ class ShortForms:
 
     def complete_validators(self) -> None:
         """Give each validator that the file names by its party that party's role, name and city."""
-        listed = self._document.get("validators")
-        if not isinstance(listed, list):
-            return
         parties = RawGenesis(self._document).merged("parties")
-        for path, validator in entries("validators", tuple(listed), dict):
+        for path, validator in placed_tables(self._document, "validators"):
             if not validator.pop(NAMED_BY_PARTY, False):
                 continue
             party = parties.get(str(validator.get("id")))

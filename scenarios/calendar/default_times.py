@@ -13,8 +13,8 @@ import msgspec
 
 from scenarios.calendar.business_days import DayGrid
 from scenarios.calendar.opening_hours import OpeningHours
-from scenarios.market.raw_genesis import tables
 from scenarios.schema import Calendar
+from scenarios.syntax.raw import placed_tables, tables
 from scenarios.units import UnitError, parse_hours
 from scenarios.workload import WORKLOADS
 from scenarios.workload.steady import Steady
@@ -34,10 +34,8 @@ DAILY: Final = ("days", "coupons", "commodity", "market")
 
 def start_at_zero(document: dict[str, Any], is_meant: Callable[[str], bool]) -> None:
     """Let the first day begin with the run, in each workload for whose path ``is_meant`` holds."""
-    workloads = document.get("workload")
-    for index, table in enumerate(workloads if isinstance(workloads, list) else ()):
-        is_daily = isinstance(table, dict) and table.get("kind") in DAILY
-        if is_daily and is_meant(f"workload[{index}]"):
+    for path, table in placed_tables(document, "workload"):
+        if table.get("kind") in DAILY and is_meant(path):
             table.setdefault("start", "0s")
 
 

@@ -16,9 +16,10 @@ from scenarios.errors import quoted
 from scenarios.files.sheets import FileError, Remedy
 from scenarios.market.genesis_spec import ACCOUNT_ID, PARTY_ROLES
 from scenarios.market.party_names import NameIndex, are_alike, derived_id, letters, name_key
-from scenarios.market.raw_genesis import Raw, RawGenesis, named_tables
+from scenarios.market.raw_genesis import RawGenesis
 from scenarios.places.city_names import shipped_cities, spellings
 from scenarios.short_lists import MAX_LISTED
+from scenarios.syntax.raw import Raw, array_at, named_tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 
 _MAX_STEM_WORDS: Final = 20
@@ -64,8 +65,8 @@ class Directory:
         """The party that is recorded as having frozen a file's frozen balances."""
         placed = (it.get("city", DEFAULT_NODE_CITY) for it in named_tables(document, "validators"))
         self.node_cities: Final = set(map(str, placed))
-        listed = document.get("cities")
-        self._nodes, self._listed = nodes, [*map(str, listed if isinstance(listed, list) else ())]
+        self._nodes = nodes
+        self._listed = list(map(str, array_at(document, "cities")))
         self.node_roles: Final[dict[str, str]] = {
             node["id"]: node["role"] for node in nodes if str(node.get("role")) in PARTY_ROLES
         }
@@ -244,7 +245,7 @@ class Directory:
         """Set fields of a known party in the genesis."""
         known = {"id": party} if self.is_only_node(party) else self.parties[party]
         self.parties[party] = known | fields
-        for table in named_tables(self._document.get("genesis", {}), "parties"):
+        for table in named_tables(self._document, "genesis", "parties"):
             if table["id"] == party:
                 table.update(fields)
                 return
@@ -270,8 +271,7 @@ class Directory:
 
     def place(self, cities: dict[str, str]) -> None:
         """Write the city of each of these parties into the genesis."""
-        genesis = self._document.get("genesis", {})
-        own = {table["id"]: table for table in named_tables(genesis, "parties")}
+        own = {table["id"]: table for table in named_tables(self._document, "genesis", "parties")}
         for party, city in cities.items():
             self.parties[party] = self.parties[party] | {"city": city}
             if party in own:
@@ -309,11 +309,7 @@ class Directory:
         """Set ``terms.bids = "yield"`` for a series."""
         terms = self.series[series].get("terms", {})
         self.series[series]["terms"] = terms = terms | {"bids": "yield"}
-        own = [
-            it
-            for it in named_tables(self._document.get("genesis", {}), "series")
-            if it["id"] == series
-        ]
+        own = [it for it in named_tables(self._document, "genesis", "series") if it["id"] == series]
         if own:
             own[0]["terms"] = terms
         else:

@@ -30,8 +30,8 @@ from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.remedies import converted, skipping
 from scenarios.files.sheets import MAX_COLUMNS, Cell, FileError, Remedy, Sheet, SheetRow, words
 from scenarios.files.unused import account_for
-from scenarios.market.raw_genesis import Raw
 from scenarios.short_lists import listed
+from scenarios.syntax.raw import Raw
 
 MAX_KEPT: Final = 50
 """If a file has more cities than this, only those that the scenario names are kept."""

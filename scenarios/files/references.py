@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from scenarios.errors import ScenarioError
 from scenarios.paths import with_slashes
+from scenarios.syntax.raw import placed_tables, table_at
 
 SUFFIXES: Final = (
     ".csv", ".tsv", ".tab", ".txt", ".xlsx", ".xlsm", ".xlsb", ".xls", ".ods", ".ics",
@@ -100,11 +101,10 @@ def _places(document: dict[str, Any]) -> Iterator[tuple[dict[str, Any], str, str
         ("genesis", "parties", "parties"),
         ("genesis", "balances", "balances"),
     ):
-        table = document.get(section)
-        if isinstance(table, dict) and key in table:
+        table = table_at(document, section)
+        if key in table:
             yield table, key, f"{section}.{key}", use
-    workloads = document.get("workload")
-    for index, table in enumerate(workloads if isinstance(workloads, list) else ()):
+    for path, table in placed_tables(document, "workload"):
         for key, use in (("bids", "bids"), ("steps", "steps"), ("rows", "log")):
-            if isinstance(table, dict) and key in table:
-                yield table, key, f"workload[{index}].{key}", use
+            if key in table:
+                yield table, key, f"{path}.{key}", use

@@ -41,13 +41,13 @@ from scenarios.files.summary import FileSummary, Report, Shift
 from scenarios.files.worksheets import read_chosen
 from scenarios.market.genesis import USUAL_START
 from scenarios.market.party_names import matches_note
-from scenarios.market.raw_genesis import tables
 from scenarios.meanings import Meanings
 from scenarios.paths import with_slashes
 from scenarios.short_lists import listed
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
+from scenarios.syntax.raw import table_at, tables
 from scenarios.syntax.toml_writer import inline
 
 _STAND_INS: Final[dict[str, Any]] = {
@@ -174,7 +174,7 @@ def fill(
             summary = FileSummary(file=options.file, field=path, decimals=context.decimals)
             summary.advice = Advice(options.stated())
             # The calendar, which may add this field, is read before any log.
-            weekend = weekend_of(genesis.get("weekend") if isinstance(genesis, dict) else None)
+            weekend = weekend_of(table_at(genesis).get("weekend"))
             reading = replace(
                 context, **asdict(options), parent=parent, summary=summary, weekend=weekend
             )
@@ -266,10 +266,9 @@ def _days(
 
 def _first_day(document: dict[str, Any]) -> date | None:
     """The ``calendar.start`` of a scenario that is not validated yet; None if it has none."""
-    calendar = document.get("calendar")
+    calendar = table_at(document, "calendar")
     with suppress(ValueError):  # reported by the validation
-        if isinstance(calendar, dict):
-            return date.fromisoformat(str(calendar.get("start"))[:10])
+        return date.fromisoformat(str(calendar.get("start"))[:10])
     return None
 
 

@@ -3,33 +3,19 @@
 from __future__ import annotations
 
 import tomllib
-from collections.abc import Iterator
 from contextlib import suppress
 from datetime import date
 from decimal import Decimal
 from functools import cache
-from typing import Any, Final
+from typing import Final
 
 from nodes.ledger.conventions.currencies import CURRENCIES, OUNCES, PKR, commodity_unit
 from scenarios.commodity_units import unit_named
 from scenarios.data_files import data_names, data_text, shipped_calendars, shipped_holidays
 from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.syntax.minor_units import token_decimals
+from scenarios.syntax.raw import Raw, named_tables, table_at, tables
 from scenarios.units import places_of
-
-Raw = dict[str, Any]
-"""An unvalidated table of a scenario."""
-
-
-def tables(parent: Raw, field: str) -> Iterator[Raw]:
-    """Yield the tables in the array ``field``."""
-    items = parent.get(field)
-    return (it for it in items if isinstance(it, dict)) if isinstance(items, list) else iter(())
-
-
-def named_tables(parent: Raw, field: str) -> Iterator[Raw]:
-    """Yield the tables in the array ``field`` that have an id."""
-    return (it for it in tables(parent, field) if isinstance(it.get("id"), str))
 
 
 def raw_commodity_unit(series: Raw) -> str:
@@ -48,9 +34,8 @@ class RawGenesis:
     """The ``genesis`` table of a document, laid over the genesis that it includes."""
 
     def __init__(self, document: Raw) -> None:
-        own = document.get("genesis")
         self._document: Final = document
-        self._own: Final = own if isinstance(own, dict) else {}
+        self._own: Final = table_at(document, "genesis")
         self._below: Final = _included(str(self._own.get("include", GenesisSpec().include)))
         codes = self._own.get("currencies", self._below.get("currencies"))
         self.currencies: Final = [str(it) for it in codes] if isinstance(codes, list) else [PKR]

@@ -5,16 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from scenarios.market.raw_genesis import Raw, RawGenesis, tables
+from scenarios.market.raw_genesis import RawGenesis
 from scenarios.meanings import Meanings
 from scenarios.places.cities import city_matrix, matrix_names
 from scenarios.schema import Network
+from scenarios.syntax.raw import Raw, table_at, tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key, spell_cities
 
 
 def shipped_cities(document: Raw) -> tuple[str, ...]:
     """The cities of the scenario's latency matrix, if that is a shipped one; otherwise empty."""
-    latency = _table(document, "network").get("latency", Network().latency)
+    latency = table_at(document, "network").get("latency", Network().latency)
     return city_matrix(latency).cities if latency in matrix_names() else ()
 
 
@@ -37,7 +38,7 @@ def unify_cities(document: Raw) -> list[str]:
     spelled = spellings(document) | {city_key(city): city for city in fixed}
     for holder, key in _places(document):
         holder[key] = spelled[city_key(holder[key])]
-    times = _table(document, "reliability", "cities")
+    times = table_at(document, "reliability", "cities")
     for name in list(times):
         city = spelled.get(city_key(name), name)
         if city not in times:
@@ -47,22 +48,14 @@ def unify_cities(document: Raw) -> list[str]:
 
 def _places(document: Raw) -> Iterator[tuple[Any, str | int]]:
     """Yield the table or array, and the key, of each value that is a city."""
-    genesis = _table(document, "genesis")
+    genesis = table_at(document, "genesis")
     nodes = (*tables(document, "validators"), *tables(document, "observers"))
     for table in (*nodes, *tables(genesis, "parties"), *tables(genesis, "crowds")):
         if isinstance(table.get("city"), str):
             yield table, "city"
-        if isinstance(_table(table, "standby").get("city"), str):
+        if isinstance(table_at(table, "standby").get("city"), str):
             yield table["standby"], "city"
     if isinstance(cities := document.get("cities"), list):
         yield from ((cities, index) for index, city in enumerate(cities) if isinstance(city, str))
-    for pair in tables(_table(document, "network", "latency"), "pairs"):
+    for pair in tables(document, "network", "latency", "pairs"):
         yield from ((pair, end) for end in ("from", "to") if isinstance(pair.get(end), str))
-
-
-def _table(table: Raw, *path: str) -> Raw:
-    """The table at ``path``; an empty one if the document has none there."""
-    for key in path:
-        inner = table.get(key)
-        table = inner if isinstance(inner, dict) else {}
-    return table

@@ -16,12 +16,13 @@ from msgspec.structs import replace
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_DATE, E_FX_STALE, E_LATE, E_STALE_ATTEST, OK
 from scenarios.market.genesis_spec import PARTY_ROLES
-from scenarios.market.raw_genesis import Raw, RawGenesis, tables
+from scenarios.market.raw_genesis import RawGenesis
 from scenarios.plan.context import cheap_context
 from scenarios.plan.openings import planned_timetable
 from scenarios.plan.order import body_of
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.raw import Raw, tables
 from scenarios.units import CLOCK_DAY_US, show_duration
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.commodity import Commodity
@@ -76,8 +77,7 @@ def days_to_add(document: Raw, scenario: Scenario) -> Raw | None:
 
 def _expects_no_day(document: Raw) -> bool:
     """Whether a step or an entry of ``expect.receipts`` expects E_DATE."""
-    expect = document.get("expect")
-    for receipts in tables(expect if isinstance(expect, dict) else {}, "receipts"):
+    for receipts in tables(document, "expect", "receipts"):
         if receipts.get("code") == E_DATE and 0 not in (receipts.get("count"), receipts.get("max")):
             return True
     steps = (step for table in tables(document, "workload") for step in tables(table, "steps"))

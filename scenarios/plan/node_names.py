@@ -14,11 +14,12 @@ from typing import Any, Final
 from scenarios.client_ids import client_id
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import NameIndex, distinct_names
-from scenarios.market.raw_genesis import Raw, RawGenesis, named_tables, tables
+from scenarios.market.raw_genesis import RawGenesis
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.newcomers import newcomers
 from scenarios.schema import Scenario, ledger_nodes, light_observers, seats
-from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key, items_at
+from scenarios.syntax.raw import Raw, named_tables, tables
+from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
 
 KEYWORDS: Final = {"leader": "primary", "all": "all:validators", "random": "random:1"}
 SELECTING: Final = ("node", "nodes", "from", "to", "groups", "impersonates")
@@ -116,7 +117,7 @@ def resolve_nodes(document: Raw, cities: Collection[str]) -> None:
     names = NodeNames.of_document(document, cities)
     for fault in tables(document, "faults"):
         fault.update(names.in_fault(fault))
-    parties = items_at(document, dict, "genesis", "parties")
+    parties = tables(document, "genesis", "parties")
     for table in (document.get("expect"), document.get("clients"), *parties, *_steps(document)):
         if isinstance(table, dict):
             table.update(names.resolved(table, "culprits", "via", "expel"))

@@ -19,10 +19,11 @@ from scenarios.errors import ScenarioError
 from scenarios.market.genesis import cheap_keys
 from scenarios.market.genesis_merge import merged, overlay
 from scenarios.market.genesis_spec import GenesisSpec, SeriesSpec
-from scenarios.market.raw_genesis import Raw, RawGenesis, tables
+from scenarios.market.raw_genesis import RawGenesis
 from scenarios.programmes.schedule import TIMES, AuctionSchedule, copy_of, numbered
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.raw import Raw, table_at, tables
 from scenarios.validation.genesis import checked_genesis
 from scenarios.workload.auction import MAX_ID, MAX_REPEATS, Auction
 from scenarios.workload.base import Workload
@@ -51,8 +52,8 @@ class Programmes:
         genesis = RawGenesis(self._document)
         known = genesis.merged("series")
         for auction in tables(self._document, "workload"):
-            repeat, first = auction.get("repeat"), known.get(str(auction.get("series")))
-            count = repeat.get("count") if isinstance(repeat, dict) else None
+            first = known.get(str(auction.get("series")))
+            count = table_at(auction, "repeat").get("count")
             if first is None or type(count) is not int or count > MAX_REPEATS:
                 continue
             table = self._document.get("genesis")

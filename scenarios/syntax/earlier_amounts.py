@@ -17,6 +17,7 @@ from nodes.ledger.versions import RULES_V1, RULES_V4
 from scenarios.data_files import data_text
 from scenarios.meanings import Meanings
 from scenarios.syntax.minor_units import LATER_CODES
+from scenarios.syntax.raw import array_at
 from scenarios.units import Amount, UnitError, parse_amount, show_amount
 
 _UNIT: Final = (
@@ -34,9 +35,7 @@ class EarlierReading:
     """Finds the amounts in a scenario and its data files that release 0.2.0 read differently."""
 
     def __init__(self, document: Mapping[str, Any]) -> None:
-        genesis = document.get("genesis")
-        codes = genesis.get("currencies") if isinstance(genesis, dict) else None
-        named = set(map(str, codes)) if isinstance(codes, list) else set()
+        named = set(map(str, array_at(document, "genesis", "currencies")))
         self._codes: Final = LATER_CODES & named
         self._changed = ""
         self.loaded = bool(named) and not Meanings.of(document).major_units

@@ -13,6 +13,7 @@ from typing import Any, Final
 from nodes.ledger.conventions.currencies import CURRENCIES, MAX_DECIMALS
 from nodes.ledger.versions import RULES_V1
 from scenarios.errors import ScenarioError
+from scenarios.syntax.raw import array_at, table_at, tables
 from scenarios.units import (
     NO_DECIMALS,
     Amount,
@@ -30,24 +31,21 @@ LATER_CODES: Final = frozenset(CURRENCIES) - ALWAYS_DECIMAL
 
 def has_first_rules(genesis: Any) -> bool:
     """Whether the ``genesis`` table of a document selects version 1 of the rules."""
-    return isinstance(genesis, dict) and genesis.get("rules_version") == RULES_V1
+    return table_at(genesis).get("rules_version") == RULES_V1
 
 
 def minor_codes(genesis: Any) -> frozenset[str]:
     """The codes whose amounts are in minor units, given the ``genesis`` table of a document."""
     if has_first_rules(genesis):
         return LATER_CODES
-    series = genesis.get("series") if isinstance(genesis, dict) else None
-    tables = (it for it in series if isinstance(it, dict)) if isinstance(series, list) else ()
-    return LATER_CODES.intersection(str(table.get("id")) for table in tables)
+    return LATER_CODES.intersection(str(table.get("id")) for table in tables(genesis, "series"))
 
 
 def token_decimals(genesis: Any) -> dict[str, int]:
     """The decimal places of every token, given the ``genesis`` table of a document. An invalid
     setting, which validation reports, counts as ``MAX_DECIMALS``, to avoid more errors."""
-    table = genesis if isinstance(genesis, dict) else {}
-    codes, stated = table.get("currencies"), table.get("decimals", {})
-    found = dict.fromkeys(map(str, codes if isinstance(codes, list) else ()), 0)
+    stated = table_at(genesis).get("decimals", {})
+    found = dict.fromkeys(map(str, array_at(genesis, "currencies")), 0)
     found |= stated if isinstance(stated, dict) else dict.fromkeys(found, MAX_DECIMALS)
     return {
         code: places if type(places) is int and 0 <= places <= MAX_DECIMALS else MAX_DECIMALS

@@ -10,6 +10,7 @@ import msgspec
 
 from scenarios.errors import ScenarioError, quoted
 from scenarios.syntax.field_remedies import unquoted
+from scenarios.syntax.raw import array_at, table_at, tables
 
 
 class _Default(StrEnum):
@@ -41,7 +42,7 @@ def expand_validators(document: dict[str, Any]) -> None:
 
 def default_to_clients(document: dict[str, Any]) -> None:
     """Include the genesis ``clients`` if none is named and all workloads are plain requests."""
-    kinds = [workload.get("kind") for workload in items_at(document, dict, "workload")]
+    kinds = [workload.get("kind") for workload in tables(document, "workload")]
     is_plain = kinds and all(kind == "requests" for kind in kinds)
     if is_plain and isinstance(genesis := document.setdefault("genesis", {}), dict):
         genesis.setdefault("include", "clients")
@@ -49,7 +50,7 @@ def default_to_clients(document: dict[str, Any]) -> None:
 
 def node_ids(document: dict[str, Any]) -> list[Any]:
     """The ids of the validators and observers of an unvalidated document."""
-    nodes = (*items_at(document, dict, "validators"), *items_at(document, dict, "observers"))
+    nodes = (*tables(document, "validators"), *tables(document, "observers"))
     return [node.get("id") for node in nodes]
 
 
@@ -63,24 +64,17 @@ def spell_cities(document: dict[str, Any]) -> list[str]:
     return those of the nodes."""
     placed = (("validators",), ("observers",), ("genesis", "parties"))
     cities: list[Any] = [str(DEFAULT_NODE_CITY)]
-    cities += [one.get("city") for path in placed for one in items_at(document, dict, *path)]
-    standbys = [one.get("standby") for path in placed for one in items_at(document, dict, *path)]
-    cities[:0] = [standby.get("city") for standby in standbys if isinstance(standby, dict)]
-    cities += items_at(document, str, "cities")
+    cities += [one.get("city") for path in placed for one in tables(document, *path)]
+    standbys = [table_at(one, "standby") for path in placed for one in tables(document, *path)]
+    cities[:0] = [standby.get("city") for standby in standbys]
+    cities += array_at(document, "cities")
     spelled = {city_key(city): city for city in cities if isinstance(city, str)}
-    for pair in items_at(document, dict, "network", "latency", "pairs"):
+    for pair in tables(document, "network", "latency", "pairs"):
         for end in ("from", "to"):
             if isinstance(pair.get(end), str):
                 pair[end] = spelled.get(city_key(pair[end]), pair[end])
-    nodes = [one.get("city") for path in placed[:2] for one in items_at(document, dict, *path)]
+    nodes = [one.get("city") for path in placed[:2] for one in tables(document, *path)]
     return [city for city in nodes if isinstance(city, str)]
-
-
-def items_at(value: Any, kind: type, *path: str) -> list[Any]:
-    """The items of type ``kind`` in the array at ``path`` of an unvalidated document."""
-    for key in path:
-        value = value.get(key) if isinstance(value, dict) else None
-    return [item for item in value if isinstance(item, kind)] if isinstance(value, list) else []
 
 
 class CityPlacement:

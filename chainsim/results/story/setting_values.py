@@ -9,7 +9,7 @@ from typing import Any, Final
 from chainsim.results.story.settings import Settings, entry_noun, field_of, noun
 from chainsim.support.text.prose import abridged, first_few, listed
 from chainsim.support.text.quantities import plural
-from scenarios.market.raw_genesis import Raw
+from scenarios.syntax.raw import Raw
 
 MAX_ITEMS: Final = 8
 """The number of plain values of an array that are named; the rest are counted."""

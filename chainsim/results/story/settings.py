@@ -13,9 +13,10 @@ from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import spoken
 from scenarios.client_ids import party_of
 from scenarios.market.party_names import distinct_names
-from scenarios.market.raw_genesis import Raw, RawGenesis, named_tables
+from scenarios.market.raw_genesis import RawGenesis
 from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.overrides import parse_path
+from scenarios.syntax.raw import Raw, named_tables
 from scenarios.units import (
     UnitError,
     parse_amount,

@@ -10,8 +10,8 @@ from scenarios.files import names
 from scenarios.files.options import Reading
 from scenarios.files.records import CellEntry, Column, Record, Table, is_placeholder
 from scenarios.files.sheets import FileError, Remedy, words
-from scenarios.market.raw_genesis import Raw
 from scenarios.short_lists import listed
+from scenarios.syntax.raw import Raw
 from scenarios.syntax.shorthands import city_key
 
 MAX_CITIES: Final = 50
