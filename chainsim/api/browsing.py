@@ -17,7 +17,6 @@ from chainsim.results.storage import run_folder
 from chainsim.results.summary import RunSummary
 from consensus.protocol import without_users_code
 from nodes.ledger.genesis import Genesis
-from scenarios.market.genesis import cheap_genesis
 
 
 class RunChain(Chain):
@@ -63,6 +62,7 @@ def chain_of_validator(path: Path) -> Iterator[Chain]:
 def _earlier_genesis(folder: Path) -> Genesis:
     """The parties and assets of a run whose database has no genesis. Its keys may be wrong."""
     from chainsim.api.loading import load_recorded
+    from scenarios.market.genesis import cheap_genesis
 
     if (stored := folder / run_folder.GENESIS).is_file():
         return read_genesis(stored)

@@ -8,9 +8,10 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from chainsim.chain import lookup
 from chainsim.chain.database import Database, opened
 from chainsim.chain.origin import read_origin
-from chainsim.chain.queries import decoded_body, final_balances
+from chainsim.chain.queries import decoded_body
 from chainsim.support.text.transactions import stored_transaction
 from nodes.ledger.outcomes.custody import is_move
 from scenarios.market.party_names import obscured_names
@@ -78,7 +79,7 @@ def read_chain(path: Path | None) -> Chain:
     ) as database:
         return Chain(
             tuple(_entries(database)),
-            final_balances(database),
+            lookup.balances(database),
             _taxed(database),
             _names(database),
         )
@@ -100,10 +101,8 @@ def _taxed(database: Database) -> tuple[Taxed, ...]:
 
 def _entries(database: Database) -> Iterator[ChainEntry]:
     postings: dict[tuple[int, int], list[tuple[str, str, str, int]]] = {}
-    for height, position, *posting in database.select(
-        "SELECT height, position, account, asset, partition, delta FROM postings ORDER BY rowid"
-    ):
-        postings.setdefault((height, position), []).append(tuple(posting))
+    for row in lookup.postings(database):
+        postings.setdefault((row.height, row.position), []).append(row[2:])
     day, origin = "", read_origin(database)
     owners = {account.id: account.owner for account in origin.genesis.accounts} if origin else {}
     # Trades expire before a block's transactions, but all system receipts are stored after them.

@@ -9,13 +9,6 @@ import msgspec
 
 from chainsim.chain.database import Database
 from chainsim.chain.schema import Row
-from nodes.ledger.values.records import BalanceKey
-
-
-def final_balances(database: Database) -> dict[BalanceKey, int]:
-    """The balances after the last block, in the order of their keys."""
-    rows = database.rows("balances")
-    return {(account, asset, partition): amount for account, asset, partition, amount in rows}
 
 
 def transactions(database: Database) -> Iterator[Row]:

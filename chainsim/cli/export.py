@@ -15,7 +15,6 @@ from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_files import write_file
 from chainsim.support.system.files import require_valid_name
-from scenarios.market.genesis import cheap_genesis
 
 if TYPE_CHECKING:
     from chainsim.chain.entries import Chain
@@ -129,6 +128,7 @@ def _of_run(run: str) -> Iterator[_Source]:
     from chainsim.api.chains import read_genesis
     from chainsim.chain.schema import NO_LEDGER
     from consensus.protocol import without_users_code
+    from scenarios.market.genesis import cheap_genesis
 
     folder = run_folder.find(run)
     with without_users_code():

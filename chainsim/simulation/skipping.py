@@ -115,11 +115,6 @@ class Skipper:
         """The number of events so far that only watched for idle time, or ended it."""
         return self._looks + self.empty_blocks.looks
 
-    @property
-    def skipped_messages(self) -> int:
-        """The part of the sent messages that was counted without being simulated."""
-        return self._world.network.skipped
-
     def start(self) -> None:
         """Begin to watch for idle time; on an unreliable network, only once the run is long."""
         recorder, settings = self._world.recorder, self._world.settings

@@ -70,14 +70,6 @@ class Result(msgspec.Struct, frozen=True, array_like=True):
     detail: str
 
 
-_RESULT_DECODER: Final = msgspec.msgpack.Decoder(Result)
-
-
-def decode_result(result: bytes) -> Result:
-    """Decode the result in a reply. Raises ``msgspec.DecodeError`` if it is malformed."""
-    return _RESULT_DECODER.decode(result)
-
-
 def execute(
     block: BlockScope, replies: ReplyScope, index: int, request: Request
 ) -> tuple[Receipt, bytes | None]:

@@ -8,7 +8,7 @@ its own (``schema.MatrixLatency``).
 from __future__ import annotations
 
 import csv
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from decimal import Decimal
 from functools import cache
 from itertools import combinations
@@ -20,7 +20,6 @@ from scenarios.data_files import data_names, data_text
 from scenarios.market.genesis_merge import investors, merged
 from scenarios.market.genesis_spec import PartySpec
 from scenarios.schema import MatrixLatency, Scenario, ledger_nodes
-from scenarios.short_lists import listed
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
 from scenarios.syntax.toml_writer import inline
@@ -101,11 +100,6 @@ def matrix_lines(cities: Sequence[str], known: CityMatrix) -> str:
         row = inline({"from": pair[0], "to": pair[1], "ms": ms})
         lines.append(f"  {row}," if is_known else f"  {row},  # replace 50 with your estimate")
     return "\n".join([*lines, "]"])
-
-
-def format_pairs(pairs: Iterable[tuple[str, str]], limit: int = 5) -> str:
-    """Format the first ``limit`` city pairs for an error message."""
-    return listed((f"{one} - {other}" for one, other in pairs), limit)
 
 
 def stated_cities(scenario: Scenario) -> list[str]:

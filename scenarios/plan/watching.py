@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.transactions import AccountOpen, decode
+from nodes.ledger.transactions import AccountOpen, decode_body
 from scenarios.workload import Submission
 
 
@@ -22,8 +22,8 @@ def watch_list(watch: tuple[str, ...], genesis: Genesis, plan: Iterable[Submissi
     """Adds the accounts that each watched party owns at genesis, or that ``plan`` opens for it."""
     owners = {account.id: account.owner for account in genesis.accounts}
     for submission in plan:
-        sent = decode(submission.operation) if submission.type == "ACCOUNT_OPEN" else None
-        if sent is not None and isinstance(sent.body, AccountOpen):
-            owners.setdefault(sent.body.id, sent.body.owner)
+        body = decode_body(submission.operation) if submission.type == "ACCOUNT_OPEN" else None
+        if isinstance(body, AccountOpen):
+            owners.setdefault(body.id, body.owner)
     owned = [id_ for id_, owner in owners.items() if owner in watch and id_ not in watch]
     return WatchList((*watch, *owned), frozenset(watch).difference(owners))

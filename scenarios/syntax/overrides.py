@@ -62,8 +62,8 @@ def _meaning(override: str) -> tuple[tuple[Step, ...] | None, Any]:
     return parse_path(path.strip()), parse_value(text.strip())
 
 
-def split_values(text: str, separators: str = ",") -> list[str]:
-    """Splits ``text`` at the ``separators`` outside quotes and brackets."""
+def split_values(text: str) -> list[str]:
+    """Splits ``text`` at the commas outside quotes and brackets."""
     found, depth, quote, start = [], 0, "", 0
     for place, letter in enumerate(text):
         if quote:
@@ -74,7 +74,7 @@ def split_values(text: str, separators: str = ",") -> list[str]:
             depth += 1
         elif letter in "]}":
             depth -= 1
-        elif letter in separators and not depth:
+        elif letter == "," and not depth:
             found.append(text[start:place])
             start = place + 1
     return [value for value in (*found, text[start:]) if value]

@@ -28,7 +28,6 @@ from scenarios.places.cities import (
     CityMatrix,
     city_matrix,
     client_cities,
-    format_pairs,
     investor_cities,
     matrix_lines,
     matrix_names,
@@ -316,7 +315,8 @@ def _missing_pairs(scenario: Scenario, *, has_clients: bool) -> Iterator[Scenari
         used.update(client_cities(scenario).values(), investor_cities(scenario).values())
     if needed := [pair for pair in missing if used.issuperset(pair)]:
         remedy = "in a file, 0 and blank mean not measured; add the latency or use another city"
-        yield ScenarioError("network.latency", f"no latency for {format_pairs(needed)}; {remedy}")
+        pairs = listed((f"{one} - {other}" for one, other in needed), 5)
+        yield ScenarioError("network.latency", f"no latency for {pairs}; {remedy}")
 
 
 def _extension(scenario: Scenario) -> Iterator[ScenarioError]:

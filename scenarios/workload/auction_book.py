@@ -127,8 +127,8 @@ class Books:
 
     def enter(self, party: str, type_: str, operation: bytes) -> None:
         """Read a transaction that has succeeded. Reading it twice does no harm."""
-        transaction = tx.decode(operation) if type_ in _READ else None
-        match body := transaction.body if transaction else None:
+        body = tx.decode_body(operation) if type_ in _READ else None
+        match body:
             case tx.SeriesDefine():
                 self._series[body.id] = from_body(body)
             case tx.AccountOpen():

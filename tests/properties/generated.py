@@ -65,7 +65,7 @@ def run(scenario: Scenario, max_events: int = MAX_EVENTS) -> Run:
     world = simulation.world
 
     def enforce_cap(progress) -> None:
-        simulated = progress.messages - world.skipper.skipped_messages
+        simulated = progress.messages - world.network.skipped
         if simulated > MAX_MESSAGES or world.scheduler.events > max_events:
             raise _CapReached
 
@@ -80,7 +80,7 @@ def run(scenario: Scenario, max_events: int = MAX_EVENTS) -> Run:
         outcome = Run(_failed(result.checks), messages, reason, result.exit_code, result.digest)
         latest = max(result.end.ledgers.values(), key=lambda ledger: ledger.height, default=None)
         outcome = outcome._replace(
-            skipped=world.skipper.skipped_messages,
+            skipped=world.network.skipped,
             balances={node: it.balances for node, it in result.end.ledgers.items()},
             holdings=latest.balances if latest else {},
             finals_us=tuple(row.final_us for row in result.measures.tables.requests.rows),

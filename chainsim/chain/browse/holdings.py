@@ -180,8 +180,5 @@ class Holdings:
         for (account, asset), parts in grouped.items():
             owner = self._source.subjects.owners.get(account)
             total = self._source.amount(parts.total(), asset)
-            holdings.append(Holding(account, owner, total, self._parts(parts, asset)))
+            holdings.append(Holding(account, owner, total, self._source.amounts(parts, asset)))
         return holdings
-
-    def _parts(self, parts: Mapping[str, int], asset: str) -> dict[str, Amount]:
-        return {name: self._source.amount(minor, asset) for name, minor in parts.items() if minor}

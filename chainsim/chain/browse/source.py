@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import datetime
-from decimal import Decimal
 from functools import cached_property
 from pathlib import Path
 from threading import RLock
@@ -26,13 +25,13 @@ from chainsim.results.fork.wording import headline, scope_with_holders
 from chainsim.results.storage import run_folder
 from chainsim.results.summary import RunSummary
 from chainsim.support.text.amounts import Units, unit_of
+from chainsim.support.text.deals import major
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.prose import sentences
 from chainsim.support.text.subjects import DEFINING, Subjects
 from consensus.declaration import Declaration
 from consensus.protocol import PROTOCOLS, declaration_of
 from nodes.ledger import transactions as tx
-from nodes.ledger.conventions.currencies import places_of
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.issuance.series import from_body
 from nodes.ledger.store import kinds
@@ -251,9 +250,11 @@ class Source:
         return assets | dict.fromkeys(self.genesis.currencies)
 
     def amount(self, minor: int, asset: str) -> Amount:
-        units = self.subjects.units
-        places = places_of(units.series.get(asset, asset), units.decimals)
-        return Amount(minor, Decimal(f"{minor:d}E-{places}"), asset)
+        return Amount(minor, major(minor, asset, self.subjects.units), asset)
+
+    def amounts(self, parts: Mapping[str, int], asset: str) -> dict[str, Amount]:
+        """The partitions of a balance, without the empty ones."""
+        return {name: self.amount(minor, asset) for name, minor in parts.items() if minor}
 
     @cached_property
     def requests(self) -> list[RequestRow]:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from chainsim.chain import lookup
 from chainsim.chain.browse.entries import Entries, id_of
-from chainsim.chain.browse.statement_values import Amount, Reservation, Statement, StatementLine
+from chainsim.chain.browse.statement_values import Reservation, Statement, StatementLine
 from chainsim.chain.browse.values import Holding
 from chainsim.chain.lookup import ReceiptRow
 from chainsim.support.text.prose import first_few
@@ -89,7 +89,9 @@ class Statements:
                     totals = amount(parts.total(), asset), amount(balance, asset)
                     place = receipt.height, receipt.time_us
                     lines.append(
-                        StatementLine(*place, name, text, *totals, self._parts(parts, asset))
+                        StatementLine(
+                            *place, name, text, *totals, self._source.amounts(parts, asset)
+                        )
                     )
             end = closing.get(asset, Holding(account, None, amount(0, asset), {}))
             yield Statement(
@@ -120,6 +122,3 @@ class Statements:
         if len(own) == 1:
             return names[0], entries.line(own[0])
         return id_of(receipt), f"the net amount of {', '.join(first_few(names))}"
-
-    def _parts(self, parts: Counter[str], asset: str) -> dict[str, Amount]:
-        return {name: self._source.amount(minor, asset) for name, minor in parts.items() if minor}

@@ -63,15 +63,15 @@ def unit(source: Source, asset: str) -> str:
     return source.subjects.units.text(0, asset).partition(" ")[2]
 
 
-def restricted(partitions: dict[str, Amount], form: str = ",f") -> str:
+def restricted(partitions: dict[str, Amount]) -> str:
     """The parts of a balance that are not free, as in ``100.00 reserved``."""
     parts = {name: amount for name, amount in partitions.items() if name != "free"}
-    return ", ".join(f"{amount.major:{form}} {name}" for name, amount in parts.items())
+    return ", ".join(f"{amount.major:,f} {name}" for name, amount in parts.items())
 
 
-def facts(rows: Iterable[tuple[str, Cell]], title: str = "") -> Section:
+def facts(rows: Iterable[tuple[str, Cell]]) -> Section:
     """A table of labels and values, without the empty values."""
-    return Section(title, [row for row in rows if row[1]])
+    return Section("", [row for row in rows if row[1]])
 
 
 def cut(items: Sequence[T], limit: int | None) -> tuple[Sequence[T], int]:

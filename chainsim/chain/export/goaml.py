@@ -66,10 +66,6 @@ class Report(msgspec.Struct, frozen=True):
         return self.settings.firms.get(self.client.firm, self.client.firm_number)
 
     @property
-    def firm(self) -> str:
-        return self.client.firm
-
-    @property
     def name(self) -> str:
         first = self.entries[0]
         return f"{self.code}-{self.day or 'before'}-{first.height}-{first.position}.xml"
@@ -177,7 +173,7 @@ def write_reports(
     """Write each goAML report into its firm's folder, with mode 0600. Raises ``OSError``."""
     written = []
     for report in found:
-        store = folder / quote(report.firm, safe="")  # a party may be called "a/../b"
+        store = folder / quote(report.client.firm, safe="")  # a party may be called "a/../b"
         store.mkdir(parents=True, exist_ok=True, mode=0o700)
         path = store / report.name
         write_private(path, as_xml(report))

@@ -20,7 +20,7 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.text.transactions import refusal_line
 from chainsim.support.text.verbs import remark, shortfall, stop_reason, unfinished_change, with_unit
 from nodes.byzantine import BEHAVIOURS
-from nodes.ledger.transactions import decode
+from nodes.ledger.transactions import decode_body
 from nodes.ledger.values.codes import E_DUP
 from scenarios.by_hand import changed_by_hand
 from scenarios.errors import ScenarioErrors
@@ -190,7 +190,6 @@ def _ending(run: LiveRun, sent: SentVerb, outcome: VerbOutcome) -> str:
         return f"✓ final in {block}"
     if short := shortfall(outcome, sent.original.verb, run.model.subjects.units):
         return f"✗ {short} ({outcome.code}); settled in {block}"
-    transaction = decode(step.operation)
-    body = transaction.body if transaction else None
+    body = decode_body(step.operation)
     reason = refusal_line(outcome.code, outcome.detail, body, run.model.subjects)
     return f"✗ {reason}; refused in {block}"

@@ -14,7 +14,7 @@ from chainsim.support.text.foreign import one_line
 from chainsim.support.text.transactions import Subjects, refusal_line, system_line, transaction_line
 from nodes.block import Block
 from nodes.ledger.request_execution import MALFORMED
-from nodes.ledger.transactions import decode
+from nodes.ledger.transactions import decode_body
 from nodes.ledger.values.codes import OK
 
 MAX_LISTED: Final = 3
@@ -35,8 +35,7 @@ def _line(block: Block, position: int, subjects: Subjects) -> ReceiptLine:
         receipt = block.system_receipts[position - len(block.receipts)]
         return ReceiptLine("ledger", system_line(receipt.type, dict(receipt.data), subjects))
     request, receipt = block.batch.requests[position], block.receipts[position]
-    transaction = decode(request.operation)
-    body = transaction.body if transaction and receipt.type != MALFORMED else None
+    body = decode_body(request.operation) if receipt.type != MALFORMED else None
     return ReceiptLine(
         one_line(f"{request.sender}#{request.number}"),
         transaction_line(request.sender, body, subjects, is_accepted=receipt.code == OK),

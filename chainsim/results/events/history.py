@@ -72,8 +72,6 @@ class ViewChange(msgspec.Struct, kw_only=True):
     callers: set[NodeId] = set()
     entered: set[NodeId] = set()
     entered_us: int | None = None
-    is_election: bool = False
-    """Whether only the winner of an election is known, and not who followed it."""
 
 
 class History:
@@ -286,11 +284,8 @@ class History:
         if term != self._first_term and not self.protocol.rounds:
             change = self._change(record)
             change.entered.add(record.node)
-            change.primary, change.cause, change.is_election = (
-                record.node,
-                "it won the election",
-                True,
-            )
+            change.primary = record.node
+            change.cause = "it won the election"
             change.entered_us = change.entered_us or record.at_us
         if self.is_honest(record.node) and not (self.elected and record.view < self.leads[-1].view):
             self.elected = record.node

@@ -19,7 +19,7 @@ from chainsim.results.money.summary.credit import CreditDay
 from chainsim.support.text.moments import Clock
 from chainsim.trace.records import Executed
 from consensus.messages import Request
-from nodes.ledger.transactions import CreditDraw, decode
+from nodes.ledger.transactions import CreditDraw, decode_body
 from nodes.ledger.values.receipts import Receipt
 from scenarios.workload.base import Submission
 
@@ -62,8 +62,8 @@ class CreditMeter:
         self._awaited: Final[set[tuple[_Period, str, str]]] = set()
         """(day, cash account, series) of each daily draw that no block of its day has had."""
         for step in plan:
-            transaction = decode(step.operation) if step.ordering == "day-start" else None
-            if transaction and isinstance(draw := transaction.body, CreditDraw):
+            draw = decode_body(step.operation) if step.ordering == "day-start" else None
+            if isinstance(draw, CreditDraw):
                 self._awaited.add((self._period_at(step.at_us), draw.cash_account, draw.series))
         for borrower in +books.debts:  # A recovered chain inherits debts, but not their accounts.
             self._accounts[borrower].update(books.accounts_of[borrower[0]])

@@ -15,7 +15,7 @@ from chainsim.results.money.summary.market_values import LogDelay, LogDelays
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.support.text.receipts import Refusals
 from nodes.block import Block
-from nodes.ledger.transactions import DvpPropose, PaymentQueue, Transfer, decode
+from nodes.ledger.transactions import DvpPropose, PaymentQueue, Transfer, decode_body
 from nodes.ledger.values.codes import OK
 from scenarios.schema import Scenario
 from scenarios.units import CLOCK_DAY_US, MINUTE_US, parse_amount
@@ -151,8 +151,7 @@ def _as_sent(line: LogLine, first: Submission, day_us: int) -> tuple[LogLine, in
     Also return the earliest time at which the row may settle.
     """
     start_us = first.at_us
-    transaction = decode(first.operation)
-    body = transaction and transaction.body
+    body = decode_body(first.operation)
     if isinstance(body, DvpPropose):
         cash = body.payment.amount
         line = replace(line, amount=cash.amount, currency=cash.asset)

@@ -14,7 +14,6 @@ from typing import Final
 
 from chainsim.simulation.draws import Draws, Key
 from chainsim.simulation.host import SimHost
-from chainsim.simulation.latency import INDEX_MASK, delay_us
 from chainsim.simulation.links import Target, chance
 from chainsim.simulation.network import timing
 from chainsim.simulation.network.congestion import (
@@ -62,7 +61,6 @@ class TcpNetwork(OrderedNetwork):
         """Each link's newest TCP sender state, by ``sender.id_base | receiver.packed``."""
         self._loss: Final = chance(settings.network.loss)
         self._is_plain: Final = not reports and not settings.network.reorder
-        self._jitters: Final = settings.latency.spreads and settings.network.jitter > 0
         self._connections.backoff_us = timing.syn_backoff_us
         self.allows_look_ahead = not reports
 
@@ -143,13 +141,7 @@ class TcpNetwork(OrderedNetwork):
                         self.moved(now_us, sender.id, "sent", target.host.id, message, arrival)
                     leaves_ns = self._leaves_ns(now_us, sender, size + count * HEADER_BYTES)
                     flow.room, flow.sent_us = count * MSS - rest, leaves_ns // 1000
-                    at_us = (leaves_ns + 999) // 1000 + (
-                        paths.latency_us(target, word)
-                        if self._jitters
-                        else delay_us(
-                            target.base_us, target.spread_us, target.table[word & INDEX_MASK]
-                        )
-                    )
+                    at_us = (leaves_ns + 999) // 1000 + paths.latency_us(target, word)
                     if count:
                         flow.room_until_ns = start_ns if start_ns > now_ns else now_ns
                         flow.in_flight += count

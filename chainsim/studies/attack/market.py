@@ -21,13 +21,12 @@ from nodes.ledger.conventions.currencies import amount
 from nodes.ledger.execution import Ledger
 from nodes.ledger.store import kinds
 from nodes.ledger.transactions import (
-    AnyBody,
     AuctionClose,
     AuctionOpen,
     FreezeOrder,
     LicenceSet,
     Transfer,
-    decode,
+    decode_body,
 )
 from nodes.ledger.values.bodies import Money
 from nodes.ledger.values.codes import OK
@@ -170,7 +169,7 @@ class AttackedMarket:
 
     def changes_validators(self, step: Submission) -> bool:
         """Whether a planned step may change the validator set."""
-        body = _body(step)
+        body = decode_body(step.operation)
         if isinstance(body, LicenceSet):
             return body.state == "REVOKED" and body.party in self.members.validators
         return step.type == "VALIDATOR_UPDATE"
@@ -277,7 +276,7 @@ class AttackedMarket:
         exposed = list(filter(self.members.serve, authorities)) or authorities
         orders = [step for step in self.plan if step.type == "FREEZE" and step.party in exposed]
         for planned in orders[:CANDIDATES]:
-            body = _body(planned)
+            body = decode_body(planned.operation)
             if not isinstance(body, FreezeOrder):
                 continue
             excerpt = self._excerpt(planned.at_us, planned.at_us)
@@ -318,14 +317,14 @@ class AttackedMarket:
         auctions: dict[str, AuctionOpen] = {}
         closes_us: dict[str, int] = {}
         for step in self.plan:
-            body = _body(step)
+            body = decode_body(step.operation)
             if isinstance(body, AuctionOpen):
                 auctions.setdefault(body.id, body)
             elif isinstance(body, AuctionClose):
                 closes_us.setdefault(body.auction, step.at_us)
         timely = []
         for planned in self.rival_bids:
-            auction = auctions.get(getattr(_body(planned), "auction", ""))
+            auction = auctions.get(getattr(decode_body(planned.operation), "auction", ""))
             if auction is None:
                 continue
             deadline_us = closes_us.get(auction.id, self.scenario.duration)
@@ -341,7 +340,9 @@ class AttackedMarket:
             excerpt = self._excerpt(planned.at_us, planned.at_us + slack_us + 1, planned)
             bid = step_of(planned, self._keys)
             if self.undisturbed(excerpt, bid).success(0):
-                face = getattr(_body(planned), "amount", 0)  # a sealed bid shows none
+                face = getattr(
+                    decode_body(planned.operation), "amount", 0
+                )  # a sealed bid shows none
                 return TargetBid(excerpt, bid, Subject(planned.party, face, series), slack_us)
         return None
 
@@ -355,11 +356,6 @@ def _whole_verbs(steps: Sequence[Submission]) -> Iterator[Verb]:
     for verb, own_us in times_us.items():
         if len(own_us) == verb.length:
             yield replace(verb.spec, at=own_us[0], wait=verb.wait, expect_code=ANY_CODE)
-
-
-def _body(step: Submission) -> AnyBody | None:
-    transaction = decode(step.operation)
-    return transaction.body if transaction else None
 
 
 def _may_trade(ledger: Ledger, account: Account) -> bool:

@@ -15,7 +15,7 @@ from nodes.ledger.instruments.validation import Problem
 from nodes.ledger.outcomes.later_rules import advice
 from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.request_checks.access import ROWS
-from nodes.ledger.transactions import Body, Transaction, decode
+from nodes.ledger.transactions import Body, Transaction, decode, decode_body
 from nodes.ledger.values import details
 from nodes.ledger.values.records import Referenced
 from nodes.ledger.values.role_refusals import (
@@ -72,13 +72,13 @@ class Refusals:
         self._subjects: Final = Subjects(scenario_units(scenario))
         for submission in plan:
             if submission.type in ("SERIES_DEFINE", "AUCTION_OPEN", "DVP_PROPOSE"):
-                self._subjects.learn(_body(submission))
+                self._subjects.learn(decode_body(submission.operation))
 
     def readable(self, detail: str, submission: Submission) -> str:
         """The ``detail`` with which the ledger refused ``submission``, in major units, and any
         change of terms or upgrade of the rules that it needs."""
         text = self.of_roles(detail, submission) or explained(
-            detail, _body(submission), self._subjects
+            detail, decode_body(submission.operation), self._subjects
         )
         return "; ".join(filter(None, (text, self.upgrade(detail, submission))))
 
@@ -123,8 +123,3 @@ class Refusals:
     @cached_property
     def _genesis(self) -> Genesis:
         return make_genesis(self._scenario, Keys(self._scenario.seed, "fast"))
-
-
-def _body(submission: Submission) -> Body | None:
-    transaction = decode(submission.operation)
-    return transaction.body if transaction else None

@@ -48,8 +48,7 @@ class Subjects:
         """Note what the accepted transactions of a block define."""
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
             if receipt.code == OK and (receipt.type in DEFINING or receipt.type == "DVP_PROPOSE"):
-                transaction = tx.decode(request.operation)
-                self.learn(transaction.body if transaction else None)
+                self.learn(tx.decode_body(request.operation))
 
     def asset_of(self, body: tx.Body | None) -> str:
         """The asset that a transaction is about; empty if it has none, or if it is unknown."""

@@ -122,6 +122,12 @@ def decode(operation: bytes) -> Transaction | None:
         return None
 
 
+def decode_body(operation: bytes) -> Body | None:
+    """The body of a request's operation; None if it is malformed."""
+    transaction = decode(operation)
+    return transaction.body if transaction else None
+
+
 def decode_under(rules_version: int, operation: bytes) -> Transaction | None:
     """Decode an operation under ``rules_version``; None if it is malformed or needs a later one."""
     transaction = decode(operation)

@@ -79,7 +79,7 @@ def test_request_ends_a_pause_of_losses_before_it_is_sent() -> None:
 def test_node_is_fully_simulated_in_a_short_run_or_with_undeclared_handlers(settings) -> None:
     world = build(scenario(*settings)).world
     world.run(100 * SECOND)
-    assert world.skipper.skipped_messages == world.network.transmission.spared == 0
+    assert world.network.skipped == world.network.transmission.spared == 0
 
 
 @pytest.mark.parametrize(
@@ -88,7 +88,7 @@ def test_node_is_fully_simulated_in_a_short_run_or_with_undeclared_handlers(sett
 def test_skip_neither_delays_a_single_timer_nor_expires_a_restarted_one(setting) -> None:
     world = build(scenario(f"{NODES}:Watchful", setting)).world
     world.run(500 * SECOND)
-    assert world.skipper.skipped_messages > world.traffic()[0] // 2
+    assert world.network.skipped > world.traffic()[0] // 2
     for host in world.validators:
         assert host.node.replica.node.expired_us == {"alarm": pytest.approx(ALARM_US, abs=10_000)}
 

@@ -85,7 +85,7 @@ def test_skipped_retransmissions_keep_the_results_and_message_counts(setting, fa
 def test_retransmissions_are_skipped_while_new_requests_keep_arriving(setting, skips) -> None:
     world = build(scenario(setting)).world
     world.run(150 * SECOND)
-    assert (world.skipper.skipped_messages > world.messages().sent["request"] / 2) == skips
+    assert (world.network.skipped > world.messages().sent["request"] / 2) == skips
 
 
 def test_pauses_and_observers_change_neither_the_digest_nor_the_counts() -> None:

@@ -58,7 +58,7 @@ def test_a_skipped_stall_keeps_verdict_receipts_and_views(protocol, stall, seed)
     simulation = build(given, memoise=True)
     fast = simulation.run()
     slow = build(replace(given, skip_idle=False), memoise=True).run()
-    assert simulation.world.skipper.skipped_messages > 0
+    assert simulation.world.network.skipped > 0
     assert fast.ok
     assert slow.ok
     assert fast.measures.tables.requests.rows == slow.measures.tables.requests.rows
@@ -72,7 +72,7 @@ def test_a_skipped_stall_keeps_verdict_receipts_and_views(protocol, stall, seed)
 def test_few_messages_of_a_stall_of_four_hours_are_simulated(protocol, max_share) -> None:
     simulation = build(stalled(protocol, "split", "4h"), memoise=True)
     sent = sum(simulation.run().messages.sent.values())
-    assert sent - simulation.world.skipper.skipped_messages < max_share * sent
+    assert sent - simulation.world.network.skipped < max_share * sent
 
 
 def test_no_time_is_skipped_while_a_lagging_validator_awaits_its_only_peers_turn() -> None:

@@ -84,7 +84,7 @@ def scenario(*lines: str) -> Scenario:
 
 def outcome(of: Scenario):
     simulation = build(of, memoise=True)
-    return simulation.run(), simulation.world.skipper.skipped_messages
+    return simulation.run(), simulation.world.network.skipped
 
 
 def cases():
@@ -120,7 +120,7 @@ def test_skipping_idle_time_keeps_the_chain_finality_and_message_counts(
 def test_time_is_not_skipped_where_the_result_could_differ(case: str) -> None:
     world = build(scenario(NOT_SKIPPED[case])).world
     world.run(200 * SECOND)
-    assert world.skipper.skipped_messages == 0
+    assert world.network.skipped == 0
 
 
 @pytest.fixture
@@ -184,15 +184,15 @@ def test_a_long_run_skips_only_after_a_period_without_random_events(line: str, s
     world = build(scenario(line)).world
     world.run(200 * SECOND)
     world.skipper.count(world.now_us)
-    assert (world.skipper.skipped_messages > 0) == skips
+    assert (world.network.skipped > 0) == skips
 
 
 def test_a_short_lossy_scenario_skips_only_if_it_is_run_beyond_an_hour() -> None:
     world = build(scenario(NOT_SKIPPED["loss"])).world
     world.run(3600 * SECOND)
-    assert world.skipper.skipped_messages == 0
+    assert world.network.skipped == 0
     world.run(7200 * SECOND)
-    assert world.skipper.skipped_messages > 0
+    assert world.network.skipped > 0
 
 
 def test_an_idle_year_takes_no_more_events_than_an_idle_hour() -> None:

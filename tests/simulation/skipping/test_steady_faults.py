@@ -102,7 +102,7 @@ def test_skipped_messages_fill_the_queues_of_a_paused_node(monkeypatch, limit):
     fast, slow = (build(replace(scenario, skip_idle=skips)).world for skips in (True, False))
     for world in (fast, slow):
         world.run(SPAN.stop - 1)
-    assert fast.skipper.skipped_messages
+    assert fast.network.skipped
     assert fast.validators[2].ingress.waiting == slow.validators[2].ingress.waiting
     assert fast.messages() == slow.messages()
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -13,7 +14,7 @@ from consensus.encoding import encode
 from consensus.messages import NULL_BATCH, Batch, CoSignature
 from nodes import merkle, state_tree
 from nodes.ledger.execution import Ledger
-from nodes.ledger.request_execution import decode_result
+from nodes.ledger.request_execution import Result
 from nodes.ledger.transactions import AnyBody, body_of, decode, type_of
 from nodes.ledger.values.replies import MAX_NUMBER, ReplyTable
 from tests.unit.ledger.support import GENESIS, Desk, key, money, with_policies
@@ -91,7 +92,7 @@ def test_rule_30_a_repeated_request_gets_the_cached_reply_and_does_not_execute_a
     assert [r.code for r in second.receipts] == ["E_NONCE", "E_NONCE"]
     assert {*first.results, *second.results} == {first.results[0]}
     assert desk.ledger.cached_reply("exchange-a", 1) == first.results[0]
-    result = decode_result(first.results[0])
+    result = msgspec.msgpack.decode(first.results[0], type=Result)
     assert (result.code, result.height, result.index, result.detail) == ("OK", 1, 0, "")
     assert desk.ledger.balance("exchange-b/main", "PKR") == 2_000_000_000_000 + 7
 

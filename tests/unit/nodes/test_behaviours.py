@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import msgspec
 import pytest
 
 from consensus.effects import Broadcast, Effect, Send, SetTimer
@@ -17,7 +18,7 @@ from nodes.byzantine.behaviours.reorder_transactions import ReorderTransactions
 from nodes.byzantine.behaviours.wrong_allotment import WrongAllotment
 from nodes.byzantine.behaviours.wrong_digest import WrongDigest
 from nodes.ledger.governance.validators import ValidatorUpdate
-from nodes.ledger.request_execution import decode_result
+from nodes.ledger.request_execution import Result
 from nodes.ledger.transactions import (
     Allotment,
     AuctionAllot,
@@ -239,7 +240,7 @@ def test_false_reply_is_sent_once_and_replaces_the_real_reply() -> None:
     (forgery,) = sent(done, "a")
     assert isinstance(forgery, Reply)
     assert done[0] == Send("a", forgery)
-    assert decode_result(forgery.result).code == "OK"
+    assert msgspec.msgpack.decode(forgery.result, type=Result).code == "OK"
     assert forgery.view >= COMMITTEE.n
     assert sent(done, "b") == [other]
     assert sent(adversary.handle(Receive(2, asked)), "a") == []

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import msgspec
+
 from consensus.effects import Broadcast, Effect, Send, SetTimer
 from consensus.events import Receive, Submit, TimerFired
 from consensus.messages import (
@@ -10,7 +12,7 @@ from consensus.messages import (
     ViewChange,
 )
 from nodes.effects import RequestFinal
-from nodes.ledger.request_execution import decode_result
+from nodes.ledger.request_execution import Result
 from nodes.ledger.values.replies import PASSED
 from tests.unit.nodes.validator_bench import World
 
@@ -27,7 +29,7 @@ def test_forged_request_does_not_finalise_the_clients_real_request() -> None:
             if isinstance(effect, Send) and isinstance(effect.message, Reply):
                 final += world.client.handle(Receive(2, effect.message))
     done = [e for e in final if isinstance(e, RequestFinal)]
-    assert not done, decode_result(done[0].result)
+    assert not done, msgspec.msgpack.decode(done[0].result, type=Result)
 
 
 def test_a_request_below_the_window_leaves_the_pool() -> None:
