@@ -128,7 +128,8 @@ def _of_run(run: str) -> Iterator[_Source]:
     from chainsim.api.chains import read_genesis
     from chainsim.chain.schema import NO_LEDGER
     from consensus.protocol import without_users_code
-    from scenarios.market.genesis import cheap_genesis
+    from scenarios.keys import Keys
+    from scenarios.market.genesis import make_genesis
 
     folder = run_folder.find(run)
     with without_users_code():
@@ -140,7 +141,7 @@ def _of_run(run: str) -> Iterator[_Source]:
 
     @without_users_code()  # the exports read parties and currencies, and nothing of the protocol
     def genesis() -> Genesis:
-        return cheap_genesis(scenario)
+        return make_genesis(scenario, Keys(scenario.seed, "fast"))
 
     database = None if scenario.schedule is not None else folder / run_folder.CHAIN
     if database is None:

@@ -36,8 +36,7 @@ def schedule_problems(scenario: Scenario) -> Iterator[ScenarioError]:
 
     ids = [validator.id for validator in seats(scenario)]
     for id_ in schedule.byzantine:
-        if id_ not in ids:
-            yield from unknown("schedule.byzantine", "validator", id_, ids)
+        yield from unknown("schedule.byzantine", "validator", id_, ids)
     tolerated = max_byzantine(max(1, len(ids)), declared(scenario).fault_bound)
     if len(set(schedule.byzantine)) > tolerated:
         limit = f"with {len(ids)} validators, the protocol tolerates {tolerated} Byzantine"
@@ -47,8 +46,7 @@ def schedule_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     for number, step in enumerate(schedule.steps):
         path = f"schedule.steps[{number}]"
         for name in nodes_in(step):
-            if name not in names:
-                yield from unknown(path, "node", name, names)
+            yield from unknown(path, "node", name, names)
         if needs_byzantine(step) and step.node.removesuffix(TWIN) not in schedule.byzantine:
             yield ScenarioError(path, f'needs a Byzantine node; list "{step.node}" in byzantine')
 

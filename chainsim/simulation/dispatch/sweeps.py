@@ -35,7 +35,8 @@ class Sweeps:
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
             if receipt.type not in ("FREEZE", "UNFREEZE") or receipt.code != OK:
                 continue
-            order = tx.decode_body(request.operation)
+            transaction = tx.decode(request.operation)
+            order = transaction.body if transaction else None
             if isinstance(order, tx.FreezeOrder | tx.UnfreezeOrder) and order.amount is None:
                 self._freezes[order.account or order.party] += 1 if receipt.type == "FREEZE" else -1
 
