@@ -159,6 +159,8 @@ class Cluster(Readings):
         return SimulatedParty(self._session(id_), duration_us(timeout))
 
     def _session(self, party: str) -> PartySession:
+        with as_wrong_use():
+            party = self._recording.live.planner.names.id_of(str(party))
         self._labels.check(party, "party")
         return self._sessions.setdefault(party, PartySession(self._controls, party))
 
@@ -185,8 +187,8 @@ class Cluster(Readings):
         self._require_running()
         if verb.expel:
             verb = replace(verb, expel=self._id(verb.expel))
-        senders = (verb.from_, verb.by, None if verb.pay else verb.to)
-        self._check_not_attackers(set(filter(None, senders)))
+        senders = filter(None, (verb.from_, verb.by, None if verb.pay else verb.to))
+        self._check_not_attackers(set(map(self._recording.live.planner.names.id_of, senders)))
         at_us = self._stepper.now_us + 1
         if not self._recording.add_verb(at_us, verb):
             self._stepper.rebuild()

@@ -168,8 +168,7 @@ def _balances(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioError]:
     assets = [*(genesis.currencies or ("PKR",)), *series, *_created(scenario)]
     for path, row in entries("expect.balance", scenario.expect.balance, ExpectBalance):
         try:
-            if whole(row.account):
-                yield from unknown(f"{path}.account", "account", names.id_of(row.account), known)
+            yield from unknown(f"{path}.account", "account", names.id_of(str(row.account)), known)
             if whole(row.amount):
                 asset = parse_amount(row.amount).asset
                 yield from unknown(f"{path}.amount", "currency or series", asset, assets)

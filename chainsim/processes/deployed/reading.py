@@ -70,9 +70,9 @@ async def balance(client: OperatorClient, account: str, timeout_us: int) -> Bala
     folder = client.folder
     answer = await _ask(client, "balance", account, timeout_us)
     genesis = folder.spec.genesis
-    if answer.holdings is None and account in genesis.roles:
+    with suppress(VerbError):  # The party has no usual account, or two have this name.
         # Only now is it certain that no later account has the party's id.
-        with suppress(VerbError):  # The party has no usual account.
+        if answer.holdings is None and Names(genesis).id_of(account) in genesis.roles:
             account = Names(genesis).balance_account(account, genesis.currency, 0)
             answer = await _ask(client, "balance", account, timeout_us)
     if answer.holdings is None:

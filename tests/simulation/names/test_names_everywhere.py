@@ -278,7 +278,7 @@ def account_in_verb(account, _):
 
 def account_in_kit(account, _):
     network = cluster(scenario=MARKET)
-    balance = network.party("west").balance(account)
+    balance = network.party("West Bank").balance(account)
     assert network.balance(account) == balance.free("USD") == 50_00
     return balance.account
 
@@ -386,6 +386,7 @@ def with_balance(market, account):
 REFUSALS = {
     "shared-file": (lambda: with_balance(TWO_WESTS, "West Bank"), "east and west"),
     "shared-step": (lambda: api.load(TWO_WESTS.replace('"west" }', '"West Bank" }')), "east and"),
+    "shared-party": (lambda: cluster(scenario=TWO_WESTS).party("West Bank"), "east and west"),
     "shared-balance": (lambda: cluster(scenario=TWO_WESTS).balance("West Bank"), "east and west"),
     "line-file": (
         lambda: api.load(MARKET, {"faults": [LINE]}),
@@ -408,3 +409,10 @@ def test_refusal_says_what_to_write(use, remedy):
     with pytest.raises((Refused, WrongUse)) as refusal:
         use()
     assert remedy in str(refusal.value)
+
+
+def test_party_that_registers_during_the_run_goes_by_its_display_name():
+    network = cluster(scenario=MARKET)
+    body = {"id": "ama", "role": "investor", "name": "Ama Mensah", "public_key": "11" * 32}
+    assert network.party("west").submit("PARTY_REGISTER", body).ok
+    assert network.party("Ama Mensah").id == "ama"
