@@ -6,8 +6,6 @@ know what will be free, so their amounts are placeholders, which the dispatcher 
 
 from __future__ import annotations
 
-from itertools import product
-
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.parties import CUSTODIANS
 from nodes.ledger.instruments.schedule import schedule
@@ -28,27 +26,28 @@ def move_parts(surroundings: Surroundings, names: Names, verb: Verb, move: Move)
     assets, parts = (*names.currencies, *names.series), []
     today, recorded = surroundings.date_at(move.at_us), []
     for series in names.series.values():
-        coupons = schedule(series, surroundings.days.closed)
-        if any(coupon.record_date < today <= coupon.payment_date for coupon in coupons):
-            recorded.append(series.id)
+        for coupon in schedule(series, surroundings.days.closed):
+            if coupon.record_date < today <= coupon.payment_date:
+                recorded.append((series.id, coupon.number))
     for investor in names.roles if names.roles[move.subject] in CUSTODIANS else [move.subject]:
         if investor != move.subject and names.joins_us.get(investor, 0) > move.at_us:
             continue
         kept, home = names.custody(investor, (*names.moves(investor, move.at_us), move))
+        target = next((id_ for id_ in reversed(kept) if kept[id_] == move.to), "")
         sources = [
-            id_ for id_, at in kept.items() if id_ != home and move.subject in (investor, at)
+            id_ for id_, at in kept.items() if id_ != target and move.subject in (investor, at)
         ]
         if not (home and sources):
             continue
-        lane = Lane(investor, (*sources, home), 1 + len(sources) * len(assets), tuple(recorded))
+        lane = Lane(investor, (*sources, target), assets, tuple(recorded), target == home)
         # A repetition has this step too, since the ledger may have refused it the first time.
-        opening = tx.AccountOpen(id=home, owner=investor)
-        parts.append(Part(kept[home], opening, (investor,), lane=lane))
-        seal = move_hash(investor, home)  # The travel rule covers a move too.
-        for source, asset in product(sources, assets):
+        opening = tx.AccountOpen(id=target, owner=investor)
+        parts.append(Part(move.to, opening, (investor,), lane=lane))
+        seal = move_hash(investor, target)  # The travel rule covers a move too.
+        for source, asset in lane.holdings:
             amount = tx.Money(asset, 1)
-            own = tx.Transfer(source=source, target=home, amount=amount, travel_hash=seal)
-            order = tx.ForcedTransfer(source=source, target=home, amount=amount, order=MOVE_ORDER)
+            own = tx.Transfer(source=source, target=target, amount=amount, travel_hash=seal)
+            order = tx.ForcedTransfer(source=source, target=target, amount=amount, order=MOVE_ORDER)
             parts.append(Part(verb.by or investor, order if verb.by else own, cosigners, lane=lane))
     if not parts:
         expected = "an investor at another custodian, or a bank or exchange with customers"

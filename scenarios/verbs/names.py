@@ -127,7 +127,7 @@ class Names:
         return sorted(due, key=attrgetter("at_us"))
 
     def home(self, party: str, at_us: int) -> str:
-        """The account to which an investor has last moved by a time; empty if there is none."""
+        """The account that moves have made an investor's name mean by a time; else empty."""
         return self.custody(party, self.moves(party, at_us))[1] if self._moves else ""
 
     def custody(self, party: str, moves: Iterable[Move]) -> tuple[dict[str, str], str]:
@@ -136,16 +136,22 @@ class Names:
         if self.roles.get(party) != "investor":
             return {}, ""
         kept = {id_: min(self._custodians_of(id_)) for id_ in self._all_accounts[party]}
-        home, current = "", set(kept.values())
+        home, current, opened = "", set(kept.values()), set[str]()
         for move in moves:
-            if move.subject not in (party, *current) or current <= {move.to}:
+            # A former custodian has only leftovers, which don't take the investor's name along.
+            is_new_home = move.subject in (party, *current) and not current <= {move.to}
+            is_first = move.subject in kept.values() and move.to not in opened
+            if not (is_new_home or is_first):
                 continue
             # Only the opening of an account changes the custodian, so a return needs another id.
             ids = (f"{party}/{move.to}" + (f"-{n}" if n > 1 else "") for n in count(1))
-            home = next(id_ for id_ in ids if id_ not in kept)
-            kept[home], current = move.to, {move.to}
-            self.account_ids.add(home)
-            self._accounts.setdefault(home, Account(id=home, owner=party, custodian=move.to))
+            new = next(id_ for id_ in ids if id_ not in kept)
+            kept[new] = move.to
+            opened.add(move.to)
+            self.account_ids.add(new)
+            self._accounts.setdefault(new, Account(id=new, owner=party, custodian=move.to))
+            if is_new_home:
+                home, current = new, {move.to}
         return kept, home
 
     def keepers(self, account: Account) -> tuple[str, ...]:

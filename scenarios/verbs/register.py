@@ -75,7 +75,7 @@ class Register:
         self._fewest: Final = fewest
         self._is_regulated = bool(genesis and genesis.regulations_commenced)
         self._new_parties: Final[set[str]] = set()
-        self._new_accounts: Final[set[str]] = set()
+        self.new_accounts: Final[set[str]] = set()
         firms = [party for party in genesis.parties if party.role == "vasp"] if genesis else []
         self._licences: Final[dict[str, Licence]] = {firm.id: firm.licence for firm in firms}
         self._with_goaml: Final = {firm.id for firm in firms if firm.goaml}
@@ -100,7 +100,7 @@ class Register:
             case tx.PartyRegister():
                 self._new_parties.add(body.id)
             case tx.AccountOpen():
-                self._new_accounts.add(body.id)
+                self.new_accounts.add(body.id)
             case tx.RegulationsCommence():
                 self._is_regulated = True
             case tx.GoamlAttest():
@@ -145,7 +145,7 @@ class Register:
             case tx.PartyRegister():
                 return self.has_party(stage.id)
             case tx.AccountOpen():
-                return stage.id in self._new_accounts
+                return stage.id in self.new_accounts
             case tx.RegulationsCommence():
                 return self._is_regulated
             case tx.LicenceSet(state="NOC_GRANTED"):

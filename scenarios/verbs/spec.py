@@ -213,10 +213,16 @@ class Lane(NamedTuple):
     customer: str
     accounts: tuple[str, ...]
     """The accounts that it empties, and last the one that it fills."""
-    length: int
-    """The number of its transactions."""
-    recorded: tuple[str, ...]
-    """The series that are between a coupon's record date and its payment date."""
+    assets: tuple[str, ...]
+    recorded: tuple[tuple[str, int], ...]
+    """The series and number of each coupon that is between its record date and payment date."""
+    is_home: bool
+    """Whether the customer's name means the account that it fills; else it fetches leftovers."""
+
+    @property
+    def holdings(self) -> list[tuple[str, str]]:
+        """The account and asset of each of its transfers."""
+        return [(account, asset) for account in self.accounts[:-1] for asset in self.assets]
 
 
 class Leftover(msgspec.Struct, frozen=True):
@@ -227,6 +233,8 @@ class Leftover(msgspec.Struct, frozen=True):
     amount: int
     """In minor units; 0 for a coupon."""
     kind: Literal["free", "reserved", "frozen", "coupon"]
+    code: str = ""
+    """For a free amount: the code with which its transfer failed or was given up, if it was."""
 
 
 class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):

@@ -53,12 +53,18 @@ class Restraints(MoneyProperty):
         books, type_name = self.books, step.receipt.type
         redeemed = step.body.series if isinstance(step.body, Redeem) else None
         changes: dict[tuple[str, str], int] = {}
+        # The ledger can't tell the order of the verb `move` from a seizure, but it is none.
+        is_escape, body = False, step.body
+        if isinstance(body, ForcedTransfer) and body.order == "move":
+            source, target = books.accounts.get(body.source), books.accounts.get(body.target)
+            is_own = source and target and source.owner == target.owner
+            is_escape = bool(is_own) and not books.is_frozen(body.target)
         for posting in step.receipt.postings:
             account, asset = place = posting.account, posting.asset
             changes[place] = changes.get(place, 0) + posting.delta
             if posting.partition == "frozen" and posting.delta < 0:
                 books.counts["unfrozen"] += 1
-                if type_name not in UNFREEZES or redeemed not in (None, asset):
+                if is_escape or type_name not in UNFREEZES or redeemed not in (None, asset):
                     what = "takes {} that is frozen in {}"
                     yield Text(what, books.shown(-posting.delta, asset), account)
         for income in step.income:  # the tax authority gets its due like any holder
@@ -67,7 +73,7 @@ class Restraints(MoneyProperty):
                 place = series.tax.account, series.currency
                 changes[place] = changes.get(place, 0) - income.tax
         for (account, asset), change in changes.items():
-            ordered = type_name in TAKES_OUT and redeemed in (None, asset)
+            ordered = type_name in TAKES_OUT and redeemed in (None, asset) and not is_escape
             if change < 0 and not ordered and books.is_frozen(account):
                 frozen = books.describe_freeze(account)
                 what = "takes {} out of {}, which is {}"

@@ -249,7 +249,9 @@ def _left_behind(
 
 def _taken_over(table: SettlementTable) -> Iterator[Custody[AssetTotal]]:
     arrivals = ((leg.target, leg.asset, leg.amount) for leg in table.moves)
-    return (firm for firm in _custody(arrivals, table) if firm.holdings)
+    firms = {firm.custodian: firm for firm in _custody(arrivals, table)}
+    in_order = dict.fromkeys(table.accounts[leg.target].custodian for leg in table.moves)
+    return (firms[id_] for id_ in in_order if id_ in firms)
 
 
 def _custody(

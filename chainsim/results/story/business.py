@@ -53,7 +53,7 @@ _VERBS: Final = {
     "license": "licensing",
     "suspend": "suspension",
     "revoke": "revocation",
-    "move": "move",
+    "move": "move transaction",  # One move has several for each customer.
     "admit": "admission",
     "expel": "expulsion",
 }

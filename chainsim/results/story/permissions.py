@@ -70,8 +70,8 @@ def custody(summary: RunSummary, names: Names) -> Iterator[str]:
     branch = f" {scope(summary.fork)}" if summary.fork else ""
     clauses = []
     for firm in highlights.taken_over or ():
-        who, where = plural(firm.customers, "customer"), names.party(firm.custodian)
-        clauses.append(f"{who} moved to {where}{branch}, with {holdings(firm)}")
+        # No count of customers: one may have moved twice, or only in part.
+        clauses.append(f"moves brought {holdings(firm)} to {names.party(firm.custodian)}{branch}")
     for firm in sorted(highlights.custody or (), key=lambda firm: not firm.is_stranded):
         what = "nothing was"
         if firm.is_stranded:

@@ -123,7 +123,7 @@ def entry_failures(summary: RunSummary, names: Names) -> Iterator[str]:
     groups = list(alike.items())  # the longest absences come first
     for (loss, cause), ids in groups[:MAX_NAMED]:
         whose = "their" if ids[1:] else "its"
-        yield f"{names.of(ids)} {loss}, because {whose} {cause}"
+        yield f"in all, {names.of(ids)} {loss}, because {whose} {cause}"
     if groups[MAX_NAMED:]:
         yield "entry nodes also failed other parties"
 

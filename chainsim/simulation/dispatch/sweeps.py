@@ -1,24 +1,29 @@
 """Gives each transfer of a ``move`` its amount: all that is free when the transfer is sent.
 
 The ledger lets a forced transfer take what is frozen. So none is sent out of a frozen account, and
-none is under way together with a freeze of its account.
+none is under way together with a freeze of its account. Nor does a customer of whom a freeze lets
+nothing move get a new account, which would be a way round the freeze.
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from itertools import zip_longest
 from typing import Final
 
 from msgspec.structs import replace
 
 from chainsim.simulation.dispatch.funds import Funds
 from chainsim.simulation.dispatch.steps import DispatchStep
+from chainsim.simulation.dispatch.verb_run import VerbRun
 from nodes.block import Block
 from nodes.ledger import transactions as tx
-from nodes.ledger.values.codes import OK
+from nodes.ledger.values.codes import E_FROZEN, OK
 from scenarios.plan.order import body_of
-from scenarios.verbs.spec import Leftover
+from scenarios.plan.remedies import names_of
+from scenarios.verbs.register import Register
+from scenarios.verbs.spec import Lane, Leftover
 
 
 class Sweeps:
@@ -30,15 +35,49 @@ class Sweeps:
         """By account or party: the number of orders that freeze it as a whole."""
         self._orders: Final[dict[str, list[DispatchStep]]] = defaultdict(list)
         """By account: the freezes, and the forced transfers of moves, that have been sent."""
+        self._withheld: Final[set[str]] = set()
+        """The accounts that a move has not opened because of a freeze."""
+        self._paid: Final[set[tuple[str, int]]] = set()
+        """The series and number of each coupon whose payment has begun."""
+        self._unbooked: set[tuple[str, str]] = set()
+        """The holdings for which a move has sent a transfer that no block has debited yet."""
 
     def on_block(self, block: Block) -> None:
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
-            if receipt.type not in ("FREEZE", "UNFREEZE") or receipt.code != OK:
+            if self._unbooked:
+                self._unbooked -= {(p.account, p.asset) for p in receipt.postings if p.delta < 0}
+            if receipt.type not in ("FREEZE", "UNFREEZE", "COUPON_PAY") or receipt.code != OK:
                 continue
             transaction = tx.decode(request.operation)
-            order = transaction.body if transaction else None
-            if isinstance(order, tx.FreezeOrder | tx.UnfreezeOrder) and order.amount is None:
-                self._freezes[order.account or order.party] += 1 if receipt.type == "FREEZE" else -1
+            body = transaction.body if transaction else None
+            if isinstance(body, tx.CouponPay):
+                self._paid.add((body.series, body.number))
+            elif isinstance(body, tx.FreezeOrder | tx.UnfreezeOrder) and body.amount is None:
+                self._freezes[body.account or body.party] += 1 if receipt.type == "FREEZE" else -1
+
+    def _is_frozen(self, lane: Lane, account: str) -> bool:
+        return bool(self._freezes[account] or self._freezes[lane.customer])
+
+    def can_move(self, lane: Lane) -> bool:
+        """Whether a lane's old accounts have anything that is free, and under no freeze."""
+        held = (account for account, asset in lane.holdings if self._funds.free(account, asset))
+        return any(not self._is_frozen(lane, account) for account in held)
+
+    def is_barred(self, step: DispatchStep, register: Register) -> bool:
+        """Whether a step begins a lane in which a freeze lets nothing move, or else names the
+        account that such a lane has not opened."""
+        lane = step.plan.lane
+        if lane is None:
+            return bool(self._withheld) and self._lacks(names_of(step.plan, step.place), register)
+        if step.plan.type != "ACCOUNT_OPEN" or self.can_move(lane):
+            return False
+        return self._lacks(lane.accounts[:-1], register) or any(
+            self._is_frozen(lane, account) or self._funds.bound[account, asset, "frozen"]
+            for account, asset in lane.holdings
+        )
+
+    def _lacks(self, names: Iterable[str], register: Register) -> bool:
+        return not self._withheld.intersection(names) <= register.new_accounts
 
     def operation(self, step: DispatchStep) -> bytes:
         """The transaction of a move's step as it would be sent now; empty if nothing can move."""
@@ -46,28 +85,39 @@ class Sweeps:
         if lane is None or not isinstance(body, tx.Transfer | tx.ForcedTransfer):
             return step.plan.operation
         free = self._funds.free(body.source, body.amount.asset)
-        is_frozen = self._freezes[body.source] or self._freezes[lane.customer]
-        if not free or (is_frozen and isinstance(body, tx.ForcedTransfer)):
+        if not free or (self._is_frozen(lane, body.source) and isinstance(body, tx.ForcedTransfer)):
             return b""
         return tx.Transaction(replace(body, amount=tx.Money(body.amount.asset, free))).encode()
 
-    def leftovers(self, step: DispatchStep) -> Iterator[Leftover]:
-        """Yield what a transfer of a move that has ended leaves of its holding."""
-        body, lane = body_of(step.plan), step.plan.lane
-        if lane is None or not isinstance(body, tx.Transfer | tx.ForcedTransfer):
-            return
-        account, asset = body.source, body.amount.asset
-        # A real client may report a success before its block has changed the balance.
-        if step.code != OK and (free := self._funds.free(account, asset)):
-            is_frozen = self._freezes[account] or self._freezes[lane.customer]
-            yield Leftover(account, asset, free, "frozen" if is_frozen else "free")
-        for partition in ("frozen", "reserved"):
-            if amount := self._funds.bound[account, asset, partition]:
-                yield Leftover(account, asset, amount, partition)
-        if step.code == OK and asset in lane.recorded:
-            yield Leftover(account, asset, 0, "coupon")
+    def on_ended(self, lane: Lane, run: VerbRun) -> None:
+        """Note the end of a lane, and give it its ``leftovers``."""
+        if run.failure == E_FROZEN:
+            self._withheld.add(lane.accounts[-1])
+        run.leftovers = tuple(self._leftovers(lane, run))
+
+    def _leftovers(self, lane: Lane, run: VerbRun) -> Iterator[Leftover]:
+        unpaid = {series for series, _ in set(lane.recorded) - self._paid}
+        # A lane may end before its transfers are due.
+        for (account, asset), step in zip_longest(lane.holdings, run.steps[1:]):
+            code = step.code if step else ""
+            # A real client may report a success before its block has changed the balance.
+            is_under_way = code == OK and (account, asset) in self._unbooked
+            if (free := self._funds.free(account, asset)) and not is_under_way:
+                if self._is_frozen(lane, account):
+                    yield Leftover(account, asset, free, "frozen")
+                else:
+                    yield Leftover(account, asset, free, "free", code or run.failure)
+            for partition in ("frozen", "reserved"):
+                if amount := self._funds.bound[account, asset, partition]:
+                    yield Leftover(account, asset, amount, partition)
+            if code == OK and asset in unpaid:
+                yield Leftover(account, asset, 0, "coupon")
 
     def on_offered(self, step: DispatchStep) -> None:
+        if step.plan.lane and isinstance(
+            body := body_of(step.plan), tx.Transfer | tx.ForcedTransfer
+        ):
+            self._unbooked.add((body.source, body.amount.asset))
         if account := _ordered_account(step):
             self._orders[account].append(step)
 

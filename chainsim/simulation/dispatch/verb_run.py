@@ -143,7 +143,7 @@ class VerbRun:
 def lane_verb(verb: PlannedVerb, step: Submission) -> PlannedVerb:
     """The lane of a step as a verb of its own, which needs none of the other customers."""
     assert step.lane is not None
-    customer, length = step.lane.customer, step.lane.length
+    customer, length = step.lane.customer, 1 + len(step.lane.holdings)
     newcomers = tuple(party for party in (customer, step.party) if party in verb.newcomers)
     own = replace(verb, id=step.run_id, parties=(customer,), newcomers=newcomers)
     return replace(own, length=length, binding=length - 1)

@@ -15,7 +15,6 @@ from __future__ import annotations
 
 from collections import defaultdict, deque
 from collections.abc import Iterable, Mapping
-from itertools import chain
 from typing import Final
 
 from msgspec import UNSET
@@ -38,7 +37,15 @@ from chainsim.trace import records
 from consensus.types import NodeId
 from nodes.ledger.request_checks.references import REPEAT
 from nodes.ledger.transactions import type_of
-from nodes.ledger.values.codes import E_DEADLINE, E_DUP, E_PAUSED, E_STATE, E_UNVERIFIED, OK
+from nodes.ledger.values.codes import (
+    E_DEADLINE,
+    E_DUP,
+    E_FROZEN,
+    E_PAUSED,
+    E_STATE,
+    E_UNVERIFIED,
+    OK,
+)
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import UNFUNDED, has_reference
 from scenarios.verbs.governance import is_needless
@@ -149,8 +156,11 @@ class Verbs:
         for earlier in awaited:
             _follow(earlier, step)
         if not awaited:
-            if not all(map(self._permissions.register.has_party, run.verb.newcomers)):
+            register = self._permissions.register
+            if not all(map(register.has_party, run.verb.newcomers)):
                 self._give_up(now_us, run, E_UNVERIFIED)  # It fails with the onboarding.
+            elif self._sweeps.is_barred(step, register) and not _is_queued(step):
+                self._give_up(now_us, run, E_FROZEN)
             elif changes_seats(step) and self._permissions.is_changing:
                 self.seats.queue(now_us, step)
                 return step
@@ -269,10 +279,12 @@ class Verbs:
         is_registered = step.plan.type in REGISTERED_TYPES
         if not (is_registered or step.plan.is_move) or (body := body_of(step.plan)) is None:
             return False
-        if step.place and step.wait_in_queues(may_overlap=False):
+        if _is_queued(step):
             return False  # Earlier steps may still change the register; it is examined again.
         if not is_registered:
             return not self._sweeps.operation(step)
+        if (lane := step.plan.lane) and not (lane.is_home or self._sweeps.can_move(lane)):
+            return True  # Without leftovers, nothing needs this account.
         register = self._permissions.register
         run.had_seat = run.verb.spec.subject in register.members
         if self._expels_failed_candidate(run, step):
@@ -392,9 +404,9 @@ class Verbs:
 
     def _conclude(self, now_us: int, run: VerbRun) -> None:
         self.candidates.end(now_us, run)
-        if run.verb.spec.move:
-            run.leftovers = tuple(chain.from_iterable(map(self._sweeps.leftovers, run.steps)))
-            first = run.steps[0]
+        first = run.steps[0]
+        if first.plan.lane:
+            self._sweeps.on_ended(first.plan.lane, run)
             index = first.index if first.index >= 0 else UNSET
             self._effects.append(records.LaneEnded(now_us, first.client, index, run.leftovers))
         self._effects.append(run)
@@ -492,6 +504,11 @@ class Verbs:
         run.give_up(code)
         self._note_dropped(now_us, run.current, code, is_cause=True)
         self._on_failed(now_us, run)
+
+
+def _is_queued(step: DispatchStep) -> bool:
+    """Queue a step behind the earlier ones that concern it, and return whether there are any."""
+    return bool(step.place and step.wait_in_queues(may_overlap=False))
 
 
 def _follow(earlier: DispatchStep, step: DispatchStep) -> None:

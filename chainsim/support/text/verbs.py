@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
+from chainsim.support.text.refusals import refusal
 from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PLAIN_UNITS, Units
 from nodes.ledger.governance.validators import FEWEST
-from nodes.ledger.values.codes import E_DUP, E_UNVERIFIED
+from nodes.ledger.values.codes import E_DUP, E_FROZEN, E_UNVERIFIED, OK
 from scenarios.short_lists import listed
 from scenarios.verbs.outcome import Remainder, VerbOutcome
 from scenarios.verbs.spec import Leftover, PlannedVerb, Verb
@@ -55,6 +56,10 @@ def stop_reason(outcome: VerbOutcome, verb: PlannedVerb, step: Submission) -> st
         return f'the reference belongs to "{verb.first.spec}"'
     if outcome.code == E_UNVERIFIED:
         return f"the onboarding of {' or '.join(verb.newcomers)} has not succeeded"
+    if outcome.code == E_FROZEN and step.lane:
+        return f"a freeze has kept {step.lane.customer} from moving"
+    if outcome.code == E_FROZEN:
+        return "a freeze has kept an investor from moving, so its new account is not open"
     if outcome.seat == "lost":
         return f"{verb.spec.subject} lost its new seat before it was seen to vote"
     if outcome.seat == "none":
@@ -84,7 +89,10 @@ def unfinished_change(verb: PlannedVerb) -> str:
 def _leftover(left: Leftover, units: Units) -> str:
     if left.kind == "coupon":
         return f"any unpaid coupon of {left.asset} that was recorded for {left.account}"
-    return f"{units.text(left.amount, left.asset)} {left.kind} in {left.account}"
+    text = f"{units.text(left.amount, left.asset)} {left.kind} in {left.account}"
+    if left.kind != "free":
+        return text
+    return f"{text} ({'it came later' if left.code in ('', OK) else refusal(left.code)})"
 
 
 def remark(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:

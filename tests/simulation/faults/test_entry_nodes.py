@@ -39,7 +39,7 @@ def test_a_client_exchanges_messages_only_with_its_entry_node():
 def test_the_story_gives_a_partys_own_outage_beside_that_of_its_entry_node():
     own = fault("crash", "a", 1, 3)
     text = story(run(via("v3"), faults=[own, fault("crash", "v3")]))
-    assert "was down for 2 s. A lost a further 20 s of service, because its entry" in text
+    assert "was down for 2 s. In all, a lost a further 20 s of service, because its" in text
 
 
 @PROTOCOLS

@@ -85,6 +85,12 @@ def away(node, length="40s"):
     return {"kind": "crash", "node": node, "at": "5s", "for": length}
 
 
+def with_entry_node(investor, node):
+    genesis = market()["genesis"]
+    next(party for party in genesis["parties"] if party["id"] == investor)["via"] = [node]
+    return genesis
+
+
 def final_s(run, client, type_):
     """When each of a client's requests of a type became final."""
     rows = (row for row in run.requests.rows() if (row["client"], row["type"]) == (client, type_))
@@ -120,7 +126,7 @@ def test_a_refused_customer_holds_back_no_other_and_a_repetition_fetches_the_res
 @pytest.mark.parametrize("early_ms", [-3000, -1, 1, 60, 120, 180, 240, 300])
 def test_an_order_never_takes_anything_out_of_a_frozen_account(early_ms, wait):
     freeze = {"at": f"{10_000 + early_ms}ms", "freeze": "joe/cash"}
-    run = ran(freeze | wait, BY_ORDER | wait, duration="20s")
+    run = ran(freeze | wait, BY_ORDER | wait | {"expect_code": "any"}, duration="20s")
     types = [row["type"] for row in run.transactions.rows() if row["code"] == "OK"]
     moves = [row for row in run.postings.rows() if row["account"] == "joe/cash" and row["height"]]
     frozen = next(row for row in run.transactions.rows() if row["type"] == "FREEZE")
@@ -159,6 +165,9 @@ def test_a_recorded_coupon_is_listed_and_paid_to_the_old_account():
     assert held(run) == MOVED | {("ida/cash", "USD"): 60}
     assert "any unpaid coupon of BOND that was recorded for ida/cash" in covered(run)
     assert not covered(ran(MOVE, calendar=calendar, workload=days))
+    after_payment = ran(MOVE | {"at": "79s"}, calendar=calendar, workload=days, duration="3m")
+    assert held(after_payment) == MOVED | {("ida/new", "USD"): 1060}
+    assert not covered(after_payment)
 
 
 @pytest.mark.parametrize("wait", [{}, {"wait": False}])
@@ -206,8 +215,78 @@ def test_a_former_customer_is_not_pulled_back_and_a_return_opens_another_account
         {"move": "joe", "to": "north"},
         {"move": "joe", "to": "new"},
     )
-    expected = {("ida/south", "USD"): 1007, ("ida/south", "BOND"): 2000, ("joe/new-2", "USD"): 500}
-    assert held(run) == expected
+    expected = {("ida/south", "USD"): 1000, ("ida/south", "BOND"): 2000, ("joe/new-2", "USD"): 500}
+    assert held(run) == expected | {("ida/new", "USD"): 7}
+
+
+@pytest.mark.parametrize("move", [MOVE, BY_ORDER, MOVE | {"wait": False}])
+def test_leftovers_go_to_the_named_custodian_and_change_no_name(move):
+    run = ran(
+        MOVE,
+        {"at": "15s", "pay": "7 USD", "from": "north", "to": "ida/cash"},
+        move | {"at": "20s", "to": "south"},
+        PAYMENT | {"at": "25s"},
+        {"at": "30s", "pay": "2 USD", "from": "north", "to": "ida/cash"},
+        {"at": "35s", "suspend": "new"},
+        move | {"at": "40s", "to": "south"},
+    )
+    assert held(run) == MOVED | {("ida/new", "USD"): 999, ("ida/south", "USD"): 9}
+    assert len(final_s(run, "south", "ACCOUNT_OPEN")) == 1  # Joe has no leftovers.
+
+
+@pytest.mark.parametrize("move", [MOVE, BY_ORDER, BY_ORDER | {"wait": False}])
+@pytest.mark.parametrize(
+    "frozen",
+    [{"party": "joe"}, {"account": "joe/cash"}, {"account": "joe/cash", "amount": "500 USD"}],
+)
+def test_a_frozen_customer_gets_no_new_account_until_the_move_is_repeated(move, frozen):
+    receipt = {"pay": "1 USD", "from": "north", "to": "joe"}
+    refused = {"expect_code": "E_FROZEN"}
+    steps = (
+        order("3s", "FREEZE", **frozen),
+        move | refused,
+        receipt | refused | {"at": "20s"},
+        {"at": "21s", "sell": "1000 USD BOND", "from": "north", "to": "joe", "for": "1 USD"}
+        | refused,
+    )
+    run = ran(*steps)
+    assert len(final_s(run, "new", "ACCOUNT_OPEN")) == 1
+    assert "a freeze has kept joe from moving; left behind: 500.00 USD frozen" in outcomes(run)[0]
+    assert "its new account is not open" in outcomes(run)[1]
+    assert not any(setback.ground == "refused" for setback in run.summary.money.setbacks or ())
+    later = order("30s", "UNFREEZE", **frozen), move | {"at": "40s"}, receipt | {"at": "50s"}
+    assert held(ran(*steps, *later)) == MOVED | {("joe/new", "USD"): 501}
+
+
+def test_a_second_move_opens_no_account_for_a_frozen_customer_either():
+    refused = {"expect_code": "E_FROZEN"}
+    run = ran({"freeze": "joe/cash"}, BY_ORDER | refused, {"move": "new", "to": "south"} | refused)
+    assert len(final_s(run, "south", "ACCOUNT_OPEN")) == 1
+
+
+def test_a_move_that_ends_at_its_deadline_lists_what_arrived_meanwhile():
+    run = ran(
+        {"at": "10s", "move": "ida", "to": "new", "expect_code": "E_DEADLINE"},
+        {"at": "1h", "pay": "9 USD", "from": "north", "to": "ida/cash", "wait": False},
+        faults=[away("old", "25h")],
+        duration="26h",
+        genesis=with_entry_node("ida", "old"),
+        validators=["ministry", "cb", "regulator", "old"],
+    )
+    assert held(run)["ida/cash", "USD"] == 9
+    assert "9.00 USD free in ida/cash (it came later)" in outcomes(run)[0]
+    assert "of BOND free in ida/cash (the deadline had passed)" in outcomes(run)[0]
+
+
+@pytest.mark.parametrize("frozen", [{}, {"amount": "200 USD"}])
+def test_a_check_fails_if_an_unordered_freeze_overtakes_the_authorities_move(frozen):
+    cut = {"kind": "isolate", "node": "regulator", "at": "9s", "for": "20s"}
+    freeze = order("11s", "FREEZE", account="joe/cash", **frozen) | {"wait": False}
+    run = chainsim.run(chainsim.load(market(BY_ORDER, freeze, faults=[cut])))
+    assert held(run)["joe/new", "USD"] == 500
+    [failure] = run.failures
+    assert "frozen" in failure
+    assert "joe/cash" in failure
 
 
 def test_a_move_to_an_unlicensed_exchange_fails_and_changes_no_name():

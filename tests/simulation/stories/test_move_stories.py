@@ -21,7 +21,7 @@ BEFORE = (
     {"freeze": "joy"},
     {"revoke": "fir"},
 )
-MOVES = {"own": {"expect_code": "E_FROZEN"}, "ordered": {"by": "reg"}}
+MOVES = {"own": {"expect_code": "E_FROZEN"}, "ordered": {"by": "reg", "expect_code": "E_FROZEN"}}
 
 
 @pytest.fixture(scope="module", params=MOVES)
@@ -37,10 +37,18 @@ def told(run):
 
 def test_the_story_says_what_moved_and_what_stayed(run):
     assert run.ok
-    assert "1 customer moved to Elm Bank, with 300.00 USD of NOTE and 5.00 USD." in told(run)
+    assert "Moves brought 300.00 USD of NOTE and 5.00 USD to Elm Bank." in told(run)
     assert "At the end, 1 customer had 70.00 USD stranded at fir." in told(run)
     assert "seiz" not in told(run)
     assert not run.summary.money.blocked  # No order has emptied the old account.
+
+
+def test_the_story_tells_one_customers_moves_in_order_and_counts_refused_transactions():
+    steps = {"move": "ivy", "to": "elm"}, {"move": "ivy", "to": "ash"}, {"suspend": "fir"}
+    refused = {"move": "ivy", "to": "fir", "expect_code": "E_LICENCE"}
+    story = told(chainsim.run(market(*steps, refused, schema=6)))
+    assert "Moves brought 5.00 USD to Elm Bank. Moves brought 5.00 USD to " in story
+    assert "refused a move transaction because" in story
 
 
 def test_a_move_is_no_settlement_payment_or_turnover(run):

@@ -10,7 +10,7 @@ from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
 from nodes.ledger.request_checks.references import REPEAT, content_of
 from nodes.ledger.transactions import decode
-from nodes.ledger.values.codes import E_DEADLINE, E_UNVERIFIED, OK
+from nodes.ledger.values.codes import E_DEADLINE, E_FROZEN, E_UNVERIFIED, OK
 from scenarios.plan.remedies import TOO_LATE
 from scenarios.schema import Scenario
 from scenarios.workload.market import Market
@@ -25,7 +25,7 @@ def refusal_of(step: RequestRow) -> Ending | None:
         return None
     if step.reason == E_DEADLINE:  # Its verb was given up, so the ledger never saw it.
         return Ending("expired", at_us=step.refused_us)
-    if step.reason == E_UNVERIFIED and step.offered_us is None:  # A party was never onboarded.
+    if step.reason in (E_UNVERIFIED, E_FROZEN) and step.offered_us is None:  # It has no account.
         return Ending("not-sent", at_us=step.refused_us)
     return refusal(code, step.executed_us or step.refused_us)
 
