@@ -103,10 +103,10 @@ class Context(msgspec.Struct, frozen=True):
         first = self.genesis.first_business_day
         return self.genesis.closed.union(*(it.holidays(first) for it in self.workloads))
 
-    def timetable(self, start_us: int) -> Timetable:
-        """The business days of a workload whose first day begins at ``start_us``."""
+    def timetable(self, *openings_us: int) -> Timetable:
+        """The business days of a workload whose first days begin at ``openings_us``."""
         kind = RealWeeks if self.real_weeks else Timetable
-        return kind(self.genesis.first_business_day, self.closed(), self.day_us, [start_us])
+        return kind(self.genesis.first_business_day, self.closed(), self.day_us, list(openings_us))
 
     def days(self, start_us: int) -> Iterator[tuple[int, datetime.date]]:
         """Yield the start time and the date of each business day of the run."""

@@ -22,8 +22,6 @@ from nodes.ledger.queues.payment_lines import Holding
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.credit import MAX_RELEASES
 from nodes.ledger.values.records import MAX_AMOUNT, Series
-from scenarios.calendar.business_days import Timetable
-from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import PartyId
 from scenarios.syntax.conversion import whole
@@ -165,9 +163,7 @@ class _Planner:
     def _days(self) -> Iterator[tuple[datetime.date, int, int]]:
         """Yield the date, the start and the end within the run of each day that gets credit."""
         context, openings_us = self._context, self._outlook.openings_us
-        kind = RealWeeks if context.real_weeks else Timetable
-        first = context.genesis.first_business_day
-        timetable = kind(first, self._closed, context.day_us, list(openings_us.values()))
+        timetable = context.timetable(*openings_us.values())
         for number, (day, start_us) in enumerate(openings_us.items()):
             end_us = timetable.end_of(number)
             if min(end_us, start_us + MIN_LAST_DAY_US) <= context.duration_us:

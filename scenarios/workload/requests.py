@@ -40,7 +40,6 @@ class Requests(Steady, frozen=True, kw_only=True, tag="requests"):
         yield from context.version_problems(RuleSet.noop, kind="requests")
         known = [party.id for party in context.genesis.parties]
         for index, name in enumerate(self.senders):
-            if name not in known:
-                yield from unknown(f"senders[{index}]", "party", name, known)
+            yield from unknown(f"senders[{index}]", "party", name, known)
         if not self._senders(context):
             yield ScenarioError("", 'no party can send requests: set genesis.include = "clients"')

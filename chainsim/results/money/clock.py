@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 from nodes.ledger.conventions.calendar import ONE_DAY, next_business_day
 from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.instruments.schedule import payment_day
-from nodes.ledger.transactions import DayOpen, decode
+from nodes.ledger.transactions import DayOpen, decode_body
 from scenarios.calendar.business_days import DayGrid
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks
@@ -25,11 +25,10 @@ from scenarios.workload import Submission
 def planned_openings(plan: Iterable[Submission]) -> list[tuple[int, date]]:
     """(time, date) of each DAY_OPEN in a plan, in order of time."""
     return sorted(
-        (submission.at_us, transaction.body.date)
+        (submission.at_us, body.date)
         for submission in plan
         if submission.type == "DAY_OPEN"
-        and (transaction := decode(submission.operation))
-        and isinstance(transaction.body, DayOpen)
+        and isinstance(body := decode_body(submission.operation), DayOpen)
     )
 
 
