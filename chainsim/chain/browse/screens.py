@@ -180,7 +180,7 @@ def _account(value: values.Account, source: Source, limit: int | None) -> Screen
     if limit and value.transactions:  # a party's screen has several tables
         limit = max(1, limit // 2)
     sections = statement_sections(value.statements, source, limit)
-    sections = sections or [Section("", [("It has never had a balance.",)])]
+    sections = sections or [Section("", [("It has never had a balance of its own.",)])]
     if value.custody:
         totals = custody_section([value.custody], source.subjects.units.series, None)
         sections = [totals, _customer_holdings(value, source, limit), *sections]

@@ -59,7 +59,10 @@ def stop_reason(outcome: VerbOutcome, verb: PlannedVerb, step: Submission) -> st
     if outcome.code == E_FROZEN and step.lane:
         return f"a freeze has kept {step.lane.customer} from moving"
     if outcome.code == E_FROZEN:
-        return "a freeze has kept an investor from moving, so its new account is not open"
+        return (
+            "it names an investor who was frozen during a move, and so got no new account; "
+            "repeat the move, or name the old account"
+        )
     if outcome.seat == "lost":
         return f"{verb.spec.subject} lost its new seat before it was seen to vote"
     if outcome.seat == "none":

@@ -252,7 +252,7 @@ def test_a_frozen_customer_gets_no_new_account_until_the_move_is_repeated(move, 
     run = ran(*steps)
     assert len(final_s(run, "new", "ACCOUNT_OPEN")) == 1
     assert "a freeze has kept joe from moving; left behind: 500.00 USD frozen" in outcomes(run)[0]
-    assert "its new account is not open" in outcomes(run)[1]
+    assert "repeat the move, or name the old account" in outcomes(run)[1]
     assert not any(setback.ground == "refused" for setback in run.summary.money.setbacks or ())
     later = order("30s", "UNFREEZE", **frozen), move | {"at": "40s"}, receipt | {"at": "50s"}
     assert held(ran(*steps, *later)) == MOVED | {("joe/new", "USD"): 501}
