@@ -25,9 +25,7 @@ if TYPE_CHECKING:
 @click.argument("who", nargs=-1)
 @options.overrides("Override a scenario value, such as clients.replies=quorum. Repeatable.")
 @options.out("Parent directory of the test's folder.")
-@click.option(
-    "--jobs", type=click.IntRange(1, 1024), help="Worker processes.  [default: one per core]"
-)
+@options.jobs_per_core("Worker processes.")
 @options.as_json
 @click.option(
     "--strict", is_flag=True, help="Fail if a goal is possible that fewer seats would prevent."

@@ -10,6 +10,7 @@ from rich.text import Text
 from chainsim.api import junit
 from chainsim.cli import entry, options, output, own_protocol
 from chainsim.cli.run_output import next_steps, show
+from chainsim.cli.run_request import Request
 from chainsim.report.terminal.layout import ASCII, COLOURS, UNICODE
 from chainsim.results.judging.complaints import complaints
 from chainsim.results.judging.outcome import outcome_of
@@ -28,7 +29,7 @@ def is_folder(argument: str) -> bool:
     return bool(argument) and argument not in shipped() and Path(argument).is_dir()
 
 
-def expanded(arguments: Sequence[str]) -> list[str]:
+def _expanded(arguments: Sequence[str]) -> list[str]:
     """The arguments without repeats, and each folder replaced by its scenario files."""
     found = []
     for argument in arguments:
@@ -43,20 +44,16 @@ def expanded(arguments: Sequence[str]) -> list[str]:
 
 
 def command(
-    sources: Sequence[str],
-    seeds: int,
+    request: Request,
     load: Callable[[str], Scenario],
     run: Callable[[str, Scenario], RunSummary],
     suites: list[junit.Suite],
-    *,
-    as_json: bool,
 ) -> ExitCode:
     """Validates all scenarios, then runs each with every seed; a failure doesn't stop the rest."""
     from chainsim.studies.stress.runs import seeded  # a single run needs no worker processes
 
-    planned = [
-        (source, it) for source, first in _loaded(sources, load) for it in seeded(first, seeds)
-    ]
+    loaded = _loaded(_expanded(request.sources), load)
+    planned = [(source, it) for source, first in loaded for it in seeded(first, request.seeds)]
     summaries, errors, codes = [], [], []
     for source, scenario in planned:
         name = suite_name(source, scenario)
@@ -81,10 +78,10 @@ def command(
         summaries.append(summary)
         codes.append(ExitCode(summary.exit_code))
         suites.append(junit.of_run(name, summary, scenario.expect))
-        if not as_json:
+        if not request.as_json:
             _print(name, summary, scenario)
     code = decisive(codes)
-    if as_json:
+    if request.as_json:
         output.write_json({"runs": summaries, "errors": errors, "exit_code": int(code)})
     else:
         failed = sum(each not in (ExitCode.OK, ExitCode.INTERRUPTED) for each in codes)

@@ -59,7 +59,6 @@ def command(
     loaded = None if scenario is None else load(scenario, overrides)
     if loaded is not None:
         require_internal(loaded.consensus.protocol, "calibrate")
-    if loaded is not None:
         real_run.possible(msgspec.structs.replace(loaded, faults=()), skip_faults=False)
     with refusing():
         costs = measure(disk)

@@ -83,6 +83,7 @@ def command(
     from chainsim.processes.local.feasibility import ignored_hardware
     from scenarios.market.genesis import rules_version
 
+    machines = hosts.replace(",", " ").split()
     if steps := [step for step in (survivors, lost, successor) if step]:
         if len(steps) > 1 or scenario or join or overrides:
             raise Refused(
@@ -91,9 +92,9 @@ def command(
             )
         with refusing():
             if survivors:
-                recovery.recover(survivors, out, hosts.replace(",", " ").split(), port)
+                recovery.recover(survivors, out, machines, port)
             elif lost:
-                recovery.replace(lost, out, hosts.replace(",", " ").split(), port)
+                recovery.replace(lost, out, machines, port)
             elif successor:
                 recovery.apply(successor, out)
         return
@@ -102,12 +103,12 @@ def command(
     if join is not None:
         if overrides:
             raise Refused("--join takes the network's settings as they are: leave out --set")
-        _join(Path(scenario), join, out, hosts.replace(",", " ").split(), port)
+        _join(Path(scenario), join, out, machines, port)
         return
     loaded = load(scenario, overrides)
     require_internal(loaded.consensus.protocol, "deploy")
     with refusing():
-        sites = deploy(loaded, out, hosts.replace(",", " ").split(), port)
+        sites = deploy(loaded, out, machines, port)
     rows = []
     for name, site in sites.items():
         what = "party" if site is None else f"validator on {site.peers}, metrics on {site.metrics}"

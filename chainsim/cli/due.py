@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import msgspec
 import rich_click as click
 
-from chainsim.cli import output
+from chainsim.cli import options, output
 from chainsim.cli.options import refusing
 from chainsim.support.exit_codes import ExitCode
 from chainsim.support.output_files import write_or_refuse
@@ -31,12 +31,7 @@ date = click.option(
     type=click.DateTime(["%Y-%m-%d"]),
     help="With --due: list the steps up to this date.  [default: today]",
 )
-out = click.option(
-    "--out",
-    metavar="FILE",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="With --due: write the steps that this party can send, for --file.",
-)
+out = options.file("--out", "With --due: write the steps that this party can send, for --file.")
 
 
 def show(

@@ -3,21 +3,19 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from chainsim.cli import output
 from chainsim.cli.scenario_argument import load_recorded
+from chainsim.results.misbehaviour.evidence import EvidenceFile, judge, read_evidence
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
-
-if TYPE_CHECKING:
-    from chainsim.results.misbehaviour.evidence import EvidenceFile
-    from consensus.crypto import Scheme
-    from consensus.evidence import Verdict
-    from consensus.types import Member
-    from scenarios.keys import Keys
-    from scenarios.schema import Scenario
-
+from consensus.crypto import SCHEMES, Scheme
+from consensus.evidence import Verdict
+from consensus.types import Member
+from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
+from scenarios.schema import Scenario
 
 MAX_ROTATIONS: Final = 64
 """Maximum number of rotated keys per validator derived from the seed when matching a key."""
@@ -25,8 +23,6 @@ MAX_ROTATIONS: Final = 64
 
 def verify_evidence(evidence: Path, run: str | None, *, as_json: bool) -> int:
     """Prints whether an evidence file proves misbehaviour, and returns the exit code."""
-    from chainsim.results.misbehaviour.evidence import read_evidence
-
     scenario = _scenario(evidence, run)
     protocol = [scenario.consensus.protocol] if scenario is not None else []
     content = read_evidence(evidence, *protocol)
@@ -37,8 +33,6 @@ def verify_evidence(evidence: Path, run: str | None, *, as_json: bool) -> int:
 
 def judged(content: EvidenceFile, scenario: Scenario | None) -> tuple[Verdict, str]:
     """Verifies evidence, against ``scenario`` if given; returns (verdict, origin of the keys)."""
-    from chainsim.results.misbehaviour.evidence import judge
-
     scheme, key_source = _scheme(content, scenario)
     verdict = _run_mismatch(content, scenario) if scenario is not None else None
     return verdict or judge(content, scheme), key_source
@@ -63,9 +57,6 @@ def source_of_keys(folder: Path) -> Scenario | None:
 
 def _scheme(content: EvidenceFile, scenario: Scenario | None) -> tuple[Scheme, str]:
     """The signature scheme to verify with, and a description of where its keys come from."""
-    from consensus.crypto import SCHEMES
-    from scenarios.keys import Keys
-
     if scenario is None:
         if content.quorum:  # under a false quorum, an honest leader's NEW-VIEW would look bogus
             raise Refused(
@@ -95,10 +86,6 @@ def _has_run_key(member: Member, keys: Keys) -> bool:
 
 def _run_mismatch(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
     """A rejection if the evidence's chain, keys, window or quorum aren't the run's."""
-    from consensus.evidence import Verdict
-    from scenarios.keys import Keys
-    from scenarios.market.genesis import make_genesis
-
     keys = Keys(scenario.seed, scenario.consensus.signatures)
     genesis = make_genesis(scenario, keys)
     where = f"{scenario.name}, seed {scenario.seed}"

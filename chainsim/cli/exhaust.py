@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import rich_click as click
 
@@ -54,16 +54,12 @@ UNITS: Final = {"MB": 10**6, "GB": 10**9}
 @options.out("Folder for the counterexample file.")
 def command(
     file: str,
-    views: int,
-    timeouts: int,
-    requests: int,
-    plain: bool,
-    symmetry: bool,
     overrides: tuple[str, ...],
     limit: str | None,
     memory: str,
     as_json: bool,
     out: Path,
+    **bounds: Any,
 ) -> int:
     """Run the real replicas of a scenario through every order of events, up to a bound.
 
@@ -81,14 +77,7 @@ def command(
     scenario = load(file, overrides)
     require_internal(scenario.consensus.protocol, "exhaust")
     try:
-        bound = bound_of(
-            scenario,
-            views=views,
-            timeouts=timeouts,
-            requests=requests,
-            plain=plain,
-            symmetry=symmetry,
-        )
+        bound = bound_of(scenario, **bounds)
     except NotExplorable as error:
         raise Refused(f"{file}: {error}") from None
     limit_s = None if limit is None else options.seconds("--time", limit)

@@ -6,7 +6,7 @@ import re
 from functools import cached_property
 from itertools import product
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import rich_click as click
 
@@ -100,6 +100,7 @@ class StrategyChoice(click.Choice[str]):
 )
 @click.option(
     "--save-regressions",
+    "regressions",
     is_flag=True,
     help="Copy the first run of each class to regressions/, which the tests run.",
 )
@@ -110,28 +111,13 @@ class StrategyChoice(click.Choice[str]):
 def command(
     scenario: str,
     seeds: str,
-    jobs: int,
-    where: str,
-    twice: bool,
-    strategy: str,
     limit: str | None,
-    fail_late: bool,
-    stop_on_failure: bool,
-    resume: bool,
     vary: tuple[str, ...],
     overrides: tuple[str, ...],
-    sizes: str | None,
-    kinds: str | None,
-    behaviours: str | None,
-    worst: str | None,
     attackers: tuple[str, ...],
-    no_evidence: bool,
-    shrink: bool,
-    spec: bool | None,
-    save_regressions: bool,
     as_json: bool,
     junit: Path | None,
-    out: Path,
+    **plan_fields: Any,
 ) -> int:
     """Run many seeds, each with faults drawn by a strategy, with all checks on.
 
@@ -153,34 +139,19 @@ def command(
         plan = Plan(
             first=first,
             last=last,
-            jobs=jobs,
-            where=where,
-            twice=twice,
-            strategy=strategy,
             limit_s=None if limit is None else options.seconds("--time", limit),
-            fail_late=fail_late,
-            stop_on_failure=stop_on_failure,
-            resume=resume,
-            sizes=sizes,
-            kinds=kinds,
-            behaviours=behaviours,
-            worst=worst,
             attackers=",".join(attackers) if attackers else None,
-            no_evidence=no_evidence,
-            shrink=shrink,
-            spec=spec,
-            regressions=save_regressions,
-            out=out,
+            **plan_fields,
         )
         points = [list(map("=".join, row.items())) for row in rows]
         bases = [load(scenario, (*overrides, *point), to_run=True) for point in points]
-        cores = available_cores() if jobs == 1 and where == LOCAL else 1
-        terminal = Terminal(possible_jobs=cores // 2 if twice else cores)
+        cores = available_cores() if plan.jobs == 1 and plan.where == LOCAL else 1
+        terminal = Terminal(possible_jobs=cores // 2 if plan.twice else cores)
         with interruptible():
             done = explore(list(zip(rows, bases, strict=True)), plan, terminal)
         reports = [report for _, report in done]
         names = [
-            ", ".join((scenario, f"worst {worst}" if worst else strategy, *point))
+            ", ".join((scenario, f"worst {plan.worst}" if plan.worst else plan.strategy, *point))
             for point in points
         ]
         suites.extend(map(xml.of_sweep, names, reports))

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+import msgspec
 import rich_click as click
 
 from chainsim.cli import options, output
@@ -43,11 +45,7 @@ _SUFFIXES = {"goaml": ".xml", "genesis": ".json"}
     help="File or folder to write.  [default: export/ in the run folder; goaml: private/fmu/ "
     "beside it]",
 )
-@click.option(
-    "--settings",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="With goaml: a TOML file with the threshold and the authority's codes.",
-)
+@options.file("--settings", "With goaml: a TOML file with the threshold and the authority's codes.")
 def command(run: str, format_: str, target: Path | None, settings: Path | None) -> int:
     """Export the ledger of a run or validator for other tools.
 
@@ -84,8 +82,6 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
 
 
 def _export_genesis(run: str, target: Path | None) -> int:
-    import msgspec
-
     from chainsim.api.chains import block_source, is_validator, read_genesis
     from chainsim.chain.proofs.wording import DISCLOSURE
     from chainsim.chain.source import Damage
@@ -151,12 +147,11 @@ def _of_run(run: str) -> Iterator[_Source]:
 
 def _warn_of_fork(folder: Path) -> None:
     """A run's database has one branch, even if the validators hold several."""
+    from chainsim.api.chains import stored_summary
     from chainsim.results.fork.wording import headline, scope_with_holders
-    from chainsim.results.summary import from_json
 
-    try:
-        summary = from_json((folder / run_folder.SUMMARY).read_bytes())
-    except (OSError, ValueError):  # the ledger can be exported without a summary
+    summary = stored_summary(folder)
+    if summary is None:  # the ledger can be exported without it
         return
     if fork := summary.fork:
         output.note(f"{headline(fork)}. The export shows it {scope_with_holders(fork)}.")
@@ -166,8 +161,6 @@ def _warn_of_fork(folder: Path) -> None:
 
 @contextmanager
 def _of_validator(path: Path, format_: str) -> Iterator[_Source]:
-    import tempfile
-
     from chainsim.processes.deployed.export import write_database
     from chainsim.processes.deployed.folder import validator_folder
     from chainsim.processes.deployed.stored_chain import StoredChain

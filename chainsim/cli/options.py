@@ -76,6 +76,12 @@ external: Final[Decorator] = click.option(
 )
 
 
+def jobs_per_core(help_text: str) -> Decorator:
+    """The ``--jobs`` option of a command that uses all cores unless it is given."""
+    help_text += "  [default: one per core]"
+    return click.option("--jobs", type=click.IntRange(1, 1024), help=help_text)
+
+
 def overrides(help_text: str) -> Decorator:
     """The repeatable ``--set PATH=VALUE`` option."""
     return click.option("--set", "overrides", metavar="PATH=VALUE", multiple=True, help=help_text)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 import rich_click as click
 
-from chainsim.cli import output
+from chainsim.cli import options, output
 from chainsim.cli.options import FILE, Decorator
 from chainsim.support.exit_codes import ExitCode, Refused
 from nodes.ledger.rules import RuleSet
@@ -16,15 +16,10 @@ from scenarios import shell
 if TYPE_CHECKING:
     from chainsim.processes.deployed.folder import Folder
 
-request: Final[Decorator] = click.option(
-    "--request",
-    metavar="FILE",
-    type=FILE,
-    help="Write the transaction to FILE for its co-signers. Without TYPE: show FILE.",
+request: Final = options.file(
+    "--request", "Write the transaction to FILE for its co-signers. Without TYPE: show FILE."
 )
-sign: Final[Decorator] = click.option(
-    "--sign", metavar="FILE", type=FILE, help="Show a request file, ask, and add a signature to it."
-)
+sign: Final = options.file("--sign", "Show a request file, ask, and add a signature to it.")
 yes: Final[Decorator] = click.option("--yes", is_flag=True, help="With --sign: don't ask.")
 send: Final[Decorator] = click.option(
     "--send",

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import rich_click as click
 
 from chainsim.cli import dashboard, options, output
 from chainsim.cli.run_output import show
+from chainsim.cli.run_request import Request
 from chainsim.cli.scenario_argument import complete, load
 from chainsim.protocols.external.commands import require_internal
 from chainsim.runs.new_folder import removed_if_cut
@@ -21,7 +22,6 @@ if TYPE_CHECKING:
     from chainsim.results.summary import RunSummary
     from chainsim.runs.build import Simulation
     from chainsim.simulation.status import Progress
-    from chainsim.trace.recorder import Level
     from scenarios.schema import Scenario
 
 LEVELS = ("off", "milestones", "messages")
@@ -131,40 +131,15 @@ _PANELS = [{"name": purpose, "options": names} for purpose, names in OPTION_GROU
 @click.option("--csv", "as_csv", is_flag=True, help="With --vary: print one CSV row per run.")
 @options.file("--chart", "With --vary: also draw a .svg, .png or .pdf, or a stress test's .html.")
 @click.option("--strict", is_flag=True, help="With --vary: fail if any run fails.")
-@click.option(
-    "--jobs",
-    type=click.IntRange(1, 1024),
-    help="With --vary: worker processes.  [default: one per core]",
-)
+@options.jobs_per_core("With --vary: worker processes.")
 @options.junit
 @options.external
 def command(
     scenario: tuple[str, ...],
-    seed: int | None,
-    overrides: tuple[str, ...],
-    out: Path,
-    as_json: bool,
-    level: Level,
-    spec: bool,
-    real: bool,
-    skip_faults: bool,
-    live: bool,
-    speed: str | None,
-    vary: tuple[str, ...],
-    limits: tuple[str, ...],
-    burst: bool,
-    seeds: int,
-    as_csv: bool,
-    chart: Path | None,
-    strict: bool,
-    junit: Path | None,
-    jobs: int | None = None,
-    time: str | None = None,
-    rank: str | None = None,
-    screen: bool = False,
-    validators: str | None = None,
-    faults: tuple[str, ...] = (),
-    protocol: str | None = None,
+    validators: str | None,
+    faults: tuple[str, ...],
+    protocol: str | None,
+    **given: Any,
 ) -> int:
     """Run a scenario and print a summary.
 
@@ -189,14 +164,15 @@ def command(
     from chainsim.cli.junit_file import collecting
     from scenarios.by_hand import LIMIT, OPEN_ENDED, SANDBOX
 
-    with collecting(junit, " ".join(scenario) or SANDBOX) as suites:
+    request = Request(sources=scenario or (SANDBOX,), **given)
+    sources, overrides, vary = request.sources, request.overrides, request.vary
+    with collecting(request.junit, " ".join(scenario) or SANDBOX) as suites:
         sizes = [] if validators is None else by_hand.sizes_of(validators)
-        if not (scenario or sizes or faults or protocol or live):
+        if not (scenario or sizes or faults or protocol or request.live):
             raise Refused(NO_SCENARIO.format(chainsim=output.invocation()))
-        scenario = scenario or (SANDBOX,)
-        by_hand.refuse_unquoted(scenario, faults)
+        by_hand.refuse_unquoted(sources, faults)
         if {"help", "list"}.intersection(faults):
-            by_hand.print_fault_help(scenario[0], by_hand.with_options(overrides, sizes, ()))
+            by_hand.print_fault_help(sources[0], by_hand.with_options(overrides, sizes, ()))
             return 0
         if protocol and "," in protocol:
             vary = (f"consensus.protocol={protocol}", *vary)
@@ -204,180 +180,139 @@ def command(
             overrides = (f"consensus.protocol={protocol}", *overrides)
         if len(sizes) > 1:
             vary = (f"validators={validators}", *vary)
-        is_lengthened = False
-        if live and scenario[0] in OPEN_ENDED and not as_json:
+        if request.live and sources[0] in OPEN_ENDED and not request.as_json:
             stated, overrides = overrides, by_hand.for_dashboard(overrides)
-            is_lengthened = overrides != stated
-        elif real and scenario == (SANDBOX,):  # real processes can't skip its idle end
+            request = replace(request, is_lengthened=overrides != stated)
+        elif request.real and sources == (SANDBOX,):  # real processes can't skip its idle end
             overrides = ("stop_early=true", *overrides)
         overrides = by_hand.with_options(overrides, sizes, faults)
-        several = len(scenario) > 1 or batch.is_folder(scenario[0])
-        limit = limits[-1] if limits else None
-        if (burst or time is not None) and not (limits and vary):
-            raise Refused(f"{'--burst' if burst else '--time'} requires --limit and --vary")
+        several = len(sources) > 1 or batch.is_folder(sources[0])
+        if (request.burst or request.time is not None) and not (request.limits and vary):
+            raise Refused(f"{'--burst' if request.burst else '--time'} requires --limit and --vary")
         if vary:
             from chainsim.cli import vary as varying
 
-            if several:
-                hint = ". To save --csv or --json in a file, redirect the output with > FILE"
-                problem = f"--vary takes only one scenario, but got {' and '.join(scenario)}"
-                raise Refused(problem + hint * (as_csv or as_json))
-            if live or spec or real:
-                raise Refused(
-                    "--vary can't be combined with --live, --spec or --real, and nor can "
-                    "several values of --validators or --protocol"
-                )
-            if as_json and as_csv:
-                raise Refused("--json and --csv exclude each other")
-            if limit is not None and (strict or junit):
-                raise Refused("--limit searches for runs that fail: leave out --strict and --junit")
-            request = varying.Request(
-                scenario=scenario[0],
-                overrides=overrides,
-                vary=vary,
-                resizes=len(sizes) > 1,
-                limit=limit,
-                rank=rank,
-                screen=screen,
-                seed=seed,
-                seeds=seeds,
-                as_csv=as_csv,
-                chart=chart,
-                as_json=as_json,
-                burst=burst,
-                strict=strict,
-                jobs=jobs,
-                limit_s=None if time is None else options.seconds("--time", time),
-            )
+            _check_varied(request, several=several)
+            request = replace(request, overrides=overrides, vary=vary, resizes=len(sizes) > 1)
             return varying.command(request, suites)
-        if as_csv or chart is not None:
-            raise Refused("--csv and --chart require --vary")
-        if rank is not None or screen:
-            raise Refused(f"{'--screen' if screen else '--rank'} requires --vary")
-        if jobs is not None and jobs > 1:
-            output.note("warning: --jobs has no effect without --vary")
-        runner = Runner(
-            (*overrides, *(f"{LIMIT}={text}" for text in limits)),
-            seed,
-            out,
-            level,
-            spec,
-            real,
-            skip_faults,
-            live,
-            speed,
-            as_json,
-            is_lengthened,
-        )
-        if several or seeds > 1:
-            if live:
+        _check_single(request)
+        limits = (f"{LIMIT}={text}" for text in request.limits)
+        request = replace(request, overrides=(*overrides, *limits))
+        if several or request.seeds > 1:
+            if request.live:
                 raise Refused("--live shows one run: name one scenario, and leave out --seeds")
-            sources = batch.expanded(scenario)
-            return batch.command(sources, seeds, runner.load, runner.run, suites, as_json=as_json)
-        loaded = runner.load(scenario[0])
-        summary = runner.run(scenario[0], loaded)
-        suites.append(of_run(batch.suite_name(scenario[0], loaded), summary, loaded.expect))
-    show(summary, loaded, as_json=as_json)
+            return batch.command(request, partial(_load, request), partial(_run, request), suites)
+        loaded = _load(request, sources[0])
+        summary = _run(request, sources[0], loaded)
+        suites.append(of_run(batch.suite_name(sources[0], loaded), summary, loaded.expect))
+    show(summary, loaded, as_json=request.as_json)
     return summary.exit_code
 
 
-@dataclass(frozen=True)
-class Runner:
-    """Loads and runs single scenarios with the command's options, which it validates."""
+def _check_varied(request: Request, *, several: bool) -> None:
+    if several:
+        hint = ". To save --csv or --json in a file, redirect the output with > FILE"
+        problem = f"--vary takes only one scenario, but got {' and '.join(request.sources)}"
+        raise Refused(problem + hint * (request.as_csv or request.as_json))
+    if request.live or request.spec or request.real:
+        raise Refused(
+            "--vary can't be combined with --live, --spec or --real, and nor can "
+            "several values of --validators or --protocol"
+        )
+    if request.as_json and request.as_csv:
+        raise Refused("--json and --csv exclude each other")
+    if request.limits and (request.strict or request.junit):
+        raise Refused("--limit searches for runs that fail: leave out --strict and --junit")
 
-    overrides: tuple[str, ...]
-    seed: int | None
-    out: Path
-    level: Level
-    spec: bool
-    real: bool
-    skip_faults: bool
-    live: bool
-    speed: str | None
-    as_json: bool
-    is_lengthened: bool = False
-    """Whether ``--live`` has replaced the scenario's duration."""
 
-    def __post_init__(self) -> None:
-        if self.skip_faults and not self.real:
-            raise Refused("--skip-faults requires --real")
-        if self.real and (self.spec or self.level == "messages" or self.speed is not None):
-            raise Refused(
-                "--spec, --speed and --trace messages need a simulation: leave out --real"
-            )
-        if self.spec and self.live:
-            raise Refused("--spec doesn't work with --live")
+def _check_single(request: Request) -> None:
+    if request.as_csv or request.chart is not None:
+        raise Refused("--csv and --chart require --vary")
+    if request.rank is not None or request.screen:
+        raise Refused(f"{'--screen' if request.screen else '--rank'} requires --vary")
+    if request.jobs is not None and request.jobs > 1:
+        output.note("warning: --jobs has no effect without --vary")
+    if request.skip_faults and not request.real:
+        raise Refused("--skip-faults requires --real")
+    if request.real and (request.spec or request.level == "messages" or request.speed is not None):
+        raise Refused("--spec, --speed and --trace messages need a simulation: leave out --real")
+    if request.spec and request.live:
+        raise Refused("--spec doesn't work with --live")
 
-    def load(self, source: str) -> Scenario:
-        """Loads a scenario. Raises ``Refused`` if it is invalid or conflicts with the options."""
-        loaded = load(source, self.overrides, self.seed, to_run=not self.real)
-        self._further(loaded)
-        if not self.real:
-            return loaded
+
+def _load(request: Request, source: str) -> Scenario:
+    """Loads a scenario. Raises ``Refused`` if it is invalid or conflicts with the options."""
+    loaded = load(source, request.overrides, request.seed, to_run=not request.real)
+    _further_checks(request, loaded)
+    if not request.real:
+        return loaded
+    from chainsim.cli import real_run
+
+    require_internal(loaded.consensus.protocol, "--real")
+    return real_run.possible(loaded, skip_faults=request.skip_faults)
+
+
+def _run(request: Request, source: str, loaded: Scenario) -> RunSummary:
+    """Runs a scenario from ``_load``, and writes its run folder."""
+    from chainsim.api.loading import keep_inputs
+
+    try:
+        summary = _recorded(request, source, loaded)
+    except SystemExit:  # from SIGTERM or SIGHUP
+        output.note("The run was stopped, and nothing of it was kept.")
+        raise
+    folder = Path(summary.run_dir)
+    try:
+        with removed_if_cut(folder):
+            keep_inputs(folder, source, request.overrides)
+    except OSError as error:
+        output.note(f"{error.filename} was not copied into the run folder: {error.strerror}")
+    return summary
+
+
+def _further_checks(request: Request, loaded: Scenario) -> tuple[str, ...]:
+    if not request.spec:
+        return ()
+    from chainsim.api.sweep_plan import specified
+
+    return specified(loaded)
+
+
+def _recorded(request: Request, source: str, loaded: Scenario) -> RunSummary:
+    from chainsim.cli.progress import estimating, watching
+    from chainsim.runs.recorded import record, run_recorded
+
+    out, level, live = request.out, request.level, request.live
+    pace = dashboard.speed_of(request.speed, live=live)
+    if request.real:
         from chainsim.cli import real_run
 
-        require_internal(loaded.consensus.protocol, "--real")
-        return real_run.possible(loaded, skip_faults=self.skip_faults)
+        output.note(real_run.length_note(loaded, source, request.overrides))
+        return real_run.recorded(loaded, out, level, live=live, as_json=request.as_json)
+    if live and dashboard.possible(as_json=request.as_json):
+        player = dashboard.player(pace, is_lengthened=request.is_lengthened)
+        return run_recorded(loaded, out, level, player=player)
+    if loaded.schedule is not None:
+        return run_recorded(loaded, out, level)
+    further = _further_checks(request, loaded)
+    watches: list[Callable[[Progress], None]] = []
 
-    def run(self, source: str, loaded: Scenario) -> RunSummary:
-        """Runs a scenario from ``load``, and writes its run folder."""
-        from chainsim.api.loading import keep_inputs
+    def listen(simulation: Simulation) -> None:
+        watches.append(estimating(watch, simulation))
+        if live:
+            dashboard.print_events(simulation)
 
-        try:
-            summary = self._recorded(source, loaded)
-        except SystemExit:  # from SIGTERM or SIGHUP
-            output.note("The run was stopped, and nothing of it was kept.")
-            raise
-        folder = Path(summary.run_dir)
-        try:
-            with removed_if_cut(folder):
-                keep_inputs(folder, source, self.overrides)
-        except OSError as error:
-            output.note(f"{error.filename} was not copied into the run folder: {error.strerror}")
-        return summary
+    def progress(so_far: Progress) -> None:
+        watches[0](so_far)
 
-    def _further(self, loaded: Scenario) -> tuple[str, ...]:
-        if not self.spec:
-            return ()
-        from chainsim.api.sweep_plan import specified
+    run = None
+    if loaded.expect.beside is not None:  # other runs needn't import multiprocessing
+        from chainsim.runs.paired_run import run_paired, usable_cores
 
-        return specified(loaded)
-
-    def _recorded(self, source: str, loaded: Scenario) -> RunSummary:
-        from chainsim.cli.progress import estimating, watching
-        from chainsim.runs.recorded import record, run_recorded
-
-        out, level, live = self.out, self.level, self.live
-        pace = dashboard.speed_of(self.speed, live=live)
-        if self.real:
-            from chainsim.cli import real_run
-
-            output.note(real_run.length_note(loaded, source, self.overrides))
-            return real_run.recorded(loaded, out, level, live=live, as_json=self.as_json)
-        if live and dashboard.possible(as_json=self.as_json):
-            player = dashboard.player(pace, is_lengthened=self.is_lengthened)
-            return run_recorded(loaded, out, level, player=player)
-        if loaded.schedule is not None:
-            return run_recorded(loaded, out, level)
-        further = self._further(loaded)
-        watches: list[Callable[[Progress], None]] = []
-
-        def listen(simulation: Simulation) -> None:
-            watches.append(estimating(watch, simulation))
-            if live:
-                dashboard.print_events(simulation)
-
-        def progress(so_far: Progress) -> None:
-            watches[0](so_far)
-
-        run = None
-        if loaded.expect.beside is not None:  # other runs needn't import multiprocessing
-            from chainsim.runs.paired_run import run_paired, usable_cores
-
-            run = partial(run_paired, cores=usable_cores())  # before the progress bar's thread
-        with watching(loaded) as watch:
-            summary, played = record(
-                loaded, out, level, progress, further=further, listen=listen, run=run
-            )
-        played.simulation.discard()
-        return summary
+        run = partial(run_paired, cores=usable_cores())  # before the progress bar's thread
+    with watching(loaded) as watch:
+        summary, played = record(
+            loaded, out, level, progress, further=further, listen=listen, run=run
+        )
+    played.simulation.discard()
+    return summary

@@ -72,7 +72,8 @@ def load(
                 )
         if note := lost_checks_note(scenario.consensus.protocol):
             _warn_once(f"warning: {note}")
-    return _noted(scenario)
+    own_protocol.note_loaded(scenario)
+    return scenario
 
 
 def _previews(scenario: Scenario, read: list[FileSummary | str]) -> dict[int, Iterable[str]]:
@@ -101,7 +102,9 @@ def load_recorded(folder: Path, *, to_run: bool = False) -> Scenario:
 
     own_protocol.allow_local_imports()
     _adopt_hash_seed(folder / run_folder.SCENARIO, replaces_fixed=True)
-    return _noted(loading.load_recorded(folder, command=own_protocol.COMMAND.get(), to_run=to_run))
+    scenario = loading.load_recorded(folder, command=own_protocol.COMMAND.get(), to_run=to_run)
+    own_protocol.note_loaded(scenario)
+    return scenario
 
 
 @contextmanager
@@ -139,11 +142,6 @@ def _adopt_hash_seed(file: Path, *, replaces_fixed: bool) -> None:
 
         restart(os.environ | {hash_seed.VARIABLE: str(seed)})
     _warn_once(f"warning: {file} was saved with PYTHONHASHSEED={seed}, so this run may differ")
-
-
-def _noted(scenario: Scenario) -> Scenario:
-    own_protocol.note_loaded(scenario)
-    return scenario
 
 
 def load_run_or_file(run: str) -> tuple[Path, Scenario]:

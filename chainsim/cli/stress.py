@@ -69,9 +69,7 @@ if TYPE_CHECKING:
 )
 @options.out("Parent directory of the test's folder.")
 @click.option("--resume", is_flag=True, help="Continue an interrupted test with the same options.")
-@click.option(
-    "--jobs", type=click.IntRange(1, 1024), help="Worker processes.  [default: one per core]"
-)
+@options.jobs_per_core("Worker processes.")
 @options.executor("outages")
 @options.as_json
 @click.option("--csv", "as_csv", is_flag=True, help="Print one CSV row per outage.")

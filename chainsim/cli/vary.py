@@ -8,7 +8,6 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-import msgspec
 from rich.text import Text
 
 from chainsim.api import junit, variation_export
@@ -19,6 +18,7 @@ from chainsim.cli.by_hand import with_options
 from chainsim.cli.progress import interruptible, until_stopped
 from chainsim.cli.ranking_table import ranking_view
 from chainsim.cli.report import needs_extra
+from chainsim.cli.run_request import Request
 from chainsim.cli.scenario_argument import load
 from chainsim.cli.sweeping import watching
 from chainsim.cli.variation_table import (
@@ -56,38 +56,10 @@ MANY_RUNS: Final = 100
 STRICT_IN_FULL: Final = "--strict runs every row in full, because screening checks nothing."
 
 
-class Request(msgspec.Struct, frozen=True, kw_only=True):
-    """The command-line options of ``run --vary``."""
-
-    scenario: str
-    overrides: tuple[str, ...]
-    vary: tuple[str, ...]
-    limit: str | None
-    seed: int | None
-    seeds: int
-    as_csv: bool
-    chart: Path | None
-    as_json: bool = False
-    burst: bool = False
-    strict: bool = False
-    jobs: int | None = None
-    limit_s: float | None = None
-    rank: str | None = None
-    screen: bool = False
-    resizes: bool = False
-    """Whether the varied ``validators`` are those of ``--validators``."""
-
-    def settings(self, point: Point) -> Point:
-        """All overrides of one combination."""
-        if not self.resizes:
-            return (*self.overrides, *point)
-        size, *others = point
-        return with_options((*self.overrides, *others), [size.removeprefix("validators=")], ())
-
-
 def command(request: Request, suites: list[junit.Suite]) -> int:
     """Runs a scenario with each ``--vary`` value and prints the results, which it also adds
     to ``suites``. Raises ``Refused``."""
+    limit_s = None if request.time is None else options.seconds("--time", request.time)
     listed = parsed(request.vary)
     varied = [_split(text) for text in request.vary]
     if request.chart is not None:
@@ -95,9 +67,9 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
         _check_chart(request.chart, is_ranked=has_range or request.rank is not None)
     ranges = [(path, values) for path, values in varied if _is_searched(path, values)]
     jobs = request.jobs or available_cores()
-    if not ranges and request.limit is None:
+    if not ranges and not request.limits:
         return _compare(request, jobs, listed, suites)
-    if len(varied) != 1 or not ranges or request.limit is None:
+    if len(varied) != 1 or not ranges or not request.limits:
         is_start = any(START_PATH.fullmatch(path) for path, _ in ranges)
         raise Refused(
             'a search requires one range and a limit, like --vary "network.loss=0..0.5" '
@@ -112,7 +84,7 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
         raise Refused("--limit searches for one value: leave out --rank")
     if request.screen:
         raise Refused("--limit searches for one value: leave out --screen")
-    answer = _search(request, jobs, *ranges[0])
+    answer = _search(request, jobs, limit_s, *ranges[0])
     _print_in_order(request, answer.rows, answer)
     return answer.exit_code
 
@@ -155,7 +127,7 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
         _print_in_order(request, runs.rows, None, is_interrupted=not runs.is_complete)
     elif runs.rows:
         _print_ranked(request, variants, runs.ranking(asks_screening=request.screen))
-    return conclude(runs, request.scenario, suites, stop_code, strict=request.strict)
+    return conclude(runs, request.sources[0], suites, stop_code, strict=request.strict)
 
 
 def conclude(
@@ -202,9 +174,10 @@ def _print_in_order(
 
 
 def _print_ranked(request: Request, variants: Variants, ranking: Ranking) -> None:
-    start = f"{output.invocation()} run {shell.quote_path(request.scenario)}"
+    start = f"{output.invocation()} run {shell.quote_path(request.sources[0])}"
     is_seeded = request.seed is not None or request.seeds > 1
-    repeat = partial(variants.command, start, (), seeded=is_seeded, complete=request.settings)
+    settings = partial(_overrides, request)
+    repeat = partial(variants.command, start, (), seeded=is_seeded, complete=settings)
     rows, further = rank_cells(ranking, repeat)
     if request.as_csv:
         output.write(variation_export.as_csv(rows, None, further))
@@ -265,7 +238,7 @@ def values_of(text: str) -> list[str]:
     return [value.strip() for value in split_values(text) if value.strip()]
 
 
-def _search(request: Request, jobs: int, path: str, values: str) -> Capacity:
+def _search(request: Request, jobs: int, limit_s: float | None, path: str, values: str) -> Capacity:
     """Searches the range ``values`` of setting ``path``, until it is done or interrupted."""
     low, _, high = (part.strip() for part in values.partition(RANGE))
     try:
@@ -274,20 +247,27 @@ def _search(request: Request, jobs: int, path: str, values: str) -> Capacity:
                 partial(_load, request),
                 path,
                 (low, high),
-                request.limit or "",
+                request.limits[-1],
                 seeds=request.seeds,
                 jobs=jobs,
                 burst=request.burst,
-                limit_s=request.limit_s,
+                limit_s=limit_s,
                 progress=output.note,
             )
     except SearchInterrupted as interrupted:
         return interrupted.so_far
 
 
+def _overrides(request: Request, point: Point) -> Point:
+    if not request.resizes:
+        return (*request.overrides, *point)
+    size, *others = point
+    return with_options((*request.overrides, *others), [size.removeprefix("validators=")], ())
+
+
 def _load(request: Request, seed: int | None, point: Point) -> Scenario:
     seed = request.seed if seed is None else seed
-    return load(request.scenario, request.settings(point), seed, to_run=True)
+    return load(request.sources[0], _overrides(request, point), seed, to_run=True)
 
 
 def _show(rows: Sequence[RunRow], answer: Capacity | None) -> None:

@@ -14,10 +14,8 @@ from chainsim.support.exit_codes import Refused
 
 @click.command("verify")
 @click.argument("evidence", metavar="FOLDER|FILE", type=click.Path())
-@click.option(
-    "--genesis",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="The genesis.json that you trust; a proof needs it.  [default: the folder's own]",
+@options.file(
+    "--genesis", "The genesis.json that you trust; a proof needs it.  [default: the folder's own]"
 )
 @click.option(
     "--run",
