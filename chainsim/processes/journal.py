@@ -49,7 +49,6 @@ class Traffic(msgspec.Struct):
     causes: dict[str, int] = {}
 
     def drop(self, kind: str, cause: str, count: int = 1) -> None:
-        """Counts dropped messages of one type and cause."""
         add(self.dropped, kind, count)
         add(self.causes, cause, count)
 

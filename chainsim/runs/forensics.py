@@ -18,7 +18,6 @@ from chainsim.results.storage import run_folder
 from chainsim.results.summary import from_json
 from chainsim.runs.build import build
 from chainsim.runs.chain_forks import stored_forks
-from chainsim.runs.investigation import archive_of
 from chainsim.runs.recorded import play
 from chainsim.runs.replay import CHANGED, REAL, comparison_with, legacy_of, milestones, recorded_of
 from chainsim.simulation.status import Progress
@@ -39,7 +38,7 @@ def investigate_scenario(
 ) -> tuple[Investigation, str]:
     """Runs and investigates ``scenario``; also returns the run's digest."""
     simulation = build(scenario, Recorder(), baseline="unread")
-    archive = archive_of(simulation)
+    archive = simulation.measurement.forks.logs.keep()
     result, _ = play(simulation, progress)
     return _judged(archive, result), result.digest
 
@@ -72,9 +71,9 @@ def investigate_run(
     if obstacle:
         if not (folder / run_folder.TRACE).exists():
             raise NotReproducible(obstacle)
-        return _completed(archive_of(simulation).investigate(), folder, obstacle)
+        return _completed(simulation.measurement.forks.logs.keep().investigate(), folder, obstacle)
     comparison = comparison_with(folder, recorded, simulation.recorder)
-    archive = archive_of(simulation)
+    archive = simulation.measurement.forks.logs.keep()
     result, _ = play(simulation, progress)
     complete = recorded is not None and "interrupted" not in (recorded.ended, result.ended)
     if recorded is None or not complete or recorded.digest == result.digest:

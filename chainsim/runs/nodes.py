@@ -272,7 +272,6 @@ class NodeFactories:
         )
 
     def client_spec(self, world: World, party: str) -> NodeSpec:
-        """Describes the client of a party."""
         newcomer = self.newcomers.parties.get(party)
         city = newcomer.city if newcomer else self._cities.get(party)
         return NodeSpec(

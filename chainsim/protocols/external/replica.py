@@ -96,7 +96,6 @@ class ExternalReplica:
         return None if host is None else host.nodes.get(self._instance)
 
     def handle(self, event: events.Event) -> Effects:
-        """Handle one event and return its effects."""
         now_us = event.now_us
         effects: Effects = []
         if type(event) is events.Receive:
@@ -248,24 +247,21 @@ class ExternalReplica:
 
     def _translate(self, now_us: int, effect: wire.Effect) -> Effects:
         """Translate any effect but a send. Comparing types is much faster than ``match``."""
-        effects: Effects = []
         if type(effect) is wire.SetTimer:
             self._started_us[effect.name] = now_us
-            effects = [do.SetTimer((effect.name, TIMER), effect.after_us)]
-        elif type(effect) is wire.Write:
-            effects = self._write(do.Persist("log", DiskRecord(bytes(effect.data))))
-        elif type(effect) is wire.Sync:
-            effects = self._sync(effect)
-        elif type(effect) is wire.Cancel:
+            return [do.SetTimer((effect.name, TIMER), effect.after_us)]
+        if type(effect) is wire.Write:
+            return self._write(do.Persist("log", DiskRecord(bytes(effect.data))))
+        if type(effect) is wire.Sync:
+            return self._sync(effect)
+        if type(effect) is wire.Cancel:
             self._started_us.pop(effect.name, None)
-            effects = [do.CancelTimer((effect.name, TIMER))]
-        elif type(effect) is wire.Replace:
-            effects = self._write(do.Compact(tuple(DiskRecord(bytes(it)) for it in effect.records)))
-        elif type(effect) is wire.Note:
-            effects = self._session.note(self._env.id, now_us, self.view, harmless(effect.text))
-        else:
-            effects = self._report(effect)
-        return effects
+            return [do.CancelTimer((effect.name, TIMER))]
+        if type(effect) is wire.Replace:
+            return self._write(do.Compact(tuple(DiskRecord(bytes(it)) for it in effect.records)))
+        if type(effect) is wire.Note:
+            return self._session.note(self._env.id, now_us, self.view, harmless(effect.text))
+        return self._report(effect)
 
     def _send(self, send: wire.Send) -> Effects:
         env, session, to = self._env, self._session, send.to

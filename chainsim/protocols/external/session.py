@@ -228,8 +228,8 @@ class Session:
         return False
 
     def _repeat(self) -> str:
-        second, warning = commands.acquire(self._protocol, fresh=True), ""
-        try:
+        warning = ""
+        with closing(commands.acquire(self._protocol, fresh=True)) as second:
             for line, answer in self._transcript:
                 again = second.exchange(line)
                 if again == answer:
@@ -243,8 +243,6 @@ class Session:
                         *difference(answer, again),
                     )
                 warning = NOTES_DIFFER
-        finally:
-            second.close()
         return warning
 
     def close(self) -> None:

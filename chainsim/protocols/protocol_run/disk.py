@@ -41,7 +41,7 @@ class Disk:
     def finish_sync(self) -> int:
         """Make the writes before the oldest sync durable, and return its id."""
         sync = self.syncs.popleft()
-        self._keep(sync.writes)
+        _apply(self.records, sync.writes)
         self.decided = max(self.decided, sync.decided)
         return sync.id
 
@@ -55,11 +55,8 @@ class Disk:
         pending = self.pending
         self.syncs.clear()
         self.unsynced = []
-        self._keep(pending[:torn])
+        _apply(self.records, pending[:torn])
         return pending[torn:]
-
-    def _keep(self, writes: list[Write]) -> None:
-        _apply(self.records, writes)
 
 
 def records_after(records: list[Any], writes: list[Write]) -> list[Any]:

@@ -72,12 +72,12 @@ class Lies:
 
     def read(self, message: Message) -> Reading:
         if message not in self._readings:
-            program = self._kernel.program
-            document = self.document(message)
-            paths = program.mutable(message, document, self.layout, message.id)
-            data = msgspec.json.encode(document)
-            self._readings[message] = Reading(data, document, paths, values_in(document, paths))
+            self._readings[message] = self._reading(message, self.document(message), message.id)
         return self._readings[message]
+
+    def _reading(self, message: Message, document: Any, sender: str) -> Reading:
+        paths = self._kernel.program.mutable(message, document, self.layout, sender)
+        return Reading(msgspec.json.encode(document), document, paths, values_in(document, paths))
 
     def tokens_in(self, value: Any) -> list[str]:
         """The valid tokens that a JSON value mentions."""
@@ -160,12 +160,8 @@ class Lies:
         if model.id == liar.id:
             return self.read(model)
         if (liar.id, model) not in self._own_readings:
-            program = self._kernel.program
             document = signed_as(self.document(model), model.id, liar.id, self.layout)
-            paths = program.mutable(model, document, self.layout, liar.id)
-            data = msgspec.json.encode(document)
-            reading = Reading(data, document, paths, values_in(document, paths))
-            self._own_readings[liar.id, model] = reading
+            self._own_readings[liar.id, model] = self._reading(model, document, liar.id)
         return self._own_readings[liar.id, model]
 
     def _is_within_model(self, liar: Process, model: Message, own: Reading, forged: Any) -> bool:

@@ -6,8 +6,8 @@ Its port keeps the order of a node's actions and lets them wait for the disk, as
 from __future__ import annotations
 
 import pickle
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager, suppress
 from typing import Any, Final, NamedTuple, NoReturn
 
 import msgspec
@@ -36,10 +36,8 @@ class NodeProgram:
         self.has_invariant: Final = self._host.has_invariant
         self.codec: Final = self._host.codec
 
-    @contextmanager
-    def running(self, progress: Callable[[], int]) -> Iterator[None]:
-        with self._host.guarded(progress):
-            yield
+    def running(self, progress: Callable[[], int]) -> AbstractContextManager[None]:
+        return self._host.guarded(progress)
 
     def new_instance(self) -> NodeInstance:
         return NodeInstance(self._host)

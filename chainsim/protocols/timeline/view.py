@@ -86,7 +86,6 @@ class View:
         return self._length == COMPLETE or effect.what not in ("timer", "cancel")
 
     def _effects(self, step: TimelineStep, indexes: set[int]) -> list[str]:
-        """Describe a step's effects."""
         effects = filter(self._is_shown, step.effects)
         groups = groupby(
             effects,

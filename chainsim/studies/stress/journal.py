@@ -63,7 +63,7 @@ class Journal:
         resume = resume and UNKNOWN not in code.values()
         header = _Header(FORMAT, __version__, _digest(variants, code))
         self._rows: Final[dict[tuple[Point, int, bool], RunRow]] = {}
-        self._searches: Final[list[Searched]] = []
+        self._searches: Final[dict[tuple[Point, int, tuple[Target, ...]], Searched]] = {}
         with writing(folder):
             self.folder: Final = _own_folder(folder, header)
             self._file: Final = JournalFile(self.folder)
@@ -76,7 +76,8 @@ class Journal:
             else:
                 self._file.restart(header)
             if resume and is_begun and self._starts.header(_Header) == header:
-                self._searches.extend(self._starts.entries(Searched))
+                for search in self._starts.entries(Searched):
+                    self._searches[search.settings, search.seed, search.targets] = search
                 self._starts.resume()
             else:
                 self._starts.restart(header)
@@ -103,10 +104,7 @@ class Journal:
 
     def searched(self, settings: Point, seed: int, targets: tuple[Target, ...]) -> Searched | None:
         """The search of an earlier attempt, if there is one."""
-        for search in self._searches:
-            if (search.settings, search.seed, search.targets) == (settings, seed, targets):
-                return search
-        return None
+        return self._searches.get((settings, seed, targets))
 
     def add_search(self, search: Searched) -> None:
         self._starts.append(search)

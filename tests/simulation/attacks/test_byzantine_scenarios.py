@@ -17,7 +17,6 @@ from chainsim.results.summary import RunSummary
 from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build
 from chainsim.runs.forensics import investigate_scenario
-from chainsim.runs.investigation import origin_of
 from scenarios.loader import load
 from tests.cases import sized
 from tests.mutants.client_and_disk import one_reply
@@ -150,7 +149,7 @@ def test_reported_evidence_verifies_offline_and_names_the_expected_culprits(name
     scenario = load(name, [FAST])
     simulation = build(scenario, memoise=True)
     reported = simulation.run().measures.evidence
-    origin = origin_of(simulation)
+    origin = simulation.measurement.forks.logs.origin()
     assert {culprit for culprit, _ in reported} == set(scenario.expect.culprits or ())
     assert reported
     for (culprit, kind), proof in reported.items():

@@ -9,7 +9,6 @@ from chainsim.results.events.history import History
 from chainsim.results.misbehaviour.equivocation import Equivocations
 from chainsim.results.misbehaviour.evidence import evidence_file
 from chainsim.runs.build import build
-from chainsim.runs.investigation import origin_of
 from chainsim.trace.records import Proposed
 from consensus.messages import PrePrepare
 from consensus.misbehaviour import Misbehaviour
@@ -81,7 +80,7 @@ def test_equivocating_leader_is_convicted_even_if_no_replica_sees_both_proposals
     ((culprit, proof),) = result.measures.evidence.items()
     assert culprit == ("v0", KIND)
     assert proof is not None
-    assert evidence_file(proof, origin_of(simulation)) is not None
+    assert evidence_file(proof, simulation.measurement.forks.logs.origin()) is not None
 
 
 def test_leader_with_one_consistent_bad_proposal_is_not_convicted() -> None:

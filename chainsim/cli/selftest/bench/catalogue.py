@@ -29,10 +29,8 @@ class BenchEntry(msgspec.Struct, frozen=True):
     work: Callable[[], Work]
     long: bool = False
     """True for slow rows, which run only by name or with ``--all``."""
-    huge: bool = False
-    """True for rows that need about 10 GB of memory, which run only by name."""
-    external: bool = False
-    """True for rows that start another program, which also run only by name."""
+    needs_name: bool = False
+    """True for rows that run only by name: they need about 10 GB, or start another program."""
 
 
 MILLION: Final = 1_000_000
@@ -70,7 +68,8 @@ def _seeds() -> Entries:
     about = "the same as a whole command"
     yield "explore-command", BenchEntry(about, partial(others.exploring_command, 64))
     about = "the same seeds with etcd's raft, both processes counted; needs make build/etcd-raft"
-    yield "explore-etcd", BenchEntry(about, partial(others.exploring_etcd, 64), True, external=True)
+    work = partial(others.exploring_etcd, 64)
+    yield "explore-etcd", BenchEntry(about, work, long=True, needs_name=True)
     about = "a transaction of explore-money on a ledger alone, with all money checks"
     yield "explore-ledger", BenchEntry(about, partial(others.exploring_ledger, 64))
     about = "a Twins schedule: 4 validators, 1 twin, 4 rounds of 2 partitions"
@@ -163,5 +162,5 @@ ENTRIES: Final = dict(
 
 def default_rows(*, long: bool) -> tuple[str, ...]:
     """The rows to measure if none is named, with or without the long ones."""
-    unnamed = {name: it for name, it in ENTRIES.items() if not (it.huge or it.external)}
+    unnamed = {name: it for name, it in ENTRIES.items() if not it.needs_name}
     return tuple(name for name, it in unnamed.items() if long or not it.long)

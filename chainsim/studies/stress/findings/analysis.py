@@ -89,7 +89,6 @@ class Analysis:
         )
 
     def row(self, outage: Outage) -> RunRow:
-        """The run of an outage."""
         key = outage.point, outage.seed
         return next(row for row in self.ranking.rows if (row.point, row.seed) == key)
 
