@@ -7,7 +7,7 @@ from typing import Any, Final, Generic, TypeVar
 
 from consensus.common.core import Core
 from consensus.messages import Vote
-from consensus.types import Digest, NodeId
+from consensus.types import Committee, Digest, NodeId
 
 V = TypeVar("V", bound=Vote)
 
@@ -26,17 +26,24 @@ class Ballot(Generic[V]):
         """Votes, keyed by the voter's position in the committee."""
 
     def take(self, vote: V, core: Core) -> bool:
-        """Count a member's first authentic vote and return True. Report a conflicting one."""
-        position = core.committee.positions[vote.sender]
+        """Count a member's first valid vote and return True. Report a conflicting one."""
+        position = self.position_of(vote.sender, core.committee)
         known = self.votes.get(position)
         if known is not None:
             if known.digest != vote.digest:
                 core.report(f"conflicting-{vote.TYPE}", known, vote)
             return False
-        if not core.authentic(vote):
+        if not core.counts_vote(vote):
             return False
         self.votes[position] = vote
         return True
+
+    def position_of(self, sender: NodeId, committee: Committee) -> int:
+        """The key of a vote. Non-members, whom only an override counts, follow the members."""
+        if sender in committee.positions:
+            return committee.positions[sender]
+        taken = {vote.sender: position for position, vote in self.votes.items()}
+        return taken.get(sender, committee.n + len(taken))
 
     def take_quietly(self, vote: V, core: Core, needed: int, now_us: int) -> int:
         """Fast path: record a peer's vote, unless that would bring the count up to ``needed``.

@@ -103,7 +103,7 @@ class Checkpoints:
             if known.digest != message.digest:
                 core.report("conflicting-checkpoint", known, message)
             return
-        if core.authentic(message):
+        if core.counts_vote(message):
             self._count(message)
 
     def _remember_ahead(self, message: Checkpoint) -> None:
@@ -116,7 +116,7 @@ class Checkpoints:
         known = self._ahead.get(message.sender)
         if known is not None and known.sequence >= message.sequence:
             return
-        if not core.authentic(message):
+        if not core.counts_vote(message):
             return
         self._ahead[message.sender] = message
         beyond = sorted((c.sequence for c in self._ahead.values()), reverse=True)
@@ -143,7 +143,7 @@ class Checkpoints:
         held = {**self._ahead, **votes}
         matching = [vote for vote in held.values() if (vote.sequence, vote.digest) == wanted]
         if len(matching) >= core.committee.quorum:
-            matching.sort(key=lambda vote: core.committee.index(vote.sender))
+            matching.sort(key=lambda vote: core.committee.position(vote.sender))
             self.adopt(tuple(matching[: core.committee.quorum]))
 
     def adopt(self, proof: tuple[Checkpoint, ...]) -> None:

@@ -15,7 +15,9 @@ from msgspec.structs import force_setattr
 
 from consensus.causes import Cause
 from consensus.certificates import (
+    Accepts,
     Authentic,
+    ShownCertificate,
     commit_certificate_is_valid,
     signed_by_member,
     stable_proof_is_valid,
@@ -39,7 +41,7 @@ from consensus.effects import (
 )
 from consensus.elapsed import Elapsed
 from consensus.evidence import Judge, Rules, verify
-from consensus.messages import Certificate, Checkpoint, Message, Request, rewritten
+from consensus.messages import Certificate, Checkpoint, Message, Request, Vote, rewritten
 from consensus.misbehaviour import Misbehaviour
 from consensus.records import HaltedRecord, MutedRecord
 from consensus.types import Committee, Digest, NodeId, Sequence, View
@@ -72,6 +74,8 @@ class Core(ABC):
     route: Callable[[Message], None]
     """Dispatches a message that passed the initial checks to the handler for its type."""
     before_signing: Callable[[Message], Message]
+    counts_vote: Authentic
+    accepts_certificate: Accepts
 
     def __init__(
         self, environment: Environment, guard: SignGuard, kinds: Mapping[str, Judge]
@@ -264,6 +268,10 @@ class Core(ABC):
             self.reject("bad-signature")
         return False
 
+    def may_keep(self, message: Message) -> bool:
+        """Whether a message that came early is worth buffering."""
+        return self.counts_vote(message) if isinstance(message, Vote) else self.authentic(message)
+
     def carries_signature(self, message: Message) -> bool:
         """Whether a message of this chain and epoch carries its member's valid signature. The
         caller counts the check as CPU work."""
@@ -292,7 +300,9 @@ class Core(ABC):
     def valid_commits(self, certificate: Certificate) -> bool:
         """Whether the committee of that sequence's epoch signed the certificate (rule 27)."""
         committee = self.configurations.at(certificate.sequence)
-        return commit_certificate_is_valid(certificate, committee, self.authentic_of(committee))
+        is_valid = commit_certificate_is_valid(certificate, committee, self.authentic_of(committee))
+        proof = certificate.sequence, certificate.digest, certificate.votes
+        return self.accepts_certificate(ShownCertificate("committed", *proof, is_valid))
 
     def valid_stable_proof(self, proof: tuple[Checkpoint, ...], sequence: Sequence) -> bool:
         """Whether a quorum of the committee at ``sequence`` signed the checkpoint in ``proof``."""

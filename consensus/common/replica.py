@@ -6,6 +6,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable
 from typing import Any, Final
 
+from consensus.certificates import ShownCertificate
 from consensus.common.back_off import IDLE_INTERVALS
 from consensus.common.catch_up import STATUS
 from consensus.common.checkpoints import Checkpoints
@@ -29,6 +30,7 @@ from consensus.messages import (
     State,
     StateProof,
     Status,
+    Vote,
 )
 from consensus.protocol import Parameters, TransferStatus
 from consensus.types import Committee, Sequence, View
@@ -65,6 +67,8 @@ class Replica(ABC):
         core.transfer = StateTransfer(core)
         core.route = self._route
         core.before_signing = self.before_signing
+        core.counts_vote = self.counts_vote
+        core.accepts_certificate = self.accepts_certificate
         self._messages: Final[dict[type[Message], Callable[[Any], None]]] = {
             Checkpoint: core.checkpoints.on_checkpoint,
             Status: core.catch_up.on_status,
@@ -95,6 +99,15 @@ class Replica(ABC):
         The replica still refuses to sign two messages that conflict (rule 24).
         """
         return message
+
+    def counts_vote(self, vote: Message) -> bool:
+        """Override this to change whether a peer's PREPARE, COMMIT or CHECKPOINT counts. By
+        default, a member must have signed it in this epoch. A sender counts once in any case."""
+        return self.core.authentic(vote)
+
+    def accepts_certificate(self, certificate: ShownCertificate) -> bool:
+        """Override this to change whether a certificate that a peer shows is valid."""
+        return certificate.meets_rules
 
     def leave_view(self, view: View) -> None:
         """Start a change to ``view``; needed only with ``Declaration.leaves_on_request``."""
@@ -228,6 +241,8 @@ class Replica(ABC):
             return
         elif message.epoch == core.committee.epoch and message.sender in core.committee.positions:
             self._route(message)
+        elif isinstance(message, Vote | Checkpoint) and core.counts_vote(message):
+            self._route(message)  # only an override counts such a vote
         else:
             core.membership.other_epoch(message)
 

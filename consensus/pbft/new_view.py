@@ -7,9 +7,22 @@ from typing import Any
 
 import msgspec
 
-from consensus.certificates import Authentic, prepared_certificate_is_valid
+from consensus.certificates import (
+    Accepts,
+    Authentic,
+    ShownCertificate,
+    by_rules,
+    prepared_certificate_is_valid,
+)
 from consensus.limits import MAX_VIEW
-from consensus.messages import NULL_DIGEST, Checkpoint, NewView, PrePrepare, ViewChange
+from consensus.messages import (
+    NULL_DIGEST,
+    Checkpoint,
+    NewView,
+    PreparedCertificate,
+    PrePrepare,
+    ViewChange,
+)
 from consensus.types import Committee, Digest, NodeId, Sequence, View
 
 
@@ -55,20 +68,29 @@ def view_change_is_valid(
     window: int,
     authentic: Authentic,
     proves: Callable[[tuple[Checkpoint, ...], Sequence], bool],
+    accepts: Accepts = by_rules,
 ) -> bool:
     """Check a VIEW-CHANGE's signatures, certificates, and view and sequence ranges (rule 13).
 
     ``proves`` checks its checkpoint proof, which the previous committee may have signed (rule 27).
     """
-    if not _is_plausible(message, committee, window) or not authentic(message):
+    if not _is_plausible(message, committee, window, accepts) or not authentic(message):
         return False
-    return proves(message.checkpoints, message.stable) and all(
-        prepared_certificate_is_valid(certificate, committee, authentic)
-        for certificate in message.prepared
+    is_stable = proves(message.checkpoints, message.stable)
+    if message.checkpoints:
+        proof = message.stable, message.checkpoints[0].digest, message.checkpoints
+        is_stable = accepts(ShownCertificate("checkpoint", *proof, is_stable))
+    return is_stable and all(
+        accepts(_shown(prepared, prepared_certificate_is_valid(prepared, committee, authentic)))
+        for prepared in message.prepared
     )
 
 
-def _is_plausible(message: ViewChange, committee: Committee, window: int) -> bool:
+def _shown(held: PreparedCertificate, meets_rules: bool) -> ShownCertificate:
+    return ShownCertificate("prepared", held.sequence, held.digest, held.prepares, meets_rules)
+
+
+def _is_plausible(message: ViewChange, committee: Committee, window: int, accepts: Accepts) -> bool:
     """Check a VIEW-CHANGE's ranges and sizes, before the costlier signatures (rule 32)."""
     if not 0 < message.view <= MAX_VIEW or message.stable < 0 or len(message.prepared) > window:
         return False
@@ -78,7 +100,8 @@ def _is_plausible(message: ViewChange, committee: Committee, window: int) -> boo
             return False
         if not 0 <= certificate.view < message.view:
             return False
-        if len(certificate.prepares) != committee.quorum - 1:
+        is_complete = len(certificate.prepares) == committee.quorum - 1
+        if not is_complete and not accepts(_shown(certificate, meets_rules=False)):
             return False
         last = certificate.sequence
     return True

@@ -289,5 +289,5 @@ class NormalCase:
         later_slot = core.high < message.sequence <= core.high + core.parameters.window
         in_window = core.stable < message.sequence <= core.high
         wanted = (later_view and (in_window or later_slot)) or (this_view and later_slot)
-        if wanted and not self.future.is_full(message.sender) and core.authentic(message):
+        if wanted and not self.future.is_full(message.sender) and core.may_keep(message):
             self.future.add(message)

@@ -69,7 +69,7 @@ class Recovery(recovery.Recovery):
         certificate = slot.certificate
         if certificate is not None and certificate.view == core.slot_view:
             for vote in certificate.prepares:
-                slot.prepares.votes[core.committee.index(vote.sender)] = vote
+                slot.prepares.votes[slot.prepares.position_of(vote.sender, core.committee)] = vote
         if core.active:
             core.normal.accept(slot, proposal)
             return

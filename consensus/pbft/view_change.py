@@ -76,6 +76,7 @@ class ViewChanger:
             core.parameters.window,
             core.authentic,
             core.valid_stable_proof,
+            core.accepts_certificate,
         )
 
     def _join(self) -> None:

@@ -7,13 +7,15 @@ reads other components' private tables.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from consensus.certificates import prepared_certificate_is_valid
 from consensus.common.state_transfer import MANIFEST
 from consensus.common.waits import Idle
+from consensus.messages import Vote
 from consensus.pbft.core import Core
+from consensus.pbft.new_view import view_change_is_valid
 from consensus.pbft.slot import Phase, Slot
 from consensus.pbft.timeouts import FILL
 from consensus.pbft.view_entrance import PendingNewView
@@ -136,11 +138,13 @@ def _elsewhere(core: Core, lacking: list[NodeId]) -> str:
 
 
 def _flaw(core: Core) -> str:
-    """Why this replica would refuse its own VIEW-CHANGE (rule 13); empty if it is valid."""
+    """Why rule 13 refuses this replica's own VIEW-CHANGE; empty if it is valid."""
     left = core.current_view.left
-    if left is None or core.views.is_valid(left.view_change):
+    if left is None:
         return ""
-    own = left.view_change
+    own, window = left.view_change, core.parameters.window
+    if view_change_is_valid(own, core.committee, window, core.authentic, core.valid_stable_proof):
+        return ""
     if not core.valid_stable_proof(own.checkpoints, own.stable):
         return "has a C that doesn't prove its checkpoint"
     for certificate in own.prepared:
@@ -239,18 +243,14 @@ def _agreement(core: Core, slot: Slot) -> str:
     voters = committee.ids
     if slot.phase is Phase.PRE_PREPARED:
         name, rule, needed = "PREPARE", "rule 4", committee.quorum - 1
-        digests = {position: vote.digest for position, vote in slot.prepares.votes.items()}
+        votes: Mapping[int, Vote] = slot.prepares.votes
         voters = committee.others(committee.primary(proposal.view))
     else:
         name, rule, needed = "COMMIT", "rule 5", committee.quorum
-        digests = {position: vote.digest for position, vote in slot.commits.votes.items()}
-    lacking = [id_ for id_ in voters if committee.index(id_) not in digests]
-    agreeing = sum(digest == proposal.digest for digest in digests.values())
-    others = [
-        committee.ids[position]
-        for position, digest in sorted(digests.items())
-        if digest != proposal.digest
-    ]
+        votes = slot.commits.votes
+    lacking = [id_ for id_ in voters if committee.index(id_) not in votes]
+    agreeing = sum(vote.digest == proposal.digest for vote in votes.values())
+    others = [vote.sender for _, vote in sorted(votes.items()) if vote.digest != proposal.digest]
     if agreeing >= needed:
         return f"{place}: it has its {name}s and makes nothing of them ({rule})"
     differ = f"; {_names(others)} voted for another batch" if others else ""
@@ -267,7 +267,7 @@ def _proposal(core: Core, sequence: Sequence) -> str:
     voters = {} if slot is None else {**slot.prepares.votes, **slot.commits.votes}
     later = [n for n, other in core.slots.items() if n > sequence and other.pre_prepare]
     if voters:
-        named = _names(core.committee.ids[position] for position in sorted(voters))
+        named = _names(voters[position].sender for position in sorted(voters))
         return f"{place}: the proposal from {primary}, for which {named} voted (rule 3)"
     if later:
         return f"{place}: the proposal from {primary}, who proposed {_numbers(later)} (rule 6)"

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final, TypeVar
 
+from consensus.certificates import ShownCertificate
 from consensus.common.ballot import Ballot, compare
 from consensus.effects import TimerKey
 from consensus.events import Executed
@@ -75,9 +76,11 @@ class Agreement:
             return
         if message.view == core.view:
             self._compare_with_first(message)
-        if not is_justified(message, core.committee, core.authentic):
-            return
-        if core.schedule.rejects(batch):
+        is_valid = is_justified(message, core.committee, core.authentic)
+        if message.view > 0:
+            proof = message.sequence, message.digest, message.changes
+            is_valid = core.accepts_certificate(ShownCertificate("justification", *proof, is_valid))
+        if not is_valid or core.schedule.rejects(batch):
             return
         is_ahead = batch.time_us > core.clock_us + core.parameters.clock_drift_us
         if is_ahead and core.options.max_clock_lead_us is None:
@@ -142,7 +145,7 @@ class Agreement:
             if height is self.current:
                 core.gossip.relay(message)
             is_commit = type(message) is Commit and message.view == height.view
-            if is_commit and core.committee.positions[message.sender] not in height.prepares.votes:
+            if is_commit and core.committee.position(message.sender) not in height.prepares.votes:
                 core.pacer.lost()
             self.advance()
 

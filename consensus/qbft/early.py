@@ -39,7 +39,7 @@ class EarlyMessages:
                 core.report(f"conflicting-{message.TYPE}", _statement(known), _statement(message))
             return
         near = message.sequence <= core.height + core.limits.heights_ahead
-        if near and not self.kept.is_full(message.sender) and core.authentic(message):
+        if near and not self.kept.is_full(message.sender) and core.may_keep(message):
             self.kept.add(message)
 
     def drop_distant(self) -> None:

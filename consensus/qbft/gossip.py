@@ -55,6 +55,7 @@ class Gossip:
         core = self.core
         if (
             core.options.gossip
+            and message.sender in core.committee
             and self._checkpoints.get(message.sender, 0) < message.sequence <= core.high
             and core.carries_signature(message)
         ):
@@ -77,7 +78,7 @@ class Gossip:
             held += [(it, old.commits, new.commits) for it in commits]
         for message, *masks in held:
             position = core.committee.position(message.sender)
-            has_it = any(in_mask(position, mask) for mask in masks)
+            has_it = position < 0 or any(in_mask(position, mask) for mask in masks)
             if not has_it and message.sender not in (core.id, now.sender):
                 core.send(now.sender, message)
 

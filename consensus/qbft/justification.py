@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from consensus.certificates import Authentic, mask_of
+from consensus.certificates import Accepts, Authentic, ShownCertificate, by_rules, mask_of
 from consensus.messages import Message
 from consensus.qbft.messages import Prepare, Proposal, RoundChange
 from consensus.types import Committee, Digest, Sequence, View
@@ -30,7 +30,9 @@ def prepares_are_valid(
     )
 
 
-def round_change_is_valid(message: RoundChange, committee: Committee, authentic: Authentic) -> bool:
+def round_change_is_valid(
+    message: RoundChange, committee: Committee, authentic: Authentic, accepts: Accepts = by_rules
+) -> bool:
     """Whether a ROUND-CHANGE is authentic and proves any block that it claims as prepared."""
     if message.prepared_view is None:
         if message.prepared_digest or message.batch is not None or message.prepares:
@@ -41,7 +43,10 @@ def round_change_is_valid(message: RoundChange, committee: Committee, authentic:
     if message.batch is None or message.batch.digest != message.prepared_digest:
         return False
     place = (message.prepared_view, message.sequence, message.prepared_digest)
-    return authentic(message) and prepares_are_valid(message.prepares, place, committee, authentic)
+    if not authentic(message):
+        return False
+    is_valid = prepares_are_valid(message.prepares, place, committee, authentic)
+    return accepts(ShownCertificate("prepared", *place[1:], message.prepares, is_valid))
 
 
 def highest_prepared(changes: Iterable[RoundChange]) -> RoundChange | None:

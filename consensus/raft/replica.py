@@ -87,6 +87,10 @@ class Replica:
         """Override this to change a rule: return ``message``, or a changed copy to sign instead."""
         return message
 
+    def counts_vote(self, vote: Rpc) -> bool:
+        """Override this to change whether a peer's ``VoteReply`` or ``AppendReply`` counts."""
+        return vote.view == self.view
+
     def handle(self, event: Event) -> list[Effect]:
         core = self.core
         match event:
@@ -140,11 +144,11 @@ class Replica:
         match rpc:
             case AppendEntries():
                 self._follower.on_append(rpc)
-            case AppendReply() if rpc.view == core.log.term:
+            case AppendReply() if self.counts_vote(rpc):
                 self._leader.on_reply(rpc)
             case RequestVote():
                 self._election.on_request(rpc)
-            case VoteReply() if rpc.view == core.log.term:
+            case VoteReply() if self.counts_vote(rpc):
                 self._election.on_reply(rpc)
 
     def _on_timer(self, now_us: int, key: TimerKey) -> None:
