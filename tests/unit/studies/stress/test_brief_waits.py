@@ -47,7 +47,10 @@ def test_a_change_of_the_leader_keeps_its_figure_but_ranks_below_a_smaller_long_
 def test_a_test_with_only_brief_waits_has_no_finding_and_does_not_deny_them(tmp_path):
     test = stress([LEADER], tmp_path)
     assert test.findings.sections[0].hold_up is None
-    assert test.verdict == "No tested outage holds up any EUR for as long as a minute."
+    assert test.verdict == (
+        "No tested outage holds up any EUR for as long as a minute. "
+        "Only the validator alder was tested; for the party, use --targets alder.desk."
+    )
 
 
 def test_a_hold_up_is_not_brief_if_a_smaller_amount_waits_long_after_its_peak():
