@@ -54,7 +54,7 @@ def _tenths(count: int) -> str:
 
 
 COSTS: Final[dict[str, Callable[[RunRow], int | None]]] = {
-    "MB": lambda row: row.bytes_sent and row.bytes_sent // 100_000,
+    "MB sent": lambda row: row.bytes_sent and row.bytes_sent // 100_000,
     "msgs": _per_block(lambda row: row.agreement_messages),
     "kB": _per_block(lambda row: row.agreement_bytes and row.agreement_bytes // 1000),
     "signed": _per_block(lambda row: row.signatures),
@@ -70,7 +70,7 @@ BRIEF: Final = (
     *(METRICS[name].label for name in ("finality_p99", "finality_p50", "final_rate")),
     "load",
     *(METRICS[name].label for name in ("time_down", "longest_wait", "view_changes")),
-    "MB",
+    "MB sent",
 )
 """The columns of the brief table; the last ones are left out first if it is too wide."""
 RESULTS: Final = {"": "passes", "limit": "misses", "backlog": "grows"}

@@ -14,6 +14,7 @@ from chainsim.runs import new_folder
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Interrupted
 from chainsim.support.output_files import write_file
+from chainsim.support.text.quantities import seconds
 from scenarios import shell
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
@@ -97,8 +98,11 @@ def _replay_command(folder: str | Path, scenario: Scenario, code: str) -> str:
 
 
 def _verdict(summary: RunSummary) -> str:
-    head = f"Seed {summary.seed}, {summary.virtual_time_us} us, digest {summary.digest[:16]}: "
-    broken = [check.name for check in summary.checks if not check.ok]
+    length = seconds(summary.virtual_time_us)
+    head = f"Seed {summary.seed}, {length}, digest {summary.digest[:16]}: "
+    # Bare, the name of the check `sometimes` would read as "now and then".
+    names = {"sometimes": "the check `sometimes`"}
+    broken = [names.get(check.name, check.name) for check in summary.checks if not check.ok]
     broken += [it.title for it in summary.expectations if not it.ok and it.subject == "metric"]
     found = f"breaks {', '.join(broken)}." if broken else "no property is broken."
     return head + found + (" It was stopped with work left." * (summary.ended == "interrupted"))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from chainsim.support.text.amounts import Units
+from chainsim.support.text.quantities import seconds
 from chainsim.trace.records import (
     Accused,
     Executed,
@@ -61,7 +62,7 @@ def line_of(record: Record) -> str:
         case Installed(sequence=sequence, replayed=replayed):
             return f"took over the state at {sequence}{' from disk' if replayed else ''}"
         case Final(number=number, code=code, latency_us=latency_us):
-            return f"request {number} is final: {code} after {latency_us} us"
+            return f"request {number} is final: {code} after {seconds(latency_us)}"
         case Proven(what="blocks", sequence=sequence, amounts=(count, skipped)):
             missing = f", {skipped} skipped" if skipped else ""
             return f"believes block {sequence}, {count} headers{missing}"

@@ -25,6 +25,15 @@ MAX_TEXT_LENGTH: Final = 32_767
 MAX_EXACT: Final = 10**15
 """Spreadsheets round numbers from this size on, so these are written as text."""
 
+UNITS: Final = (
+    ("values", "unit"),
+    ("money", "minor units of its currency or token: 1465 is 14.65 EUR, or 1,465 JPY"),
+    ("bonds and bills", "minor units of their face value: 100000 is 1,000.00 EUR"),
+    ("commodities", "thousandths of their unit: 1500 is 1.5 fine ounces, or 1.5 tonnes"),
+    ("columns that end in _us", "microseconds: 2000000 is 2 seconds"),
+)
+"""The rows of the last sheet. The tables keep the columns and values that CSV has."""
+
 _CREATED: Final = datetime.datetime(2000, 1, 1, tzinfo=datetime.UTC)
 """A fixed creation time, so that one run always exports the same bytes."""
 
@@ -62,6 +71,7 @@ def _packed(database: Database) -> memoryview:
                     for part, some in enumerate(_pages(rows), 1):
                         sheet = book.add_worksheet(table if part == 1 else f"{table} {part}")
                         _write_sheet(sheet, chain([header], some))
+                _write_sheet(book.add_worksheet("units"), UNITS)
         except FileCreateError as error:
             raise error.args[0] from None  # the OSError that it wraps
     return packed.getbuffer()

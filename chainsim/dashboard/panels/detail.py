@@ -41,7 +41,7 @@ def detail(world: World, info: RunInfo, id_: str, width: int, height: int) -> li
 def _machine(world: World, host: SimHost) -> Iterator[Row]:
     disk = host.disk
     busy_us = max(0, host.busy_until_us - world.now_us)
-    cpu = "frozen" if host.paused else f"busy for {busy_us} us" if busy_us else "idle"
+    cpu = "frozen" if host.paused else f"busy for {seconds(busy_us)}" if busy_us else "idle"
     if host.REMOTE and not host.paused:
         cpu = "runs"
     yield row(

@@ -16,7 +16,7 @@ from chainsim.results.money.summary.values import Settlements
 from chainsim.results.summary import ExpectationLine, Shown
 from scenarios.expect_spec import ExpectMetric
 from scenarios.market.genesis import decimals_of
-from scenarios.metrics import METRICS, Unit, comparable, shown
+from scenarios.metrics import ESCAPED, METRICS, Unit, comparable, shown
 from scenarios.schema import Scenario
 from scenarios.units import parse_amount, show_duration
 
@@ -28,6 +28,8 @@ _MISSES: Final[dict[Unit, tuple[str, str]]] = {
     "money": ("little", "much"),
 }
 """The words for a value below its bound, and for one above it."""
+_OF_OUTAGES: Final = ("longest_recovery", "time_down")
+"""The figures that are only a lower bound while an outage goes on."""
 
 
 def min_height(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -138,6 +140,10 @@ def _readable(figure: Measured, sign: str, bound: int) -> str:
     prefix, value = "at least " * figure.at_least, rounded(figure.value)
     if figure.meets(sign, bound):
         return prefix + value if figure.at_most is None else f"{value} to {rounded(figure.at_most)}"
+    may_still_meet = excess < 0 or (excess == 0 and sign != "<")
+    if figure.at_least and figure.at_most is None and may_still_meet and figure.name != ESCAPED:
+        reason = "an outage is still going on, so " if figure.name in _OF_OUTAGES else ""
+        return f"{prefix}{value}; {reason}the figure is not yet known"
     if not (excess and bound) or (figure.at_least and excess < 0):
         return prefix + value
     return (

@@ -17,7 +17,7 @@ def complaints(result: RunResult | RunSummary, expect: Expect) -> list[str]:
     checks: Sequence[CheckResult | CheckLine] = result.checks
     lines = [f"{c.name}: {c.detail}" for c in checks if not c.ok and not tolerated(c, expect)]
     lines += [
-        f"expected {row.name}: wanted {row.shown.wanted}, got {row.shown.got}"
+        f"expected {row.title}: wanted {row.shown.wanted}, got {row.shown.got}"
         for row in result.expectations
         if not row.ok and row.subject not in ("safety", "liveness", "sometimes")
     ]

@@ -45,6 +45,8 @@ def readable(
             if not units.knows(asset):
                 return f"{detail} (in minor units)"
             return template.in_major_units(fields, units, asset)
+        case details.Detail(details.RATE_RANGE):
+            return "a rate is above zero and at most 100 %"
         case Problem() as problem:
             return str(problem)
         case WrongSender(role, transaction):

@@ -128,7 +128,7 @@ def check_travel_rule(
         return
     sending, receiving = firm_of(ctx, source), firm_of(ctx, target)
     if sending is not None and receiving is not None and sending.id != receiving.id:
-        raise Refused(E_TRAVEL, f"from {threshold} {asset} on, a travel-rule hash is needed")
+        raise Refused(E_TRAVEL, details.TRAVEL_RULE.text(threshold, asset=asset))
 
 
 def _minor_per_usd(ctx: TxContext, currency: str) -> int:
@@ -199,6 +199,6 @@ def _check_window(
         window = Window(today.date, 0)
     sent = window.sent + amount
     if sent > series.rules.window_limit:
-        raise Refused(E_WINDOW, f"{owner} would send {sent} since {window.start}")
+        raise Refused(E_WINDOW, details.OVER_WINDOW.text(sent, name=owner, date=str(window.start)))
     if consume:
         ctx.put(key, Window(window.start, sent))

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from nodes.ledger.conventions.currencies import PKR
+from nodes.ledger.conventions.currencies import PKR, amount
 from nodes.ledger.conventions.identifiers import valid_isin
 from nodes.ledger.conventions.terms import MAX_HOLDER_RATES
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4, coupon_dates
@@ -38,9 +38,11 @@ class Problem(NamedTuple):
     """The text that a receipt quotes."""
     remedy: str = ""
     """The field to change and its value, in a scenario's notation, unless ``detail`` has them."""
+    readable: str = ""
+    """The text for people, if ``detail`` has a bare number of minor units."""
 
     def __str__(self) -> str:
-        return f"{self.detail}; {self.remedy}" if self.remedy else self.detail
+        return "; ".join(filter(None, (self.readable or self.detail, self.remedy)))
 
 
 def term_problems(series: Series, rules_version: int = LATEST_RULES) -> list[str]:
@@ -90,6 +92,7 @@ def explained_problems(series: Series, rules_version: int = LATEST_RULES) -> lis
                 Problem(
                     f"denomination: of a {preset.noun} it is {preset.denomination}",
                     f"for another, {_upgrade(RuleSet.custom_terms)}",
+                    f"denomination: of a {preset.noun} it is {amount(preset.denomination, PKR)}",
                 )
             )
         elif not 0 < series.denomination <= MAX_AMOUNT:

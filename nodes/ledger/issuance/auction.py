@@ -230,7 +230,7 @@ def _check_price(ctx: TxContext, auction: Auction, body: BidTerms) -> None:
     if body.rate_e4 is not None and by_yield:
         _check_yield(series, auction, body.rate_e4)
     elif body.rate_e4 is not None and not 0 < body.rate_e4 <= MAX_COUPON_E4:
-        raise Refused(E_PRICE, f"a rate is above zero and at most {MAX_COUPON_E4}")
+        raise Refused(E_PRICE, details.RATE_RANGE.text())
     if body.price_e4 is None:
         return
     if not body.price_e4:

@@ -1,7 +1,8 @@
 """Templates for the details of refusals that outputs must recognise, such as those with amounts.
 
 Receipts and replies carry a detail only as text, in minor units. That text is hashed, so a template
-must never change. ``Template.text`` writes it, and ``refusals.decode_refusal`` reads it.
+must never change. ``Template.text`` writes it, and ``refusals.decode_refusal`` reads it. Every
+detail with an amount needs a template; ``tests/unit/ledger/test_details.py`` looks for others.
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ class Fields(msgspec.Struct, frozen=True):
     bid: int = 0
     count: int = 0
     state: str = ""
+    date: str = ""
 
 
 class Template(msgspec.Struct, frozen=True):
@@ -43,21 +45,9 @@ class Template(msgspec.Struct, frozen=True):
     def has_amount(self) -> bool:
         return "{amount}" in self.wording
 
-    def text(
-        self,
-        amount: int = 0,
-        other: int = 0,
-        *,
-        asset: str = "",
-        name: str = "",
-        bid: int = 0,
-        count: int = 0,
-        state: str = "",
-    ) -> str:
-        """Format the refusal's detail text as the receipt stores it."""
-        return self.wording.format(
-            amount=amount, other=other, asset=asset, name=name, bid=bid, count=count, state=state
-        )
+    def text(self, amount: int = 0, other: int = 0, **fields: str | int) -> str:
+        """Format the refusal's detail text as the receipt stores it, from values of ``Fields``."""
+        return self.wording.format(amount=amount, other=other, **fields)
 
     def in_major_units(self, fields: Fields, units: Units, asset: str) -> str:
         """Format the detail for people, with amounts of ``asset``."""
@@ -93,6 +83,9 @@ STEP_TOO_LARGE: Final = Template("the minimum or increment exceeds the offer of 
 ONLY_FROZEN: Final = Template("only {amount} is frozen under that order")
 NOT_COVERED: Final = Template("{amount} units don't cover {other} outstanding", "units")
 ONLY_ATTESTED: Final = Template("{amount} units are attested", "units")
+OVER_WINDOW: Final = Template("{name} would send {amount} since {date}")
+TRAVEL_RULE: Final = Template("from {amount} {asset} on, a travel-rule hash is needed", "{asset}")
+RATE_RANGE: Final = Template("a rate is above zero and at most 1000000")
 PAST_DEADLINE: Final = Template("the deadline has passed")
 WRONG_KEY: Final = Template("not the sender's registered key")
 UNKNOWN_FORM: Final = Template("no transaction of a known type and form")

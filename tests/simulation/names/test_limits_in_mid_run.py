@@ -34,8 +34,20 @@ def test_an_open_outage_has_lasted_until_now():
     kit = with_outage()
     kit.run_for("12s")
     kit.check("longest outage >= 2s")
-    with pytest.raises(CheckFailed, match=r"got at least 2 s$"):
-        kit.check("longest outage > 3s")
+    unknown = "got at least 2 s; an outage is still going on, so the figure is not yet known$"
+    for limit in ("longest outage > 3s", "longest outage <= 11s", "time down <= 2s"):
+        with pytest.raises(CheckFailed, match=unknown):
+            kit.check(limit)
+    with pytest.raises(CheckFailed, match=r"got at least 2 s, which is at least 1 s too long$"):
+        kit.check("longest outage <= 1s")
+
+
+def test_a_limit_from_the_file_is_named_by_its_label():
+    kit = cluster(scenario=TEXT + 'expect.metric = ["longest outage <= 1s"]')
+    kit.crash("v0", "v1", at="10s", for_="5s")
+    kit.run_for("30s")
+    with pytest.raises(CheckFailed, match="expected longest outage: wanted <= 1s"):
+        kit.check()
 
 
 def test_a_network_judges_the_scenarios_uptime_over_its_whole_duration():

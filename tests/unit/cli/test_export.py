@@ -200,7 +200,8 @@ def test_a_workbook_keeps_text_and_numbers(tmp_path: Path, monkeypatch: pytest.M
     monkeypatch.setattr(workbook, "MAX_ROWS", 6)
     [path] = workbook.write_workbook(tmp_path / "chain.sqlite", tmp_path / "a" / "b.xlsx")
     with calamine.CalamineWorkbook.from_path(path) as book:
-        assert book.sheet_names == [*TABLES[:3], "receipts 2", *TABLES[3:]]
+        assert book.sheet_names == [*TABLES[:3], "receipts 2", *TABLES[3:], "units"]
+        assert "14.65 EUR" in dict(book.get_sheet_by_name("units").to_python())["money"]
         one, two = (book.get_sheet_by_name(n).to_python() for n in ("receipts", "receipts 2"))
     assert one[0] == two[0] == ["what", "amount"]
     found = [*one[1:], *two[1:]]

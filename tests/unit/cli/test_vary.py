@@ -124,7 +124,7 @@ def test_vary_moves_columns_that_do_not_fit_to_a_further_table(
     headings = [line for line in narrow if line.split()[:1] == ["faults"]]
     assert len(headings) > 1
     last_words = [metric.label.split()[-1] for metric in METRICS.values() if metric.has_column]
-    assert heading.split() == ["faults", "verdict", *last_words, *COSTS]
+    assert heading.split() == ["faults", "verdict", *last_words, *(it.split()[-1] for it in COSTS)]
     assert [word for line in headings for word in line.split()[1:]] == heading.split()[1:]
 
 

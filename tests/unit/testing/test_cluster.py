@@ -308,7 +308,7 @@ def test_messages_are_in_the_transcript_when_asked_for() -> None:
         (lambda c: c.crash("r1", mode="gone"), "mode"),
         (lambda c: c.drop("prepares"), 'no message has the type "prepares"'),
         (lambda c: c.byzantine("r1", "equivocates"), 'unknown behaviour "equivocates"'),
-        (lambda c: c.isolate("r1", at="1us"), "it is 1000001 us already"),
+        (lambda c: c.isolate("r1", at="1us"), "it is 1.000001 s already"),
         (lambda c: c.run_until("preparedd"), 'did you mean "prepared"'),
         (lambda c: c.run_until("prepared", node="r9"), 'unknown node "r9"'),
         (lambda c: c.run_for("5 parsecs"), "5 parsecs"),
