@@ -16,11 +16,8 @@ from chainsim.support import wall_clock
 from chainsim.testing.errors import WrongUse, ungrouped
 from chainsim.testing.network import Network
 from chainsim.testing.task_driver import TaskDriver
-from chainsim.testing.trio_seed import (
-    default_threads_are_working,
-    has_idle_waiters,
-    seeded_scheduler,
-)
+from chainsim.testing.threads import DefaultThreads
+from chainsim.testing.trio_seed import has_idle_waiters, seeded_scheduler
 
 ROUNDING_S: Final = 0.5e-6
 """Deadlines are rounded to microseconds, so that errors of floats can't reorder tasks."""
@@ -67,7 +64,7 @@ class NetworkClock(trio.abc.Clock, trio.abc.Instrument):
         self._readings = 0
 
     def start_clock(self) -> None:
-        pass
+        self._threads = DefaultThreads()
 
     def current_time(self) -> float:
         if self._network is not None:
@@ -107,7 +104,7 @@ class NetworkClock(trio.abc.Clock, trio.abc.Instrument):
         self._may_advance = False
 
     def _hold(self, needs_time: bool) -> _Hold | None:
-        if default_threads_are_working():
+        if self._threads.are_working():
             return _Hold.DEFAULT_THREAD
         if has_idle_waiters():
             return _Hold.IDLE_WAITER

@@ -47,24 +47,6 @@ def has_idle_waiters() -> bool:
     return bool(sys.modules["trio._core._run"].GLOBAL_RUN_CONTEXT.runner.waiting_for_idle)
 
 
-def default_threads_are_working() -> bool:
-    """Whether a thread of trio's default limiter does anything but wait in ``from_thread.run``."""
-    limiter = trio.to_thread.current_default_thread_limiter()
-    working = limiter.borrowed_tokens
-    if not working:
-        return False
-    for task in _tasks(trio.lowlevel.current_root_task()):
-        for frame, _ in task.iter_await_frames():
-            if frame.f_globals.get("__name__") != "trio._threads":
-                continue
-            # Either the task that started the thread serves its call, or a system task does.
-            # A system task doesn't know the limiter; assuming the default one avoids a hang.
-            is_host = "msg_from_thread" in frame.f_locals and frame.f_locals["limiter"] is limiter
-            if is_host or frame.f_code.co_name == "run_system":
-                working -= 1
-    return working > 0
-
-
 @contextmanager
 def seeded_scheduler(seed: int) -> Iterator[None]:
     """Sets the two names that pytest-trio also sets for Hypothesis, and restores them."""

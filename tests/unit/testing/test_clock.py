@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 import threading
-from contextlib import nullcontext
+from contextlib import aclosing, nullcontext
 from functools import partial
 
 import pytest
@@ -87,6 +87,61 @@ async def test_a_call_from_a_thread_is_served_once_no_default_thread_works(netwo
             limiter=trio.CapacityLimiter(1) if form == "own limiter" else None,
         )
     assert result.ok
+
+
+async def in_thread(function, *arguments, **options):
+    return await trio.to_thread.run_sync(trio.from_thread.run, function, *arguments, **options)
+
+
+async def through_a_generator(function, *arguments):
+    async def results():
+        yield await in_thread(function, *arguments)
+
+    async with aclosing(results()) as generator:
+        return await anext(generator, None)
+
+
+async def with_a_token(function, *arguments):
+    call = partial(trio.from_thread.run, trio_token=trio.lowlevel.current_trio_token())
+    return await trio.to_thread.run_sync(call, function, *arguments)
+
+
+ROUTES = {
+    "generator": through_a_generator,
+    "nested": partial(in_thread, in_thread),
+    "abandonable in a generator": partial(
+        through_a_generator, partial(in_thread, abandon_on_cancel=True)
+    ),
+    "token": with_a_token,
+}
+
+
+@pytest.mark.timeout(60)
+@pytest.mark.parametrize("route", ROUTES)
+async def test_time_passes_while_a_thread_waits_for_trio_however_it_is_awaited(network, route):
+    await ROUTES[route](trio.sleep, 5)
+    assert trio.current_time() == 5
+    async with network(scenario=MARKET) as net:
+        assert (await ROUTES[route](pay, net)).ok
+
+
+@pytest.mark.timeout(60)
+async def test_threads_that_queue_for_the_default_limiter_take_turns(network):
+    trio.to_thread.current_default_thread_limiter().total_tokens = 1
+    async with trio.open_nursery() as nursery:
+        for _ in range(3):
+            nursery.start_soon(through_a_generator, trio.sleep, 5)
+    assert trio.current_time() == 15
+
+
+async def test_a_thread_holds_the_clock_after_its_call_and_beside_a_system_task(network):
+    def call_and_work():
+        trio.from_thread.run(trio.sleep, 5)
+        threading.Event().wait(WORK_S)
+
+    trio.lowlevel.spawn_system_task(trio.sleep, 100)
+    await trio.to_thread.run_sync(call_and_work)
+    assert trio.current_time() == 5
 
 
 async def test_a_call_from_another_event_loop_is_refused(network):
