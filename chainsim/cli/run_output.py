@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
-from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from chainsim.cli import options, output
@@ -31,58 +29,36 @@ def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool
     from chainsim.trace.unsafe_quorum import FORKING_RUN
 
     brief = options.is_brief()
-    console = output.console()
-    steps = _main_steps(summary, console.width) if brief else _steps(summary)
+    steps = _steps(summary, MAX_COMMANDS if brief else 0)
     if has_only_short_certificates(summary):
         steps.append(("see a fork", f"{output.invocation()} {FORKING_RUN}"))
-    print_summary(console, summary, steps, brief=brief, scenario=scenario)
+    print_summary(output.console(), summary, steps, brief=brief, scenario=scenario)
 
 
-def _main_steps(summary: RunSummary, width: int) -> list[tuple[str, str]]:
-    """The main follow-up commands, each of which fits on an indented line."""
-    from rich.cells import cell_len
-
-    from chainsim.results.storage import run_folder
-
-    arguments = [summary.run_dir]
-    with suppress(run_folder.RunNotFound):
-        if run_folder.find(run_folder.LAST).resolve() == Path(summary.run_dir).resolve():
-            arguments.append(run_folder.LAST)
-    # The last resort is a placeholder for the folder, which is printed above the commands.
-    for argument in (*arguments, "RUN_FOLDER"):
-        steps = _steps(summary, argument, MAX_COMMANDS)
-        if all(2 + cell_len(command) <= width for _, command in steps):
-            return steps
-    return _steps(summary, summary.run_dir, MAX_COMMANDS)
-
-
-def _steps(summary: RunSummary, argument: str = "", limit: int = 0) -> list[tuple[str, str]]:
+def _steps(summary: RunSummary, limit: int) -> list[tuple[str, str]]:
     """The command that shows the run's chain, then the ``limit`` main other ones, or all."""
-    steps = next_steps(summary, argument)
+    steps = next_steps(summary)
     if not steps or summary.schedule:  # a protocol that ran alone has no chain
         return steps[-limit:]
-    folder = shell.quote(argument or summary.run_dir)
-    if summary.ok or not limit:  # a short summary needs its lines for any failure
+    folder = shell.quote(summary.run_dir)
+    if not limit:
         steps.insert(0, ("verify", f"{output.invocation()} verify {folder}"))
+    elif summary.ok:  # a short summary suggests a replay only after a failure
+        del steps[0]
     return [("browse", f"{output.invocation()} show {folder}"), *steps[-limit:]]
 
 
-def next_steps(summary: RunSummary, argument: str = "") -> list[tuple[str, str]]:
-    """Suggested follow-up commands for a run, as (label, command line), the main ones last.
-
-    With an ``argument``, they use it for the run's folder, and name no file inside that.
-    """
+def next_steps(summary: RunSummary) -> list[tuple[str, str]]:
+    """Suggested follow-up commands for a run, as (label, command line), the main ones last."""
     if not summary.run_dir:
         return []
-    folder = shell.quote(argument or summary.run_dir)
+    folder = shell.quote(summary.run_dir)
     if summary.world == "processes":  # only simulated runs can be replayed
         return [("report", f"{output.invocation()} report {folder}")]
     timeline = f"{output.invocation()} replay {folder} --timeline"
     folder += flag(summary.protocol)
     steps = [("replay", f"{output.invocation()} replay {folder} --verify")]
-    if summary.fork and summary.fork.proofs and argument:
-        steps.append(("proofs", f"{output.invocation()} forensics {folder}"))
-    elif summary.fork and summary.fork.proofs:
+    if summary.fork and summary.fork.proofs:
         proof = shell.quote(f"{summary.run_dir}/{summary.fork.proofs[0].evidence}")
         steps.append(("check a proof", f"{output.invocation()} verify {proof}"))
     if summary.exit_code in (ExitCode.SAFETY, ExitCode.LIVENESS):

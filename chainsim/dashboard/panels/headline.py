@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import pairwise
 from typing import Final
 
 from chainsim.dashboard.drawing.rows import Row, cells, row, span, wrapped
@@ -17,7 +16,7 @@ from chainsim.results.measuring.measured import Measured
 from chainsim.results.measuring.window import labelled
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.values import Column
-from chainsim.results.service.periods import LABELS, OUTAGE_STATES, Service, State
+from chainsim.results.service.periods import LABELS, OUTAGE_STATES
 from chainsim.support.text.prose import first_few, listed, sentences
 from chainsim.support.text.quantities import plural, seconds
 from chainsim.support.text.rejections import rejected
@@ -43,6 +42,7 @@ TONES: Final = {"good": ("✓", "calm"), "warning": ("!", "warn"), "bad": ("✗"
 TAB: Final = 40
 """Rows of figures begin at multiples of this column, and so stay in place as values change."""
 SERVICE_MARKS: Final = {
+    "closed": ("·", "dim"),
     "serving": ("▁", "ok"),
     "saturated": ("░", "warn"),
     "stalled": ("▒", "warn"),
@@ -50,7 +50,6 @@ SERVICE_MARKS: Final = {
     "no-quorum": ("█", "bad"),
 }
 """(symbol, style) of each state of the service timeline."""
-CLOSED_MARK: Final = ("·", "dim")
 MARKS: Final = {"running": "▶", "PAUSED": "‖", "OVER": "■", "ahead": "▶▶", "again": "◀◀"}
 
 
@@ -250,15 +249,9 @@ def _service(scene: Scene, width: int) -> Row:
     service = scene.service
     if not service.periods:
         return _answer("SERVICE", "calm", "starting")
-    states = service.worst_states(max(10, (width - LABEL) // 5), service.length_us)
-    edges = [service.length_us * cell // len(states) for cell in range(len(states) + 1)]
-    strip = [
-        span(*CLOSED_MARK if _is_closed(service, state, *times) else SERVICE_MARKS[state])
-        for state, times in zip(states, pairwise(edges), strict=True)
-        if state
-    ]
+    marks = [span(*SERVICE_MARKS[it]) for it in service.strip(max(10, (width - LABEL) // 5))]
     now, figures = service.periods[-1], scene.figures[SERVICE]
-    space = width - LABEL - 3 - len(strip)
+    space = width - LABEL - 3 - len(marks)
     state = "" if now.state == "serving" else f"{seconds(now.length_us)} {now}; "
     if state and len(state + _listed(scene, figures, width)) > space:
         state = f"{LABELS[now.state]}; "
@@ -268,9 +261,4 @@ def _service(scene: Scene, width: int) -> Row:
         state = f"{hours}; {LABELS[now.state]}; " if state else f"{hours}; "
     words = f" {state}{_listed(scene, figures, space - len(state))}"
     style = "alarm" if now.state in OUTAGE_STATES else "calm" if now.state == "serving" else "warn"
-    return _answer("SERVICE", style, *strip, words)
-
-
-def _is_closed(service: Service, state: State, from_us: int, until_us: int) -> bool:
-    """Whether a cell of the availability strip is outside market hours and has no outage."""
-    return state == "serving" and from_us < until_us and not service.counted_us(from_us, until_us)
+    return _answer("SERVICE", style, *marks, words)

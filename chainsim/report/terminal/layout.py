@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
 from typing import Final
 
 import msgspec
@@ -49,12 +48,10 @@ def section(title: str, body: RenderableType) -> RenderableType:
     return Group(Text(f"\n{title}", style="bold"), Padding(body, (0, 0, 0, 2)))
 
 
-def figure_rows(summary: RunSummary, gap: str, without: Collection[str] = ()) -> dict[str, str]:
+def figure_rows(summary: RunSummary, gap: str) -> dict[str, str]:
     """Groups the summary's figures by display row; returns each row's text by its label."""
     rows: dict[str, list[str]] = {}
     for figure in summary.shown("row"):
-        if figure.name in without:
-            continue
         text = labelled(figure, summary.service, summary.virtual_time_us)
         rows.setdefault(figure.metric.row, []).append(text)
     if summary.service.unknown_us:

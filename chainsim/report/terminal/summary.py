@@ -20,6 +20,7 @@ from chainsim.report.terminal.baseline import baseline_table, change_lists
 from chainsim.report.terminal.brief import overview
 from chainsim.report.terminal.findings import findings_table
 from chainsim.report.terminal.fork import fork_view
+from chainsim.report.terminal.lanes import timeline
 from chainsim.report.terminal.layout import (
     ASCII,
     COLOURS,
@@ -54,8 +55,8 @@ from chainsim.results.summary_parts.schedule_values import ScheduleRun
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.parties import with_labels
-from chainsim.support.text.quantities import plural, ppm_percent, seconds
-from consensus.protocol import known
+from chainsim.support.text.quantities import long_duration, plural, ppm_percent, seconds
+from consensus.protocol import PROTOCOLS, known
 from scenarios.schema import Scenario
 
 MIN_SHOWN_WAIT_US: Final = 1_000
@@ -63,6 +64,9 @@ MIN_SHOWN_WAIT_US: Final = 1_000
 
 SCREEN_LINES: Final = 23
 """The lines that a terminal of 80x24 shows above its prompt."""
+
+MAX_LANES: Final = 4
+"""The most lanes that the timeline has for nodes."""
 
 MAX_VERBS = 20
 """Later verbs that end as expected are counted among the scripted steps, and not listed."""
@@ -83,14 +87,12 @@ def print_summary(
     offers = list(_offers(summary, commands, console.width if brief else None))
     if summary.schedule:
         console.print(Group(*_schedule_sections(summary, summary.schedule, console.options)))
+    elif brief:
+        height = SCREEN_LINES - sum(ceil(line.cell_len / console.width) for line in offers)
+        console.print(_short(summary, scenario, console, height))
     else:
         console.print(Group(*_opening(summary, scenario, console)))
-        if brief:
-            height = SCREEN_LINES - sum(ceil(line.cell_len / console.width) for line in offers)
-            sections = _brief_sections(summary, scenario, console, height)
-        else:
-            sections = _sections(with_labels(summary, summary.party_names), console.options)
-        console.print(Group(*sections))
+        console.print(Group(*_sections(with_labels(summary, summary.party_names), console.options)))
     for line in offers:
         # Let the terminal wrap, so that a long path can be copied in one piece.
         console.print(line, soft_wrap=True)
@@ -99,14 +101,16 @@ def print_summary(
 def _offers(
     summary: RunSummary, commands: Iterable[tuple[str, str]], width: int | None
 ) -> Iterable[Text]:
-    """The run's folder and the commands, which lose their labels if one would exceed ``width``."""
-    folder = [("run folder", summary.run_dir)] if summary.run_dir else []
+    """The run's folder and the commands. A short summary, which has a ``width``, leaves the folder
+    to the commands, and labels them only if there are several and all of them fit."""
     commands = list(commands)
-    pad = max((len(purpose) for purpose, _ in folder + commands), default=0) + 2
-    if width and any(2 + pad + cell_len(command) > width for _, command in commands):
-        commands = [("", command) for _, command in commands]
-    for purpose, command in folder + commands:
-        label = purpose.ljust(pad) if purpose else ""
+    if summary.run_dir and not (width and commands):
+        commands.insert(0, ("run folder", summary.run_dir))
+    pad = max((len(purpose) for purpose, _ in commands), default=0) + 2
+    if width and (not commands[1:] or any(2 + pad + cell_len(it) > width for _, it in commands)):
+        pad = 0
+    for purpose, command in commands:
+        label = purpose.ljust(pad) if pad else ""
         yield Text(f"  {label}", style="dim").append(command, style="not dim bold")
 
 
@@ -154,27 +158,53 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
     yield from _first_violation(summary)
 
 
-def _brief_sections(
-    summary: RunSummary, scenario: Scenario | None, console: Console, height: int
-) -> Iterable[RenderableType]:
-    """The overview, then the findings and the verdict, which together take ``height`` lines."""
+def _short(summary: RunSummary, scenario: Scenario | None, console: Console, height: int) -> Group:
+    """The short summary. It fits ``height`` lines if it can, and after a violation its end does."""
     marks = ASCII if console.options.ascii_only else UNICODE
-    labelled = with_labels(summary, summary.party_names)
-    yield Padding(overview(labelled, marks.dot, console.width), (1, 0, 0, 2))
+    labelled, story = with_labels(summary, summary.party_names), story_of(summary, scenario)
+    top: list[RenderableType] = [_heading(summary), Text()]
+    if story.fork:
+        top += (fork_view(story.fork, console), Text())
+    ending: list[RenderableType] = []
     violation = summary.first_violation
     if violation and violation.stall and violation.stall.observations:
         # The cause of an opaque protocol's stall is often unknown, and these are the only clues.
-        yield Padding(Text(violation.stall.activity), (1, 0, 0, 2))
-        yield observations(violation.stall.observations)
-    has_failed = summary.fork or outcome_of(summary).violated
+        ending.append(Padding(Text(violation.stall.activity), (1, 0, 0, 2)))
+        ending.append(observations(violation.stall.observations))
+    has_failed = story.fork or story.outcome.violated
+    digest = "" if has_failed else f"digest {summary.digest[:16]} {marks.dot} "
     closing = Group(
-        *(() if has_failed else _provenance(summary, marks)),
         _verdict(summary, marks, result_line(labelled)),
-        Text("  --verbose prints every check and table", style="dim"),
+        Text(f"  {digest}--verbose prints everything", style="dim"),
     )
     names = Names(summary, party_names(summary, scenario) if scenario else None)
-    yield findings_table(summary, names, console, height - len(console.render_lines(closing)))
-    yield closing
+    room = height - len(console.render_lines(closing))
+    ending += (findings_table(summary, names, console, room), closing)
+
+    # To make room, the story loses its later paragraphs, and then the timeline is folded.
+    paragraphs = sentences_of(story, draws_fork=True)
+    choices = [(count, MAX_LANES) for count in range(len(paragraphs), 1, -1)]
+    choices += ((1, lanes) for lanes in range(MAX_LANES, 0, -1))
+    for count, lanes in choices:
+        told = "\n\n".join(paragraphs[:count])
+        rows = Padding(overview(labelled, marks.dot, told), (1, 0, 0, 2))
+        body = Group(*top, Text(told), *timeline(summary, console, lanes), rows, *ending)
+        if has_failed or len(console.render_lines(body)) <= height:
+            break
+    return body
+
+
+def _heading(summary: RunSummary) -> Text:
+    """Names the scenario, the network, the measured time and the seed."""
+    size = plural(sum(not node.removed for node in summary.nodes), "validator")
+    protocol = summary.protocol.upper() if summary.protocol in PROTOCOLS else summary.protocol
+    time = long_duration(summary.service.length_us or summary.virtual_time_us)
+    if summary.world == "processes":
+        time += " of real processes"
+    elif summary.clock.is_real:
+        time += f" from {summary.clock.date(0)}"
+    facts = f": {size} under {protocol}, {time}, seed {summary.seed}"
+    return Text.assemble((summary.scenario, "bold"), facts)
 
 
 def _schedule_sections(

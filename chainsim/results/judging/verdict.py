@@ -78,7 +78,7 @@ def verdict(summary: RunSummary) -> str:
 def result_line(summary: RunSummary) -> str:
     """The closing line below a run's story: the result, the counts of checks, any default, any
     money that an order blocked or missed, any request that was kept out, and any proof."""
-    result = f"{_result(summary)}: {_counts(summary)}"
+    result = f"{_result(summary)}: {_counts(summary, is_short=True)}"
     stopped = (it.long for it in _money(summary) if it.topic in ("default", "blocked"))
     harms = (*stopped, *_escapes(summary), *_kept_out(summary))
     return "; ".join((result, *quorum_verdict(summary), *harms, *proof(summary)))
@@ -197,23 +197,30 @@ def full_verdict(summary: RunSummary) -> str:
     return "; ".join((verdict(summary), *notes(summary)))
 
 
-def _counts(summary: RunSummary) -> str:
-    """The numbers of checks that hold, and of expectations that are met."""
+def _counts(summary: RunSummary, *, is_short: bool = False) -> str:
+    """The numbers of checks that hold, and of expectations that are met. The short form has only
+    the totals if nothing is wrong, and never counts the checks that had nothing to judge."""
     checks = [check for check in counted(summary) if check.judged]
+    asked = [line for line in summary.expectations if line.asked]
     counts = f"{sum(check.ok for check in checks)} of {len(checks)} checks hold"
     abstentions = Counter(check.abstention for check in counted(summary) if not check.judged)
-    if abstentions:
+    if abstentions and not is_short:
         labels = sorted(abstentions, reverse=True)
         counts += f" ({', '.join(f'{abstentions[label]} {label}' for label in labels)})"
-    asked = [line for line in summary.expectations if line.asked]
     if summary.ended == "interrupted":
-        counts += "; expectations are not judged"
+        return f"{counts}; expectations are not judged"
+    if is_short and outcome_of(summary).tone == "good":
+        counts = f"{plural(len(checks), 'check')} and {plural(len(asked), 'expectation')}"
     elif asked:
         counts += f", {sum(line.ok for line in asked)} of {len(asked)} expectations are met"
-        stated = (line for line in summary.expectations if line.subject != "set_aside")
-        if skipped := sum(not line.applicable for line in stated):
-            counts += f" ({skipped} not applicable)"
-    return counts
+    skipped = Counter[str]()
+    for line in summary.expectations:
+        if line.subject == "set_aside":  # one line names all that an option or a command set aside
+            skipped["set aside by your changes"] = len(line.wanted.split(", "))
+        elif asked and not line.applicable:
+            skipped["not applicable"] += 1
+    remarks = ", ".join(f"{count} {why}" for why, count in skipped.items())
+    return f"{counts} ({remarks})" if remarks else counts
 
 
 def conclusion(found: Outcome, exit_code: int) -> str:

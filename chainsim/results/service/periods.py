@@ -308,6 +308,14 @@ class Service(msgspec.Struct, frozen=True):
                 found[cell] = max(found[cell], period.state, key=ranks.__getitem__)
         return found
 
+    def strip(self, cells: int) -> Iterator[str]:
+        """The state of each cell of a strip: the worst, or "closed" outside the opening hours."""
+        for cell, state in enumerate(self.worst_states(cells, self.length_us)):
+            from_us, until_us = (self.length_us * edge // cells for edge in (cell, cell + 1))
+            is_closed = from_us < until_us and not self.counted_us(from_us, until_us)
+            if state:
+                yield "closed" if is_closed and state == "serving" else state
+
 
 def overlay(below: Iterable[Period], above: Sequence[Period]) -> list[Period]:
     """Merge two sorted lists of disjoint periods; ``above`` wins where they overlap."""

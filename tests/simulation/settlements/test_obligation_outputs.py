@@ -100,7 +100,7 @@ def test_the_terminal_and_the_report_show_tax_and_both_legs(summary: RunSummary)
     for text in (console.export_text(), page(observe(market(), Path(summary.run_dir)))):
         assert [words for words in WORDS if words not in text] == []
     print_summary(console, summary, brief=True)
-    paid = "1 late (900.00 EUR) 2 on time (6,300.00 USD)"
+    paid = "2 of 4 on time, for 6,300.00 USD 1 late (900.00 EUR and 1,000.000001 USDC)"
     assert paid in " ".join(console.export_text().split())
 
 

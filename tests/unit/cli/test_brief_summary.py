@@ -23,7 +23,6 @@ def test_terminal_gets_the_short_summary_unless_verbose(
     assert short.returncode == 1
     assert len(short.stdout.splitlines()) < 24
     assert "min_height: wanted at least 999" in short.stdout
-    assert "not judged)" in short.stdout
     assert "exactly-once" not in short.stdout
     for command in (("run", small), ("replay", "@last")):
         assert "exactly-once" not in chainsim(*command).stdout
@@ -67,7 +66,6 @@ def test_short_summary_shows_an_unpaid_coupon_although_all_checks_hold() -> None
     paid = replace(unpaid, outcome="on-time", amount=100_000, late_minutes=0)
     owed = Obligations(counts={"unpaid": 5, "on-time": 4}, totals=(unpaid, paid, paid))
     text = brief(replace(GOOD, settlement=replace(GOOD.settlement, obligations=owed)))
-    assert "coupon 4 of B-5Y: 1,234.56 PKR, unpaid for 2 h" in text
-    assert "3 more settlements" in text
-    assert "4 on time (2,000.00 PKR)" in text
+    assert "4 of 9 on time, for 2,000.00 PKR" in text
+    assert "5 failed (at least 1,234.56 PKR)" in text
     assert "At least 1,234.56 PKR failed to settle" in " ".join(text.split())

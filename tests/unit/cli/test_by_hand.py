@@ -139,7 +139,7 @@ def test_summary_names_the_limit_of_an_outage_and_counts_in_words(
 ) -> None:
     monkeypatch.setattr("chainsim.cli.options.is_brief", lambda: True)
     done = chainsim("run", "--fault", "crash v2,v3", "--set", "duration=21s")
-    assert "exchange-a and 1 more down" in done.stdout
+    assert "exchange-a, exchange-b down" in done.stdout
     done = chainsim("run", "--fault", "partition for=10s", "--set", "duration=30s")
     assert "because of an outage of 10 s or more" in " ".join(done.stdout.split())
 

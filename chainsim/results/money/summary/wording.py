@@ -27,7 +27,6 @@ from chainsim.results.money.summary.values import (
     Part,
     Settlements,
     Sum,
-    Usage,
 )
 from chainsim.support.text.amounts import amount
 from chainsim.support.text.prose import first_few, listed
@@ -96,12 +95,12 @@ def heading(column: Column, is_cut_short: bool = False) -> str:
 
 
 def outcomes(
-    summary: Settlements, line: Line, *, is_exact: bool = True, is_cut_short: bool = False
+    summary: Settlements, line: Line, *, is_cut_short: bool = False
 ) -> Iterator[tuple[Column, str]]:
     """Yield a phrase for each outcome of a line that has rows: ``2 late (5.00 EUR)``."""
     for column in COLUMNS[1:]:
         if part := line.part(column):
-            worth = value(summary, part, line.asset, is_exact=is_exact)
+            worth = value(summary, part, line.asset)
             yield column, f"{part.count:,} {heading(column, is_cut_short)} ({worth})"
 
 
@@ -385,16 +384,6 @@ def conversion(per_usd_e4: Mapping[str, int]) -> str:
     """A phrase on the rates at which currencies were added; empty if there are none."""
     rates = (f"{Decimal(it).scaleb(-4).normalize():,f} {code}" for code, it in per_usd_e4.items())
     return f"currencies are added at 1 USD = {' = '.join(rates)}" if per_usd_e4 else ""
-
-
-def liquidity(summary: Settlements, it: Usage) -> str:
-    """Describe a party's largest net debit of a day: ``east 950.00 EGP on 2027-02-02``."""
-    words = f"{it.party} {rounded(summary, it.used, it.currency)}" + (
-        f" on {it.date}" if it.date else ""
-    )
-    if it.baseline_used is None or it.baseline_used == it.used:
-        return words
-    return f"{words} ({rounded(summary, it.baseline_used, it.currency)} without the faults)"
 
 
 def waits(held: HoldUp) -> str:

@@ -1,0 +1,104 @@
+"""The timeline of the short summary: a lane for the service, and one for each node under a fault.
+
+Nodes that had the same faults at the same times share a lane.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from rich.cells import cell_len
+from rich.console import Console
+from rich.text import Text
+
+from chainsim.results.service.periods import OUTAGE_STATES
+from chainsim.results.summary import FaultLine, RunSummary
+from chainsim.support.text.names import fit_names, shown_node
+from chainsim.support.text.quantities import long_duration
+
+NAME_CELLS: Final = 18
+ABSENCES: Final = {"crash": "down", "pause": "paused", "isolate": "cut off", "partition": "cut off"}
+"""The kinds of fault that take a node away for their whole period, and the word for each."""
+MARKS: Final = {
+    "serving": ("━", "=", "green"),
+    "closed": ("·", ".", "dim"),
+    "unknown": ("?", "?", "dim"),
+    **dict.fromkeys(("saturated", "impaired"), ("~", "~", "yellow")),
+    **dict.fromkeys((*OUTAGE_STATES, "absent"), ("╳", "X", "red")),  # noqa: RUF001
+}
+"""The Unicode symbol, the ASCII symbol and the style of each state of a cell."""
+
+Hit = tuple[str, int, int]
+"""The kind of a fault that affected a node, and the start and end of its period."""
+
+
+def timeline(summary: RunSummary, console: Console, max_lanes: int) -> Iterator[Text]:
+    """The axis and the lanes, at most ``max_lanes`` of them for nodes; nothing for a calm run."""
+    service, clock, end_us = summary.service, summary.clock, summary.service.length_us
+    lanes = _lanes(summary, max_lanes)
+    if not lanes and all(period.state == "serving" for period in service.periods):
+        return
+    names = ["service", *(fit_names([*map(shown_node, nodes)], NAME_CELLS) for nodes, _ in lanes)]
+    remarks = [f"uptime {summary.measured.get('uptime_ppm') or 'unknown'}"]
+    remarks += (_remark(summary, nodes, hits) for nodes, hits in lanes)
+    indent = max(map(cell_len, names)) + 4
+    cells = max(10, console.width - indent - max(map(cell_len, remarks)) - 2)
+    strips = [service.strip(cells), *(_strip(hits, end_us, cells) for _, hits in lanes)]
+
+    at = clock.at if clock.is_real and clock.date(0) != clock.date(end_us) else clock.time
+    yield Text(f"\n{'':{indent}}{at(0)} {at(end_us).rjust(cells - len(at(0)) - 1)}", "dim")
+    for name, states, remark in zip(names, strips, remarks, strict=True):
+        line = Text.assemble((f"  {name}", "dim"))
+        line.pad_right(indent - line.cell_len)
+        for symbol, plain, style in (MARKS[state] for state in states):
+            line.append(plain if console.options.ascii_only else symbol, style)
+        yield line.append(f"  {remark}")
+
+
+def _lanes(summary: RunSummary, limit: int) -> list[tuple[list[str], list[Hit]]]:
+    """The nodes and the hits of each lane. The last one takes all that exceed the ``limit``."""
+    end_us = summary.service.length_us
+    by_node = defaultdict(list)
+    for fault in summary.effective_faults:
+        until_us = end_us if fault.until_us is None else min(fault.until_us, end_us)
+        if fault.began and fault.from_us < end_us:
+            for node in _targets(fault):
+                by_node[node].append((fault.kind, fault.from_us, until_us))
+    alike = defaultdict(list)
+    for node, hits in by_node.items():
+        alike[tuple(hits)].append(node)
+    lanes = [(nodes, list(hits)) for hits, nodes in alike.items()]
+    for nodes, hits in lanes[limit:]:
+        lanes[limit - 1][0].extend(nodes)
+        lanes[limit - 1][1].extend(hits)
+    return lanes[:limit]
+
+
+def _targets(fault: FaultLine) -> Sequence[str]:
+    if fault.groups[1:]:  # the others are cut off from the largest side
+        return [node for side in sorted(fault.groups, key=len)[:-1] for node in side]
+    return (fault.groups[0] if fault.groups else fault.nodes) or ("network",)
+
+
+def _remark(summary: RunSummary, nodes: Sequence[str], hits: Sequence[Hit]) -> str:
+    """What happened in a lane. Only a single absence has a length that is true of each node."""
+    words = list(dict.fromkeys(ABSENCES.get(kind, kind) for kind, _, _ in hits))
+    remark = fit_names(words, NAME_CELLS)
+    (kind, from_us, until_us), *others = set(hits)
+    if kind in ABSENCES and not others:
+        remark += f" {long_duration(until_us - from_us)}"
+    # A node that moved to its other site may have worked while the fault went on.
+    moves = (summary.highlights and summary.highlights.moves) or ()
+    return f"site {remark}" if any(move.node in nodes for move in moves) else remark
+
+
+def _strip(hits: Sequence[Hit], length_us: int, cells: int) -> list[str]:
+    """The state of each cell. However short a hit is, it takes a cell; an absence is on top."""
+    states = ["serving"] * cells
+    for kind, from_us, until_us in sorted(hits, key=lambda hit: hit[0] in ABSENCES):
+        last_us = max(from_us, until_us - 1)
+        for cell in range(from_us * cells // length_us, last_us * cells // length_us + 1):
+            states[cell] = "absent" if kind in ABSENCES else "impaired"
+    return states
