@@ -153,6 +153,9 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     words: Mapping[str, str] = {}
     """Replacements for PBFT's terms in reports: ``{"view": "round", "commit": "seal"}``. Message
     types named in faults are translated too."""
+    family: str = ""
+    """The built-in protocol whose messages and checkpoints this one has, such as "pbft". A subclass
+    inherits it, unless it declares other types of proposals or votes."""
 
     def __post_init__(self) -> None:
         FaultBound.parse(self.fault_model, self.resilience)
@@ -168,6 +171,11 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return not self.opaque
 
     shows_messages = shows_timers = shows_checkpoints = shows_votes
+
+    @property
+    def speaks_pbft_or_qbft(self) -> bool:
+        """Whether the simulator can forge the protocol's messages, and judge its checkpoints."""
+        return self.family in ("pbft", "qbft") and not self.opaque
 
     @property
     def is_hosted(self) -> bool:

@@ -369,6 +369,10 @@ def declaration_of(name: str) -> Declaration:
     if declared.specified and "DECLARATION" not in getattr(maker, "__dict__", ()):
         # A subclass may change the rules, so the specification no longer applies.
         declared = msgspec.structs.replace(declared, specified=False)
+    if declared.family and name not in PROTOCOLS:
+        base = declaration_of(declared.family)
+        if (declared.proposal, declared.votes) != (base.proposal, base.votes):
+            declared = msgspec.structs.replace(declared, family="")
     log_record = getattr(maker, "LOG_RECORD", declared.log_record)
     if log_record is declared.log_record:
         return declared
@@ -395,7 +399,7 @@ def is_external(name: str) -> bool:
 def _undeclared() -> Declaration:
     """The default declaration: PBFT's, without forensics and specification checks."""
     return msgspec.structs.replace(
-        declaration_of(DEFAULT), forensics=None, specified=False, leaves_on_request=False
+        declaration_of(DEFAULT), forensics=None, specified=False, leaves_on_request=False, family=""
     )
 
 

@@ -35,6 +35,8 @@ from scenarios.users_checks import reads_consensus
 from scenarios.users_classes import find_attack
 
 MAX_VALIDATORS: Final = 512
+TRIAL_SEEDS: Final = 200
+"""A fault kind counts as impossible if this many seeds don't draw it, although it is requested."""
 
 
 class Plan(msgspec.Struct, frozen=True, kw_only=True):
@@ -190,6 +192,21 @@ def refuse_if_nothing_to_draw(job: Job, seed: int, *, exact_sizes: bool) -> None
             STRATEGIES[job.strategy].draw(job.base, model, seed)
         except CantDraw as error:
             raise Refused(f"--strategy {job.strategy}: {error}") from None
+    if job.model.kinds and not _draws_requested_kind(job):
+        problem = f"draws none of the fault kinds {', '.join(job.model.kinds)} for {job.base.name}"
+        raise Refused(f"--strategy {job.strategy} {problem}; change the kinds, sizes or strategy")
+
+
+def _draws_requested_kind(job: Job) -> bool:
+    strategy, requested = STRATEGIES[job.strategy], set(job.model.kinds)
+    if not strategy.hits_all_nodes:  # it has few kinds, and may choose its faults while it runs
+        return not requested.isdisjoint(strategy.kinds(job.base, job.model))
+    # What is possible depends on the parties, the size and the fault budget, so try it.
+    for seed in range(TRIAL_SEEDS):
+        faults = strategy.draw(job.base, job.model, seed).faults
+        if any(fault.kind in requested and fault not in job.base.faults for fault in faults):
+            return True
+    return False
 
 
 def restricted(

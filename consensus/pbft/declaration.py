@@ -38,6 +38,7 @@ def _prepared(message: ViewChange) -> Shown:
 
 
 PBFT: Final = Declaration(
+    family="pbft",
     prepared=_prepared,
     opens=opened,
     backs=_backs,

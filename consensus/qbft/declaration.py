@@ -47,6 +47,7 @@ def _prepared(change: RoundChange) -> Shown:
 
 
 QBFT: Final = Declaration(
+    family="qbft",
     proposal=Proposal,
     votes=(Prepare, Commit),
     proposal_votes=False,

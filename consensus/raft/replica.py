@@ -38,6 +38,7 @@ class Replica:
     """One validator's Raft state machine; implements ``consensus.protocol.ConsensusProtocol``."""
 
     DECLARATION: ClassVar[Declaration] = OpaqueDeclaration(
+        family="raft",
         others=(AppendEntries, AppendReply, RequestVote, VoteReply),
         replication=(AppendEntries, AppendReply),
         log_record=Entry | TermAndVote,

@@ -55,8 +55,12 @@ class Attack:
             raise TypeError("only the behaviour alter-messages can alter this protocol's messages")
         changed = msgspec.structs.replace(message, **changes)
         # The simulator passes objects, so it would deliver values that no real node can decode.
-        decoded = msgspec.msgpack.decode(encode(changed), type=type(changed))
-        return self._behaviour.attacker.sign(decoded)
+        attacker = self._behaviour.attacker
+        # Only the protocol knows the type of a certificate, and so the votes in it.
+        is_known = type(changed) in attacker.protocol.types.values()
+        kind = attacker.protocol.message if is_known else type(changed)
+        decoded: M = msgspec.msgpack.decode(encode(changed), type=kind)
+        return attacker.sign(decoded)
 
     def chance(self, probability: float) -> bool:
         """Return True with a probability from 0 to 1. The run's seed determines the results."""

@@ -7,11 +7,13 @@ from typing import Final
 from scenarios.faults.base import Fault
 from scenarios.faults.primitives import Intrude, Primitive
 
+FORMER_KEYS: Final = "former-keys"
+
 
 class Outsider(Fault, frozen=True, kw_only=True, tag="outsider"):
     """A node outside the validator set proposes and votes, under its own name or a member's.
 
-    It needs no declaration, has no member's key, and doesn't count towards f.
+    It needs no declaration, has no valid key, and doesn't count towards f.
     """
 
     PHRASE = "an outsider tried to propose entries and to vote"
@@ -19,7 +21,8 @@ class Outsider(Fault, frozen=True, kw_only=True, tag="outsider"):
     WHY_NO_SITES = "hits no site"
 
     impersonates: str | None = None
-    """The validator whose name it uses, or ``primary`` for the current leader. Left out: none."""
+    """The validator whose name it uses, or ``primary`` for the current leader. With
+    ``former-keys``, it signs with every key that was removed or rotated out. Left out: none."""
 
     def selectors(self) -> tuple[str, ...]:
         return ()  # an impersonated validator is neither faulty nor to blame

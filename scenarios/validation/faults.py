@@ -13,7 +13,7 @@ from scenarios.faults import Fault, When
 from scenarios.faults.base import EVENTS
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.membership import MembershipFault, ProactiveRecovery, RotateKey
-from scenarios.faults.outsider import Outsider
+from scenarios.faults.outsider import FORMER_KEYS, Outsider
 from scenarios.faults.process import Diverge
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
@@ -102,8 +102,9 @@ def _divergences(scenario: Scenario) -> Iterator[ScenarioError]:
     for path, fault in entries("faults", scenario.faults, Diverge):
         if not whole(fault):
             continue
-        if scenario.consensus.protocol not in PROTOCOLS:
-            yield ScenarioError(path, f"diverge needs one of {', '.join(PROTOCOLS)}; remove it")
+        if not declared(scenario).family:
+            needed = f"one of {', '.join(PROTOCOLS)}, or a subclass of its replica"
+            yield ScenarioError(path, f"diverge needs {needed}; remove it")
         elif len(seats(scenario)) == 1:
             yield ScenarioError(path, "diverge needs other validators to differ from; add some")
         elif not has_assets(scenario):
@@ -121,11 +122,11 @@ def _divergences(scenario: Scenario) -> Iterator[ScenarioError]:
 def _outsiders(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report outsiders that don't speak the protocol, or that use the name of no validator."""
     for path, fault in entries("faults", scenario.faults, Outsider):
-        if scenario.consensus.protocol not in PROTOCOLS or declared(scenario).opaque:
+        if not declared(scenario).speaks_pbft_or_qbft:
             problem = "an outsider can forge only the messages of pbft and qbft"
             yield ScenarioError(path, f"{problem}; choose one of them, or remove the fault")
         if whole(fault) and fault.impersonates is not None:
-            names = ["primary", *(node.id for node in all_ledger_nodes(scenario))]
+            names = ["primary", FORMER_KEYS, *(node.id for node in all_ledger_nodes(scenario))]
             yield from unknown(f"{path}.impersonates", "validator", fault.impersonates, names)
 
 

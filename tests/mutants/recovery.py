@@ -1,7 +1,7 @@
 """Mutants of recovery, replayed proofs, membership and round changes.
 
-Run ``python -m chainsim mutants --module tests.mutants.recovery --only ...``. 501 to 507, 520 and
-521 are in shared code, 518 and 519 in PBFT. 502 and 508 to 517 need
+Run ``python -m chainsim mutants --module tests.mutants.recovery --only ...``. 501 to 507 and 520
+to 523 are in shared code, 518 and 519 in PBFT. 502 and 508 to 517 need
 ``--set consensus.protocol=qbft``.
 """
 
@@ -16,6 +16,7 @@ from chainsim.simulation.swaps import swapped
 from consensus import certificates
 from consensus.common.checkpoints import Checkpoints
 from consensus.common.core import Core as SharedCore
+from consensus.common.replica import Replica
 from consensus.pbft.core import Core as PbftCore
 from consensus.qbft import justification
 from consensus.qbft.agreement import Agreement
@@ -222,4 +223,34 @@ DIVERGENCE: tuple[Row, ...] = (
     ),
 )
 
-MUTANTS = table(501, (*SHARED, *QBFT, *PBFT, *DIVERGENCE))
+
+def former_keys_count(*, of_members: bool) -> AbstractContextManager[None]:
+    """A key of genesis still votes, after its owner has got another key or has been removed."""
+
+    def counts_vote(self: Replica, vote: Any) -> bool:
+        core, first = self.core, self.core.configurations.at(1)
+        if original(self, vote):
+            return True
+        is_affected = vote.sender in first and (vote.sender in core.committee) == of_members
+        if not is_affected or vote.epoch != core.committee.epoch:
+            return False
+        return core.verify(first.public_key(vote.sender), vote.signing_bytes, vote.signature)
+
+    original = Replica.counts_vote
+    return swapped((Replica, "counts_vote", counts_vote))
+
+
+FORMER_KEYS: tuple[Row, ...] = (
+    (
+        "the votes of a removed validator count",
+        "chain integrity",
+        lambda: former_keys_count(of_members=False),
+    ),
+    (
+        "the votes of a key that was rotated out count",
+        "chain integrity",
+        lambda: former_keys_count(of_members=True),
+    ),
+)
+
+MUTANTS = table(501, (*SHARED, *QBFT, *PBFT, *DIVERGENCE, *FORMER_KEYS))

@@ -178,7 +178,7 @@ def _divergence(draw: Stream, market: Table) -> list[Table]:
 
 def _outsider(draw: Stream) -> Table:
     """An outsider that stays until the end."""
-    name = draw.pick(({}, {"impersonates": "primary"}))
+    name = draw.pick(({}, {"impersonates": "primary"}, {"impersonates": "former-keys"}))
     return {"kind": "outsider", "at": f"{draw.between(OPENS, CLOSES - 60)}m"} | name
 
 

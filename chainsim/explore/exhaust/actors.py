@@ -10,10 +10,13 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from chainsim.explore.exhaust.bound import Bound, Setting, byzantine_messages
 from chainsim.explore.exhaust.host import Facts, ReplicaHost
 from chainsim.explore.exhaust.labels import Label, Labels, is_vote, renamed
 from consensus.messages import Message, NewView, ViewChange
+from consensus.protocol import declaration_of
 
 WIDTH: Final = 24
 """Bits per replica in a packed global state; allows 16 million local states."""
@@ -93,6 +96,9 @@ class Actors:
         self.byzantine: Final = _mask(
             self.mail.number(m, bound.honest) for m in byzantine_messages(bound, setting)
         )
+        shipped = replace(setting, protocol=declaration_of(setting.protocol).family)
+        self._inherited: Final = set(vars(ReplicaHost(bound, shipped, bound.names[0]).replica))
+        """The attributes of the shipped replica, whose state is all in its core."""
         self.start: Final = tuple(
             self._intern(ReplicaHost(bound, setting, name), None, ()) for name in bound.honest
         )
@@ -102,7 +108,9 @@ class Actors:
     def _intern(self, host: ReplicaHost, parent: Local | None, events: tuple[Event, ...]) -> Local:
         sent = [self.mail.number(message, to) for message, to in host.sent]
         timers = tuple(sorted(host.timers.items()))
-        inside = (self.labels.replica(host.replica.core, host.pool), host.fired, timers, host.fault)
+        added = {k: v for k, v in vars(host.replica).items() if k not in self._inherited}
+        replica = self.labels.replica(host.replica.core, host.pool), self.labels.added(added)
+        inside = (replica, host.fired, timers, host.fault)
         key = (host.name, inside, _mask(sent))
         found = self._by_key.get(key)
         if found is None:

@@ -8,12 +8,13 @@ from typing import Any
 
 import msgspec
 
-from chainsim.runs.settings import parameters
+from chainsim.runs.settings import own_tuning, parameters
 from chainsim.support.text.quantities import plural
+from consensus.common.replica import Replica
 from consensus.crypto import Verifier
 from consensus.lazy import lazy
 from consensus.messages import Batch, Message, Request, ViewChange, signed
-from consensus.protocol import PROTOCOLS, Parameters, declaration_of
+from consensus.protocol import Parameters, declaration_of, find_protocol
 from consensus.types import Committee
 from scenarios import shell
 from scenarios.faults.byzantine import ByzantineFault
@@ -82,6 +83,7 @@ class Setting(msgspec.Struct, frozen=True):
     requests: tuple[Request, ...]
     batches: tuple[Batch, ...]
     """The batches A and B. An honest primary proposes A; an equivocator may propose both."""
+    tuning: Any = None
 
 
 def bound_of(
@@ -89,11 +91,11 @@ def bound_of(
 ) -> Bound:
     """Build the bound from a scenario's validators and faults. Raises ``NotExplorable``."""
     names = tuple(validator.id for validator in scenario.validators)
-    explorable = [name for name in PROTOCOLS if not declaration_of(name).opaque]
-    if scenario.consensus.protocol not in explorable:
-        raise NotExplorable(
-            f'only {" and ".join(explorable)} can be explored, not "{scenario.consensus.protocol}"'
-        )
+    name = scenario.consensus.protocol
+    factory = find_protocol(name)
+    is_replica = isinstance(factory, type) and issubclass(factory, Replica)
+    if not (is_replica and declaration_of(name).speaks_pbft_or_qbft):
+        raise NotExplorable(f'only pbft, qbft and their subclasses can be explored, not "{name}"')
     if scenario.consensus.qbft is not None:
         raise NotExplorable("the search covers only QBFT's default rules: leave out consensus.qbft")
     if scenario.expect.checks:
@@ -148,6 +150,7 @@ def setting_of(scenario: Scenario, bound: Bound) -> Setting:
         protocol,
         requests,
         (Batch(0, requests, proposer), Batch(1, requests, proposer)),
+        own_tuning(scenario),
     )
 
 

@@ -71,6 +71,7 @@ class ReplicaHost:
                 verifier=setting.verifier,
                 parameters=setting.parameters,
                 pool=self.pool,
+                tuning=setting.tuning,
             )
         )
         self.now_us = 0

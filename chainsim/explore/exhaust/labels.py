@@ -6,12 +6,14 @@ those that are constant or don't affect its behaviour.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterable, Mapping
 from enum import Enum
 from typing import Any, Final
 
 import msgspec
 
+from chainsim.support.exit_codes import Refused
 from consensus.messages import (
     NULL_DIGEST,
     Batch,
@@ -27,6 +29,7 @@ from consensus.messages import (
     ViewChange,
     Vote,
 )
+from consensus.protocol import Environment
 from consensus.types import Committee
 
 Label = tuple[Any, ...]
@@ -103,15 +106,25 @@ class Labels:
         )
         return (own, self.of(pool))
 
+    def added(self, attributes: Mapping[str, Any]) -> Any:
+        """Label the attributes that a subclass adds to a replica. Raises ``Refused``."""
+        try:
+            return self.of(attributes)
+        except (TypeError, RecursionError):
+            raise Refused(
+                f"exhaust can't compare the replica's own attributes ({', '.join(attributes)}); "
+                "keep only numbers, strings, messages and containers of them there"
+            ) from None
+
     def of(self, value: Any) -> Any:
         """Convert any field value of a replica to a hashable label, recursively."""
-        if value is None or isinstance(value, (int, str)):
+        if value is None or isinstance(value, (int, float, str)):
             return value
         if isinstance(value, bytes):
             return self.digest(value)
         if isinstance(value, Enum):
             return value.value
-        if isinstance(value, (tuple, list)):
+        if isinstance(value, (tuple, list, deque)):
             return tuple(map(self.of, value))
         if isinstance(value, Mapping):
             return frozenset((self.of(key), self.of(item)) for key, item in value.items())
@@ -133,6 +146,8 @@ class Labels:
                 return (value.view, value.sequence, self.digest(value.digest))
             case Committee():
                 return value.epoch
+            case Environment():
+                return None  # constant, apart from the pool
         if hasattr(value, "decisive"):
             return tuple(self.of(item) for item in value.decisive(self._votes))
         if isinstance(value, msgspec.Struct):

@@ -11,7 +11,6 @@ from chainsim.explore.generate.fixed_set import has_fixed_set
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, possible
 from consensus.declaration import Declaration
 from consensus.external import Packet
-from consensus.protocol import PROTOCOLS, declaration_of
 from nodes.hostile_clients import ATTACKS
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import LASTING
@@ -33,7 +32,7 @@ def excluded_kinds(protocol: Declaration) -> dict[str, str]:
         excluded |= dict.fromkeys(LASTING, "the ledger's membership rules assume 3f+1 validators")
     if protocol.fault_model == "crash":
         excluded |= dict.fromkeys((BYZANTINE, *COSTLY, *ATTACKS), "it tolerates only crashes")
-    if protocol.opaque or protocol not in map(declaration_of, PROTOCOLS):
+    if not protocol.speaks_pbft_or_qbft:
         excluded[DIVERGE] = "only PBFT and QBFT are held to compare their states"
         excluded[OUTSIDER] = "an outsider can forge only the messages of PBFT and QBFT"
     if not protocol.has_disk:

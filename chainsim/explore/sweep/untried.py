@@ -35,8 +35,9 @@ def strategies_not_tried(job: Job, found: Sweep) -> tuple[str, ...]:
 
 
 def never_claimed(job: Job, found: Sweep) -> tuple[str, ...]:
-    """The rules of claims that a user's protocol used in no run; empty if that is unknown."""
-    if job.base.consensus.protocol in PROTOCOLS or found.unrecorded or not found.deliveries:
+    """The rules of claims that a protocol used in no run; empty if that is unknown, or if it
+    can't make claims, as only a ``Node`` and an external program can."""
+    if not declared(job.base).is_hosted or found.unrecorded or not found.deliveries:
         return ()
     return tuple(rule for rule in RULES if not found.coverage[f"claim:{rule}"])
 

@@ -39,6 +39,11 @@ class KeyRing:
         """Whether this is the key that ``rotate`` would add."""
         return public_key == self._make(self.generations[-1] + 1).public_key
 
+    def find(self, public_key: bytes) -> Signer | None:
+        """The key with this public key, even if it is erased: an attacker may have kept a copy."""
+        keys = map(self._make, range(self.generations[-1] + 1))
+        return next((key for key in keys if key.public_key == public_key), None)
+
     def stored(self) -> None:
         """Note that the newest key is on the disk, now that a process has started."""
         self._unstored = False

@@ -7,16 +7,19 @@ appear in the queues of the validators as events of the world itself.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Final
 
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.scheduler import COUNTER_SHIFT, FAULT, MESSAGE
+from consensus.crypto import Signer
 from consensus.messages import Batch, Message, signed
+from consensus.types import Member, NodeId
 from nodes.touched import ATTACKS
 from nodes.validator import Validator
+from scenarios.faults.outsider import FORMER_KEYS
 from scenarios.faults.primitives import Intrude
 
 NAME: Final = "(outsider)"
@@ -25,6 +28,8 @@ MIN_GAP_US: Final = 250_000
 BACK_OFF: Final = 10
 """The gap between attempts grows to this fraction (one in so many) of the fault's age. A day then
 has about 120 attempts, and the idle time between them is skipped."""
+FORMER_PACE: Final = (25_000, 100)
+"""The gap and back-off of former keys, whose votes matter only while a proposal is open."""
 _FIRST_EVENT: Final = 1 << 35
 """Above the numbers of the events that begin and end faults, which therefore come first."""
 
@@ -37,6 +42,8 @@ class Outsiders:
         self._world: Final = world
         self._announce: Final = announce
         self._events = _FIRST_EVENT
+        self._voted_at: Final[dict[NodeId, object]] = {}
+        """Each validator's status and the latest proposal, when former keys last wrote to it."""
 
     def schedule(self, at_us: int, window: Window) -> None:
         """Plan an attempt. No CPU looks ahead beyond an event with the priority of a fault."""
@@ -58,18 +65,34 @@ class Outsiders:
             node = host.node
             if not isinstance(node, Validator) or host.id not in node.committee:
                 continue
-            sender = node.leader if name == "primary" else name
-            if sender != host.id:  # a validator knows what it has sent itself
-                for message in self._forge(now_us, sender, node):
+            for sender, key in self._signers(name, node):
+                for message in self._forge(now_us, sender, key, node):
                     window.touched.add(ATTACKS)
                     self._send(now_us, host, message)
-        gap_us = max(MIN_GAP_US, (now_us - window.began_us) // BACK_OFF)
+        min_gap_us, back_off = FORMER_PACE if name == FORMER_KEYS else (MIN_GAP_US, BACK_OFF)
+        gap_us = max(min_gap_us, (now_us - window.began_us) // back_off)
         self.schedule(now_us + gap_us, window)
 
-    def _forge(self, now_us: int, sender: str, receiver: Validator) -> list[Message]:
-        """A proposal and votes for the receiver's next block, signed with the outsider's key."""
+    def _signers(self, name: str, receiver: Validator) -> Iterator[tuple[NodeId, Signer]]:
+        """The names and keys with which an attempt writes to ``receiver``."""
+        world = self._world
+        situation = receiver.status(), world.last_proposal
+        if name != FORMER_KEYS:
+            assert world.signer_of is not None
+            yield receiver.leader if name == "primary" else name, world.signer_of(NAME)
+        elif self._voted_at.get(receiver.id) != situation:  # no more load than a member causes
+            self._voted_at[receiver.id] = situation
+            for member in _former_members(receiver):
+                ring = world.network.hosts[member.id].keys
+                if ring and (key := ring.find(member.public_key)):
+                    yield member.id, key
+
+    def _forge(self, now_us: int, sender: str, key: Signer, receiver: Validator) -> list[Message]:
+        """A proposal and votes for the receiver's next block. They name the receiver's epoch,
+        because a former key is valid in an earlier one, and would count towards f there."""
+        if sender == receiver.id:
+            return []  # a validator knows what it has sent itself
         world, protocol = self._world, self._world.protocol
-        assert world.signer_of is not None
         view, _, executed, _ = receiver.status()
         origin = receiver.ledger.genesis.hash, receiver.committee.epoch, sender
         batch = Batch(now_us, (), proposer=sender)
@@ -79,7 +102,7 @@ class Outsiders:
         if backed is None or backed.epoch != proposal.epoch or backed.sequence <= executed:
             backed = proposal
         votes = [vote(*origin, *backed.slot(), backed.digest) for vote in protocol.votes]
-        return [signed(message, world.signer_of(NAME)) for message in (proposal, *votes)]
+        return [signed(message, key) for message in (proposal, *votes)]
 
     def _send(self, now_us: int, host: SimHost, message: Message) -> None:
         event_id = self._event_id()
@@ -92,3 +115,12 @@ class Outsiders:
         host, message = delivery
         arrive = host.arrive_recorded if self._world.recorder.arriving else host.arrive
         arrive(now_us, event_id, message)
+
+
+def _former_members(validator: Validator) -> list[Member]:
+    """The names and keys of earlier epochs that the validator's committee no longer lists."""
+    members = list(validator.ledger.genesis.committee.members)
+    for certified in validator.full.states_since(0):
+        if certified.state.epoch < validator.committee.epoch:
+            members += certified.state.members
+    return [each for each in dict.fromkeys(members) if each not in validator.committee.members]

@@ -129,6 +129,8 @@ COUNTEREXAMPLES = (
     _mutant(".recovery", 511, **_UNJUSTIFIED),
     _mutant(".recovery", 514, category="groundless-view-change", settings=(QBFT,)),
     _mutant(".recovery", 517, category="no-quorum", settings=(QBFT,)),
+    _mutant(".recovery", 522, check="chain-integrity", words="is not a member"),
+    _mutant(".recovery", 523, check="chain-integrity", words="signature is wrong"),
     _mutant(".conformance", 701, check="liveness", settings=(QBFT,)),
     _mutant(".conformance", 702, check="liveness", settings=(QBFT,)),
     _mutant(".conformance", 703, check=BROKEN, settings=(QBFT,)),

@@ -169,3 +169,24 @@ def test_raft_and_real_processes_refuse_an_outsider():
 
 def test_run_of_an_earlier_release_has_no_counts():
     assert open_run(RUNS[DIVERGED]).summary.rejected is msgspec.UNSET
+
+
+FORMER = 'kind = "outsider", impersonates = "former-keys", at = "1s"'
+
+
+@both
+@pytest.mark.parametrize(
+    ("change", "reason"), [("remove-validator", "not-a-member"), ("rotate-key", "bad-signature")]
+)
+def test_former_keys_vote_and_are_rejected(protocol, change, reason):
+    retiring = f'kind = "{change}", node = "v1", at = "1s"'
+    attacked = scenario(protocol, retiring, FORMER, validators=5)
+    result = build(attacked).run()
+    assert result.ok
+    assert set(result.rejected) == {reason}
+    assert not summarise(attacked, result, 0).culprits
+
+
+def test_outsider_has_no_former_keys_while_all_keys_are_valid():
+    result = build(scenario("pbft", FORMER, more='observers = [{ id = "new" }]')).run()
+    assert (result.faults[0].touched, result.rejected) == ({}, {})

@@ -115,7 +115,7 @@ def test_deployment_is_refused_before_anything_is_written(tmp_path: Path) -> Non
 
 
 def test_model_checker_refuses_raft() -> None:
-    with pytest.raises(NotExplorable, match='only pbft and qbft can be explored, not "raft"'):
+    with pytest.raises(NotExplorable, match='their subclasses can be explored, not "raft"'):
         bound_of(quiet(), views=1, timeouts=1, requests=1, plain=False, symmetry=True)
 
 

@@ -14,12 +14,12 @@ import msgspec
 from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.model import FaultModel, cast_of
-from consensus.protocol import CLOCK_DRIFT_US, PROTOCOLS
+from consensus.protocol import CLOCK_DRIFT_US
 from nodes.hostile_clients import ATTACKS
 from nodes.ledger.compliance.claims import SUPERVISORS
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.client import FASTEST_US, ClientFault
-from scenarios.faults.outsider import Outsider
+from scenarios.faults.outsider import FORMER_KEYS, Outsider
 from scenarios.faults.process import Diverge
 from scenarios.market.genesis import home_currency
 from scenarios.market.genesis_merge import merged
@@ -81,6 +81,8 @@ DIVERGE: Final = "diverge"
 OUTSIDER: Final = "outsider"
 RARE: Final = (*CLOCKS, *ATTACKS, DIVERGE, OUTSIDER)
 """All kinds that are drawn here."""
+RETIRING: Final = ("remove-validator", "revoke-licence", "rotate-key", "proactive-recovery")
+"""The faults after which a key may no longer vote."""
 
 
 def rare_kinds(model: FaultModel) -> tuple[str, ...]:
@@ -113,12 +115,18 @@ def with_divergence(draw: Draw, base: Scenario, faulty: Scenario) -> Scenario:
 
 
 def with_outsider(draw: Draw, faulty: Scenario) -> Scenario:
-    """Occasionally add an outsider, which takes nothing from the fault budget."""
-    if faulty.consensus.protocol not in PROTOCOLS or not _is_drawn(draw, OUTSIDER):
-        return faulty
-    name = draw.stream.pick((None, "primary"))
-    fault = Outsider(impersonates=name, at=draw.moment_us(), for_=draw.length_us())
-    return msgspec.structs.replace(faulty, faults=(*faulty.faults, fault))
+    """Occasionally add an outsider, and always one that goes on voting with any retired keys.
+    Neither takes anything from the fault budget."""
+    faults = list(faulty.faults)
+    if _is_drawn(draw, OUTSIDER):
+        name = draw.stream.pick((None, "primary"))
+        faults.append(Outsider(impersonates=name, at=draw.moment_us(), for_=draw.length_us()))
+    times_us = [fault.at or 0 for fault in faults if fault.kind in RETIRING]
+    if times_us and OUTSIDER in rare_kinds(draw.model):
+        at_us = min(times_us)
+        end_us = max(*times_us, draw.cast.busy_us) + AFTERMATH * draw.cast.timeout_us
+        faults.append(Outsider(impersonates=FORMER_KEYS, at=at_us, for_=end_us - at_us))
+    return msgspec.structs.replace(faulty, faults=tuple(faults))
 
 
 def _is_drawn(draw: Draw, kind: str) -> bool:
