@@ -6,9 +6,6 @@ All functions are pure, so observers and evidence checks can use them too.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
-from typing import Literal
-
-import msgspec
 
 from consensus.messages import (
     Certificate,
@@ -23,25 +20,8 @@ from consensus.types import Committee, Digest, Sequence
 
 Authentic = Callable[[Message], bool]
 """Whether a message carries its sender's valid signature under the committee's keys."""
-
-
-class ShownCertificate(msgspec.Struct, frozen=True):
-    """Signed ``votes`` that a peer shows as proof for ``digest`` at ``sequence``."""
-
-    kind: Literal["prepared", "committed", "checkpoint", "justification"]
-    sequence: Sequence
-    digest: Digest
-    votes: tuple[Message, ...]
-    meets_rules: bool
-    """The verdict of the protocol's own rules on this certificate."""
-
-
-Accepts = Callable[[ShownCertificate], bool]
-
-
-def by_rules(certificate: ShownCertificate) -> bool:
-    """Accept what the rules accept, as every judge of a replica must."""
-    return certificate.meets_rules
+Accepts = Callable[[str, tuple[Message, ...], bool], bool]
+"""A replica's ``accepts_certificate``."""
 
 
 def signed_by_member(

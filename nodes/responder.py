@@ -11,7 +11,7 @@ from consensus.common.answers import Answers
 from consensus.crypto import Signer
 from consensus.effects import Compute, Effect, Send
 from consensus.limits import request_is_bounded
-from consensus.messages import FetchProof, Message, Reply, Request, StateProof, signed
+from consensus.messages import FetchProof, Message, Reply, Request, StateProof, rewritten, signed
 from consensus.parameters import DEFAULT_LIMITS
 from consensus.protocol import Environment, FullProtocol
 from consensus.types import Digest, Sequence
@@ -53,6 +53,7 @@ class Responder:
         self._verify: Final = environment.verifier.verify
         self._reject: Final = environment.reject
         self._replica: Final = replica
+        self._before_replying: Final = getattr(replica, "before_replying", lambda reply: reply)
         self._ledger: Final = ledger
         held = (environment.signer, environment.next_signer, *environment.later_signers)
         self.signers: Final = tuple(signer for signer in held if signer is not None)
@@ -90,7 +91,7 @@ class Responder:
             return []
         sent = self._replies.get(request.digest)
         if sent and sent.result == result and sent.epoch == self._replica.committee.epoch:
-            return [Send(request.sender, sent)]
+            return [Send(request.sender, self._as_sent(sent))]
         payload = request.signing_bytes
         if not self._verify(request.public_key, payload, request.signature):
             self._reject("bad-signature")
@@ -148,10 +149,17 @@ class Responder:
                 if signer is not None:
                     reply.sign_in_place(signer.sign)
                     self._replies[request.digest] = reply
-                replies.append(Send(to, reply))
+                replies.append(Send(to, self._as_sent(reply)))
         while len(self._replies) > self._limits.replies_kept:
             self._replies.popitem(last=False)
         return replies
+
+    def _as_sent(self, reply: Reply) -> Reply:
+        """Apply the replica's hook, also to a repeated reply, and sign what it has changed."""
+        changed = rewritten(reply, self._before_replying, "before_replying")
+        if changed is reply or not reply.signature:
+            return changed
+        return signed(changed, self._signer or self.signers[-1])
 
     def signed(self, message: M) -> M:
         """Sign ``message`` with this validator's current key; a non-member leaves it unsigned."""

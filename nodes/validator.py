@@ -30,7 +30,7 @@ from consensus.events import Boot, Event, Executed, Installed, Receive
 from consensus.idle import Idle, Skip
 from consensus.messages import Batch, Certificate, CertifiedBatch, Message, Request
 from consensus.parameters import DEFAULT_LIMITS
-from consensus.protocol import Environment, completed, find_protocol
+from consensus.protocol import PROTOCOLS, Environment, completed, find_protocol
 from consensus.records import ExecutedBlock
 from consensus.rejections import Rejection
 from consensus.types import Committee, NodeId, Sequence, View
@@ -133,7 +133,8 @@ class Validator:
             self._customers,
             spec.clients.reply_payload_bytes,
         )
-        self.count: Final = self.full.count
+        self._is_shipped: Final = spec.replica is not None or spec.protocol in PROTOCOLS
+        self.count: Final = self.fast_path("count") or (lambda _message, _now_us: -1)
         """The replica's fast path for counting votes; see ``FullProtocol.count``."""
 
     def discard(self) -> None:
@@ -171,6 +172,12 @@ class Validator:
     def ignores_repeats(self) -> bool:
         """Whether the replica says that it sends nothing for a request that is in its pool."""
         return getattr(self.replica, "ignores_repeats", False)
+
+    def fast_path(self, name: str) -> Any:
+        """The replica's optional member that takes votes in place of ``handle``, or None.
+        A user's class must define it itself: an inherited one would bypass its overrides."""
+        is_own = self._is_shipped or name in vars(type(self.replica))
+        return getattr(self.replica, name, None) if is_own else None
 
     @property
     def committee(self) -> Committee:

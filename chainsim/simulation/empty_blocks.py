@@ -131,7 +131,7 @@ class EmptyBlocks:
             node = host.node
             if type(node) is not Validator or host.clock is not None:
                 return {}
-            rounds, due_us = getattr(node.replica, "empty_rounds", None), host.timers.due_us
+            rounds, due_us = node.fast_path("empty_rounds"), host.timers.due_us
             if rounds is None or node.replica.executed != self._height:
                 return {}
             if due_us.keys() != {rounds.block_timer, rounds.status_timer}:

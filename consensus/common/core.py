@@ -17,7 +17,6 @@ from consensus.causes import Cause
 from consensus.certificates import (
     Accepts,
     Authentic,
-    ShownCertificate,
     commit_certificate_is_valid,
     signed_by_member,
     stable_proof_is_valid,
@@ -301,8 +300,7 @@ class Core(ABC):
         """Whether the committee of that sequence's epoch signed the certificate (rule 27)."""
         committee = self.configurations.at(certificate.sequence)
         is_valid = commit_certificate_is_valid(certificate, committee, self.authentic_of(committee))
-        proof = certificate.sequence, certificate.digest, certificate.votes
-        return self.accepts_certificate(ShownCertificate("committed", *proof, is_valid))
+        return self.accepts_certificate("committed", certificate.votes, is_valid)
 
     def valid_stable_proof(self, proof: tuple[Checkpoint, ...], sequence: Sequence) -> bool:
         """Whether a quorum of the committee at ``sequence`` signed the checkpoint in ``proof``."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from consensus.certificates import ShownCertificate, certified_state_is_valid
+from consensus.certificates import certified_state_is_valid
 from consensus.checkpoint_state import CheckpointState
 from consensus.common.core import Core
 from consensus.common.newcomers import Newcomers
@@ -235,8 +235,7 @@ class Membership:
                 continue
             committee = core.configurations.at(certified.sequence)
             is_valid = certified_state_is_valid(certified, committee, core.authentic_of(committee))
-            proof = certified.sequence, certified.state.digest, certified.proof
-            if not core.accepts_certificate(ShownCertificate("checkpoint", *proof, is_valid)):
+            if not core.accepts_certificate("checkpoint", certified.proof, is_valid):
                 if len(message.states) > core.limits.epochs_per_proof:
                     self._ask_for_later_epochs(message.sender)
                 return

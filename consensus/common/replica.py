@@ -6,7 +6,6 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable
 from typing import Any, Final
 
-from consensus.certificates import ShownCertificate
 from consensus.common.back_off import IDLE_INTERVALS
 from consensus.common.catch_up import STATUS
 from consensus.common.checkpoints import Checkpoints
@@ -100,14 +99,20 @@ class Replica(ABC):
         """
         return message
 
+    def before_replying(self, message: Message) -> Message:
+        """Override this to change a reply to a client: return ``message``, or a changed copy."""
+        return message
+
     def counts_vote(self, vote: Message) -> bool:
         """Override this to change whether a peer's PREPARE, COMMIT or CHECKPOINT counts. By
         default, a member must have signed it in this epoch. A sender counts once in any case."""
         return self.core.authentic(vote)
 
-    def accepts_certificate(self, certificate: ShownCertificate) -> bool:
-        """Override this to change whether a certificate that a peer shows is valid."""
-        return certificate.meets_rules
+    def accepts_certificate(self, kind: str, votes: tuple[Message, ...], is_valid: bool) -> bool:
+        """Override this to change whether the ``votes`` that a peer shows prove what it claims.
+        ``kind`` is "prepared", "committed", "checkpoint" or "new-view"."""
+        del kind, votes
+        return is_valid
 
     def leave_view(self, view: View) -> None:
         """Start a change to ``view``; needed only with ``Declaration.leaves_on_request``."""

@@ -161,12 +161,14 @@ else:
 _DECODER: Final = msgspec.msgpack.Decoder(ConsensusMessage)
 
 
-def rewritten(message: M, before_signing: Callable[[Message], Message]) -> M:
+def rewritten(
+    message: M, before_signing: Callable[[Message], Message], name: str = "before_signing"
+) -> M:
     """Apply a replica's hook. Raises ``TypeError`` if a user's override returns another type."""
     result = before_signing(message)
     if not isinstance(result, type(message)):
         raise TypeError(
-            f"before_signing must return a {type(message).__name__} when it is given one, not "
+            f"{name} must return a {type(message).__name__} when it is given one, not "
             f"{type(result).__name__}. To withhold messages, use drop() or a chainsim.Attack"
         )
     return result

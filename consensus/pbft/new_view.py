@@ -7,22 +7,9 @@ from typing import Any
 
 import msgspec
 
-from consensus.certificates import (
-    Accepts,
-    Authentic,
-    ShownCertificate,
-    by_rules,
-    prepared_certificate_is_valid,
-)
+from consensus.certificates import Accepts, Authentic, prepared_certificate_is_valid
 from consensus.limits import MAX_VIEW
-from consensus.messages import (
-    NULL_DIGEST,
-    Checkpoint,
-    NewView,
-    PreparedCertificate,
-    PrePrepare,
-    ViewChange,
-)
+from consensus.messages import NULL_DIGEST, Checkpoint, NewView, PrePrepare, ViewChange
 from consensus.types import Committee, Digest, NodeId, Sequence, View
 
 
@@ -68,7 +55,7 @@ def view_change_is_valid(
     window: int,
     authentic: Authentic,
     proves: Callable[[tuple[Checkpoint, ...], Sequence], bool],
-    accepts: Accepts = by_rules,
+    accepts: Accepts = lambda _kind, _votes, is_valid: is_valid,
 ) -> bool:
     """Check a VIEW-CHANGE's signatures, certificates, and view and sequence ranges (rule 13).
 
@@ -78,16 +65,11 @@ def view_change_is_valid(
         return False
     is_stable = proves(message.checkpoints, message.stable)
     if message.checkpoints:
-        proof = message.stable, message.checkpoints[0].digest, message.checkpoints
-        is_stable = accepts(ShownCertificate("checkpoint", *proof, is_stable))
+        is_stable = accepts("checkpoint", message.checkpoints, is_stable)
     return is_stable and all(
-        accepts(_shown(prepared, prepared_certificate_is_valid(prepared, committee, authentic)))
-        for prepared in message.prepared
+        accepts("prepared", p.prepares, prepared_certificate_is_valid(p, committee, authentic))
+        for p in message.prepared
     )
-
-
-def _shown(held: PreparedCertificate, meets_rules: bool) -> ShownCertificate:
-    return ShownCertificate("prepared", held.sequence, held.digest, held.prepares, meets_rules)
 
 
 def _is_plausible(message: ViewChange, committee: Committee, window: int, accepts: Accepts) -> bool:
@@ -100,8 +82,8 @@ def _is_plausible(message: ViewChange, committee: Committee, window: int, accept
             return False
         if not 0 <= certificate.view < message.view:
             return False
-        is_complete = len(certificate.prepares) == committee.quorum - 1
-        if not is_complete and not accepts(_shown(certificate, meets_rules=False)):
+        votes = certificate.prepares
+        if len(votes) != committee.quorum - 1 and not accepts("prepared", votes, False):
             return False
         last = certificate.sequence
     return True

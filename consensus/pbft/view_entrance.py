@@ -234,9 +234,12 @@ class Entrance:
             selection = select(voters)
             offered = tuple((p.sequence, p.digest) for p in entry.new_view.pre_prepares)
             wrong_view = any(vc.view != entry.new_view.view for vc in voters)
-            if wrong_view or offered != selection.proposals:
+            is_bogus = wrong_view or offered != selection.proposals
+            if not core.accepts_certificate("new-view", voters, not is_bogus):
                 self._refuse(entry.new_view, voters)
                 return
+            # The two differ only if an override has accepted a bogus NEW-VIEW.
+            selection = Selection(selection.min_sequence, selection.proof, offered)
             if self._contradicts_history(entry.new_view.view, selection):
                 # O follows from V, so the culprits signed V or the decision (rule 34).
                 core.halt(f"NEW-VIEW for {entry.new_view.view} contradicts what was executed")

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final, TypeVar
 
-from consensus.certificates import ShownCertificate
 from consensus.common.ballot import Ballot, compare
 from consensus.effects import TimerKey
 from consensus.events import Executed
@@ -78,8 +77,7 @@ class Agreement:
             self._compare_with_first(message)
         is_valid = is_justified(message, core.committee, core.authentic)
         if message.view > 0:
-            proof = message.sequence, message.digest, message.changes
-            is_valid = core.accepts_certificate(ShownCertificate("justification", *proof, is_valid))
+            is_valid = core.accepts_certificate("new-view", message.changes, is_valid)
         if not is_valid or core.schedule.rejects(batch):
             return
         is_ahead = batch.time_us > core.clock_us + core.parameters.clock_drift_us

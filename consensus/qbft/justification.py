@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from consensus.certificates import Accepts, Authentic, ShownCertificate, by_rules, mask_of
+from consensus.certificates import Accepts, Authentic, mask_of
 from consensus.messages import Message
 from consensus.qbft.messages import Prepare, Proposal, RoundChange
 from consensus.types import Committee, Digest, Sequence, View
@@ -31,7 +31,7 @@ def prepares_are_valid(
 
 
 def round_change_is_valid(
-    message: RoundChange, committee: Committee, authentic: Authentic, accepts: Accepts = by_rules
+    message: RoundChange, committee: Committee, authentic: Authentic, accepts: Accepts
 ) -> bool:
     """Whether a ROUND-CHANGE is authentic and proves any block that it claims as prepared."""
     if message.prepared_view is None:
@@ -46,7 +46,7 @@ def round_change_is_valid(
     if not authentic(message):
         return False
     is_valid = prepares_are_valid(message.prepares, place, committee, authentic)
-    return accepts(ShownCertificate("prepared", *place[1:], message.prepares, is_valid))
+    return accepts("prepared", message.prepares, is_valid)
 
 
 def highest_prepared(changes: Iterable[RoundChange]) -> RoundChange | None:
