@@ -182,6 +182,8 @@ class NodeStatus(msgspec.Struct, frozen=True, kw_only=True):
     leader: NodeId = ""
     idle: bool = False
     """Whether the protocol says that nothing blocks the validator."""
+    halted: bool = False
+    """Whether it will never vote again."""
     transfer: TransferStatus | None = None
     """The progress of its state transfer, if one is running."""
     timers: tuple[tuple[TimerKey, int], ...] = ()

@@ -485,7 +485,7 @@ class Cluster(Readings):
             )
         self.unmet_limits = unmet_limits(result, base, names)
         if found:
-            raise CheckFailed(verdict.failure(result, found), self)
+            raise CheckFailed(verdict.failure(result, found, base), self)
         warn_if_unjudged(names or base.expect.checks or (), result.checks)
         return result
 

@@ -12,7 +12,7 @@ from typing import Final
 
 from consensus.certificates import prepared_certificate_is_valid
 from consensus.common.state_transfer import MANIFEST
-from consensus.common.waits import Idle
+from consensus.common.waits import Halted, Idle
 from consensus.messages import Vote
 from consensus.pbft.core import Core
 from consensus.pbft.new_view import view_change_is_valid
@@ -28,11 +28,11 @@ MAX_NAMES: Final = 4
 def waits_for(core: Core) -> str:
     """Describe what the replica waits for. The text is an ``Idle`` if it lacks nothing."""
     if core.halted:
-        return Idle(f"nothing: halted, because {core.halted} (rule 33)")
+        return Halted(f"nothing: halted, because {core.halted} (rule 33)")
     if core.muted:
         found = _state(core) or _block(core)
         reason = f"no vote ever again, because {core.muted} (rule 11)"
-        return f"{found}; {reason}" if found else Idle(f"nothing: {reason}")
+        return f"{found}; {reason}" if found else Halted(f"nothing: {reason}")
     found = _state(core)
     view = "" if found else _next_view(core)
     if view:  # blocks are executed meanwhile (rule 12)

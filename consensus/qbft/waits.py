@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from consensus.common.ballot import Ballot
-from consensus.common.waits import Idle
+from consensus.common.waits import Halted, Idle
 from consensus.qbft.core import Core
 from consensus.types import NodeId
 
@@ -13,11 +13,11 @@ from consensus.types import NodeId
 def waits_for(core: Core) -> str:
     """Describe what the replica waits for. The text is an ``Idle`` if it lacks nothing."""
     if core.halted:
-        return Idle(f"nothing: halted, because {core.halted} (rule 15)")
+        return Halted(f"nothing: halted, because {core.halted} (rule 15)")
     found = _state(core) or _height(core)
     if core.muted:
         reason = f"no vote ever again, because {core.muted}"
-        return f"{found}; {reason}" if found else Idle(f"nothing: {reason}")
+        return f"{found}; {reason}" if found else Halted(f"nothing: {reason}")
     if not core.votes:
         return found or Idle(f"nothing: not in the validator set of epoch {core.committee.epoch}")
     return found or Idle("nothing: no open request is known here")

@@ -8,7 +8,7 @@
 - Conformance: timers follow the rules (``timer_rules``, ``round_rules``), and every view change has
   a valid cause (``view_changes``, ``view_causes``, ``round_changes``).
 - Diagnosis (``diagnosis``, ``causes``) explains a stall or an outage, and never decides a verdict.
-  For an opaque protocol it gives ``facts`` in place of a likely cause.
+  For an opaque protocol it gives ``facts`` in place of a cause.
 
 ``profiles`` selects the bound, the rules and the diagnosis of each protocol.
 """

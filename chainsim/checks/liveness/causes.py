@@ -1,7 +1,7 @@
-"""Finds the likely cause of a stall, and the setting that bears on it.
+"""Finds the cause of a stall that the trace establishes, and the setting that bears on it.
 
-Each rule looks for one cause in the state of the cluster, and the first that applies wins. A rule
-that proves a stall comes before one that only makes it plausible.
+Each rule looks for one cause in the state of the cluster, and the first that applies wins. A fault
+is no cause merely because it was active. If no rule applies, the cause is unknown.
 """
 
 from __future__ import annotations
@@ -14,21 +14,18 @@ from chainsim.checks.context import NodeStatus
 from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.support.text.names import names, shown_node
-from chainsim.support.text.quantities import long_duration, percent, seconds
+from chainsim.support.text.quantities import long_duration, seconds
 from chainsim.trace.inability import Inability
 from chainsim.trace.records import Queue
 from consensus.leader_timeout import LeaderTimeout, leader_timeout
 from consensus.protocol import declaration_of
 from consensus.types import NodeId
 from scenarios.faults import traits_of
-from scenarios.rng import PPM
 from scenarios.syntax.toml_writer import inline, to_document
 
 FAULTS_QUOTED: Final = 3
 QUOTE_LENGTH: Final = 160
 """Maximum number of characters with which a sentence quotes a fault."""
-MIN_LOSS_PPM: Final = 10_000
-"""A smaller loss is not named as a cause."""
 ABSENCES: Final = {
     "down": "not running",
     "cut-off": "cut off",
@@ -72,7 +69,7 @@ class Wait(NamedTuple):
 
 
 class Cause(NamedTuple):
-    """The likely cause of a stall: its name, an explanation, and the related setting and faults."""
+    """The cause of a stall: its name, an explanation, and the related setting and faults."""
 
     name: str
     clause: str
@@ -82,11 +79,13 @@ class Cause(NamedTuple):
     @property
     def remark(self) -> str:
         """The cause as a clause to append to a note; empty if it is unknown."""
-        return "" if self is UNKNOWN else f"; the likely cause is that {self.clause}"
+        return "" if self.name == UNKNOWN.name else f"; the trace shows that {self.clause}"
 
 
-UNKNOWN: Final = Cause(
-    "unknown", "no fault or delay explains it, so suspect the protocol or its settings"
+UNKNOWN: Final = Cause("unknown", "The trace establishes no cause")
+UNEXPLAINED: Final = Cause(
+    "unknown",
+    "The cause is unknown: no fault or delay explains it, so suspect the protocol or its settings",
 )
 NOT_A_FAULT: Final = Cause(
     "unknown", "A stable quorum had time to recover, so suspect the protocol or its settings"
@@ -94,7 +93,7 @@ NOT_A_FAULT: Final = Cause(
 
 
 class Causes:
-    """The rules that find the likely cause of a long wait."""
+    """The rules that find the cause of a long wait."""
 
     GROWTH_SETTING = ""
     """The setting that caps a doubling time-out, if the protocol has one."""
@@ -105,28 +104,28 @@ class Causes:
         self._connectivity: Final = cluster.connectivity
         self._timeout: Final = leader_timeout(self._context.protocol, self._context.parameters)
 
-    def likely(self, wait: Wait) -> Cause:
+    def find(self, wait: Wait) -> Cause:
         if censorship := self._censorship(wait):
             return censorship
         if wait.node in self._context.honest:
-            rules = [self._restarts, self._overload, self._loss, self._fault, self._large_state]
+            rules = [self._restarts]
+            delays = [self._overload]
         else:
             rules = [self._no_quorum, self._cut_off, self._needs_laggard, self._grown_timer]
-            rules += [self._short_timeout, self._leader, self._overload]
-            rules += [self._full_blocks, self._fault, self._loss, self._lost_turn]
-        found = (rule(wait) for rule in (*rules, self._slow_pace, self._recovery))
-        cause = next(filter(None, found), UNKNOWN)
-        if wait.is_overdue and cause.name in ("failed-leader", "fault", "byzantine", "overload"):
-            clause = f"{cause.clause}, although a correct protocol would have recovered by then"
-            return cause._replace(clause=clause)
-        return cause
+            rules += [self._short_timeout]
+            delays = [self._leader, self._overload, self._full_blocks, self._impaired]
+        # The progress bound allows for delays, so they can't explain a wait that exceeds it.
+        if not wait.is_overdue:
+            rules += [*delays, self._slow_pace]
+        causes = (rule(wait) for rule in rules)
+        return next(filter(None, causes), UNEXPLAINED if wait.is_overdue else UNKNOWN)
 
     def sentence(self, cause: Cause) -> str:
         """The cause as a sentence that names its setting and quotes its faults."""
-        if cause is UNKNOWN:
-            return f"The cause is unknown: {cause.clause}."
+        if cause.name == UNKNOWN.name:
+            return f"{cause.clause}."
         places = filter(None, (cause.setting, *map(self._quote, cause.faults[:FAULTS_QUOTED])))
-        return f"The likely cause is that {cause.clause}; see {' and '.join(places) or 'faults'}."
+        return f"The trace shows that {cause.clause}; see {' and '.join(places) or 'faults'}."
 
     def _quote(self, index: int) -> str:
         if index >= len(self._context.faults):  # injected while the run was watched
@@ -172,6 +171,10 @@ class Causes:
 
     def _no_quorum(self, wait: Wait) -> Cause | None:
         committee, absent = self._connectivity.committee, self._absent()
+        # A Byzantine validator may vote, so it is named only if the others leave a quorum.
+        unable = {node: why for node, why in absent.items() if why != "byzantine"}
+        if committee.n - len(unable) < committee.quorum:
+            absent = unable
         left = committee.n - len(absent)
         if left >= committee.quorum:
             return None
@@ -186,7 +189,7 @@ class Causes:
         name = "byzantine" if "byzantine" in groups else name
         if committee.fault_bound.quorum and left >= committee.safe_quorum:
             clause += f", although {committee.safe_quorum} would be safe"
-            return Cause(name, clause, "consensus.quorum", faults)
+            return Cause(name, clause, "consensus.quorum")  # a safe quorum tolerates these faults
         return Cause(name, clause, "" if faults else "validators", faults)
 
     def _cut_off(self, wait: Wait) -> Cause | None:
@@ -214,7 +217,7 @@ class Causes:
         clause = (
             f"the quorum needed {names(fetching)}, which {was(fetching)} still fetching a state"
         )
-        limit = self._overload(wait) or self._fault(wait) or self._loss(wait)
+        limit = self._overload(wait)
         if limit is None:
             return Cause("slow-transfer", clause, "consensus.limits.pieces_per_source")
         return limit._replace(name="slow-transfer", clause=f"{clause}, as {limit.clause}")
@@ -270,13 +273,6 @@ class Causes:
         name = "byzantine" if absent[leader] == "byzantine" else "failed-leader"
         return Cause(name, clause, self._timeout.setting, self._faults([leader], wait.now_us))
 
-    def _lost_turn(self, wait: Wait) -> Cause | None:
-        absent, states = self._absent(), self._cluster.validators.values()
-        if not absent or all(it.left_us < wait.since_us for it in states):
-            return None
-        clause = f"{names(absent)} could not lead, and replacing a leader takes a time-out"
-        return Cause("failed-leader", clause, self._timeout.setting, self._faults(absent, 0))
-
     def _overload(self, wait: Wait) -> Cause | None:
         nodes = {wait.node, *self._connectivity.committee.ids}
         queue_us = self._cluster.bounds.queue_us
@@ -289,7 +285,7 @@ class Causes:
         setting = self._context.own_settings.get((node, setting), setting)
         clause = f"the {resource} of {shown_node(node)} was too slow for the load"
         clause += f", and delayed work by up to {seconds(delay_us)}"
-        faults = self._faults([node], wait.now_us) or self._impairments()
+        faults = self._faults([node], wait.now_us)
         return Cause("overload", clause, setting, faults)
 
     def _still_fills_blocks(self, wait: Wait) -> bool:
@@ -308,18 +304,12 @@ class Causes:
             return Cause("block-limit", clause, f"consensus.{limit}")
         return None
 
-    def _fault(self, wait: Wait) -> Cause | None:
-        if not (faults := self._impairments()):
+    def _impaired(self, wait: Wait) -> Cause | None:
+        """The cause of a wait if enough validators run, but no quorum of them works normally."""
+        faults = self._impairments()
+        if not faults or self._connectivity.quorums():
             return None
-        kind, nodes = self._cluster.faults[faults[0]].kind, self._cluster.faults[faults[0]].nodes
-        clause = traits_of(kind).PHRASE.format(who=names(nodes), was=was(nodes), kind=kind)
-        return Cause("byzantine" if kind == "byzantine" else "fault", clause, "", faults)
-
-    def _loss(self, wait: Wait) -> Cause | None:
-        if (loss_ppm := self._cluster.bounds.loss_ppm(wait.since_us)) >= MIN_LOSS_PPM:
-            clause = f"links had lost {percent(loss_ppm, PPM)} of the messages"
-            return Cause("loss", clause, "network.loss")
-        return None
+        return Cause("fault", "faults impaired every quorum", "", faults)
 
     def _restarts(self, wait: Wait) -> Cause | None:
         if not wait.restarts:
@@ -327,14 +317,9 @@ class Causes:
         clause = f"the chain moved on faster than {wait.node} could fetch a state"
         if not self._cluster.is_growing(wait.since_us, wait.now_us):
             clause = f"{wait.node} had to ask for a state again and again"
-        if limit := self._overload(wait) or self._fault(wait) or self._loss(wait):
+        if limit := self._overload(wait):
             return limit._replace(name="transfer-restarts", clause=f"{clause}, as {limit.clause}")
         return Cause("transfer-restarts", clause, "consensus.limits.backlog_kept")
-
-    def _large_state(self, wait: Wait) -> Cause | None:
-        clause = "the state took too many round trips to fetch"
-        cause = Cause("slow-transfer", clause, "consensus.limits.pieces_per_source")
-        return None if wait.restarts is None else cause
 
     def _slow_pace(self, wait: Wait) -> Cause | None:
         waited_us = wait.now_us - wait.since_us
@@ -346,16 +331,6 @@ class Causes:
             clause = f"each message took up to {seconds(self._context.delay_us)} on its link"
             return Cause("latency", clause, "network.latency")
         return None
-
-    def _recovery(self, wait: Wait) -> Cause | None:
-        """Blame a wait on recovery from a fault, if one began or ended very recently."""
-        recent_us = wait.now_us - self._cluster.bounds.shortest_us
-        changes = reversed(self._cluster.faults.values())
-        faults = tuple(it.index for it in changes if it.at_us >= recent_us)
-        if not faults or wait.since_us < recent_us:
-            return None
-        clause = "the network was still recovering from a fault, by time-outs and retransmissions"
-        return Cause("recovery", clause, self._timeout.setting, faults)
 
 
 def was(nodes: Iterable[NodeId]) -> str:
@@ -370,10 +345,10 @@ class OpaqueCauses(Causes):
     short is named too, and so is the estimate for a wait that a correct protocol may cause.
     """
 
-    def likely(self, wait: Wait) -> Cause:
+    def find(self, wait: Wait) -> Cause:
         is_raft = self._context.protocol is declaration_of("raft")
         if is_raft and not wait.is_overdue:
-            return super().likely(wait)
+            return super().find(wait)
         unknown = NOT_A_FAULT if wait.is_overdue else UNKNOWN
         if wait.node in self._context.honest:
             return unknown
@@ -385,7 +360,7 @@ class OpaqueCauses(Causes):
     def sentence(self, cause: Cause) -> str:
         if cause is UNKNOWN:
             return "No cause is named, because chainsim can't see inside this protocol."
-        return f"{cause.clause}." if cause is NOT_A_FAULT else super().sentence(cause)
+        return super().sentence(cause)
 
 
 class PbftCauses(Causes):

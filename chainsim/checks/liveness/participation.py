@@ -74,7 +74,7 @@ class Participation(ClusterCheck):
         """The first block that each member missed in its last silence beyond the rejoin bound."""
         self._trailing: dict[NodeId, str] = {}
         """The members that trailed the latest block by longer than a fast network allows, each
-        with the likely cause. Slow links or hardware extend the bound, so this is no violation."""
+        with any known cause. Slow links or hardware extend the bound, so this is no violation."""
         self.cluster.before_block.append(self._on_block)
         context.roster.on_turn.append(self._on_turn)
 

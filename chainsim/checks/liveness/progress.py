@@ -62,8 +62,8 @@ class Liveness(ClusterCheck):
         self._slow: dict[tuple[NodeId, int], tuple[int, int, Observation]] = {}
         """Waits longer than ``within``: (start, end, diagnosis). Validators have the number 0."""
         self._next_look_us = 0
-        self._likely = ""
-        """The likely cause of the requests that are open at the end without a verdict."""
+        self._remark = ""
+        """The cause of the requests that are open at the end without a verdict."""
         self._timeout_us = self._flap_us = 0
         self._end_us = 0
         """The end of the run without its extra time, as in all figures; 0 until then."""
@@ -260,7 +260,9 @@ class Liveness(ClusterCheck):
         if self.findings and (stall := self.findings[0].stall):
             self.findings[0] = replace(self.findings[0], stall=self._diagnosis.with_facts(stall))
         if end.concluded and not self.findings and (rest := cluster.servable()):
-            self._likely = self._diagnosis.observe(self._open_wait(*rest[0], end)).cause.remark
+            self._remark = self._diagnosis.observe(
+                self._open_wait(*rest[0], end)
+            ).cause.remark
 
     def _check_final_state(self, end: RunEnd) -> None:
         """Report a missing quorum, and the validators and requests that wait for good."""
@@ -363,7 +365,7 @@ class Liveness(ClusterCheck):
 
     def result(self) -> CheckResult:
         result = super().result()
-        result = replace(result, detail=result.detail + self._likely)
+        result = replace(result, detail=result.detail + self._remark)
         notes = []
         if any(it.category == Failure.NO_QUORUM and not it.node for it in self.findings):
             notes.append("the run ends without a quorum")

@@ -28,7 +28,7 @@ class Agreement(Check):
     phrase = "honest validators recorded different histories: there are two ledgers now"
     doubts_ownership = True
     subscribes = (Executed, Installed, Reached, Diverged)
-    names = ("committed", INVALID_DECISION, PARENT)
+    names = ("committed", INVALID_DECISION, PARENT, "epoch-entered")
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
@@ -52,6 +52,7 @@ class Agreement(Check):
         """Whether the first headers belong to more than one branch."""
         self._epochs: Final = Epochs(context.committee)
         """Followed only under ``consensus.quorum``, which may be unsafe for some of the sets."""
+        self._is_reconfigured = False
 
     def on_record(self, record: Record) -> None:
         if type(record) is Diverged:
@@ -59,7 +60,9 @@ class Agreement(Check):
             return
         if record.node not in self.context.honest:
             return
-        if type(record) is Reached and self._is_external:
+        if type(record) is Reached and record.event == "epoch-entered":
+            self._is_reconfigured = True
+        elif type(record) is Reached and self._is_external:
             self._compare_decision(record)
         elif self._is_external and self.findings:
             return  # the blocks after a fork differ only as its consequence
@@ -154,6 +157,9 @@ class Agreement(Check):
             fork = Text("decided {} {}{}, but {} had decided ", what, short(digest), _in(view), who)
             fork += Text("{}{}: a fork", short(first), _in(before))
             why: Words = _HEADERS if what == "header" else _violated_rules(before, view)
+            if self._is_reconfigured and what == "batch":
+                # Each epoch counts its views from 0, and has other voters.
+                why = "; the validator set had changed before"
             if self.context.protocol.opaque and what == "batch":
                 why = "; it contradicts its own earlier decision" if who == record.node else ""
             if unsafe := unsafe_quorum([self._epochs.at(record.sequence)]):

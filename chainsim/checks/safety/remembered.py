@@ -48,8 +48,6 @@ class RememberedCommits(Check):
         """Honest validator -> sequence -> (epoch, view) of its last COMMIT."""
         self._shown: dict[tuple[NodeId, int, Sequence, View], None] = {}
         """View changes already checked: (node, epoch, height if views are rounds, view)."""
-        self._before_start: dict[NodeId, dict[Sequence, _EpochView]] = {}
-        """A copy of each validator's ``_sent`` entry from its last process start."""
         self._commits = 0
         self._justifications: Final = Justifications(context, self.fail)
         self._proposals: Final = profile_of(context).proposals(self)
@@ -71,10 +69,12 @@ class RememberedCommits(Check):
         elif type(record) is CertificatesShown:
             self._on_view_change(record)
         elif type(record) is NodeChanged and record.state == "up":
-            if not self.context.conduct.remembers_votes:  # QBFT rule 19
-                self._sent.get(record.node, {}).clear()
-                self._shown = {key: None for key in self._shown if key[0] != record.node}
-            self._before_start[record.node] = dict(self._sent.get(record.node, ()))
+            self._on_start(record.node)
+
+    def _on_start(self, node: NodeId) -> None:
+        if not self.context.conduct.remembers_votes:  # QBFT rule 19
+            self._sent.get(node, {}).clear()
+            self._shown = {key: None for key in self._shown if key[0] != node}
 
     def _on_view_change(self, record: CertificatesShown) -> None:
         sent = self._sent[record.node]
@@ -94,19 +94,9 @@ class RememberedCommits(Check):
                 what = Text("sent {} in view {}, ", one(self._vote), view)
                 what += Text("but its {} for view {} ", self._change.upper(), record.view)
                 what += _instead(held.get(sequence))
-                what += self._diagnosis(record.node, sequence, (epoch, view))
+                # Messages don't show whether the certificate was lost, or only left out.
+                what += Text(" (PBFT rule 13)")
                 self.fail(record.at_us, record.node, sequence, what)
-
-    def _diagnosis(self, node: NodeId, sequence: Sequence, where: _EpochView) -> Text:
-        if self._before_start.get(node, {}).get(sequence) == where:
-            # This check sees only messages, so it can't tell which of the steps failed.
-            return Text(
-                "; it restarted in between, so check that the certificate is stored before the "
-                "vote, and restored at the start (PBFT rule 23)"
-            )
-        return Text(
-            "; it ran all the time, and dropped or left out the certificate (PBFT rules 10 and 13)"
-        )
 
     def forget(self, last: Sequence) -> None:
         self._justifications.forget(last)

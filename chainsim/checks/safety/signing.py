@@ -10,7 +10,6 @@ votes, so its earlier votes are not compared.
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import Final
 
 from msgspec.structs import replace
@@ -23,8 +22,6 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import NodeChanged, Record, Signed
 from consensus.messages import Checkpoint, Message
 from consensus.types import Digest, NodeId, Sequence, View
-
-_RESTARTED: Final = Text("; it has restarted, maybe without all that it had signed (PBFT rule 23)")
 
 _Key = tuple[NodeId, str, int, View, Sequence]
 
@@ -49,7 +46,6 @@ class OneSigned(Check):
         self.names = tuple(kind.TYPE for kind in promises)
         self._signed: dict[_Key, Digest] = {}
         self._forgotten = 0
-        self._starts: Counter[NodeId] = Counter()
         self._pruned: Sequence = 0
         self._recovery: Final = profile_of(context).recovery(self)
         self._forgetful: Final = ForgottenVotes(context)
@@ -62,7 +58,6 @@ class OneSigned(Check):
 
     def on_record(self, record: Record) -> None:
         if type(record) is NodeChanged:
-            self._starts[record.node] += record.state == "up"
             if record.state == "up" and not self.context.conduct.remembers_votes:
                 self._forget_votes(record.node)
             return
@@ -79,7 +74,7 @@ class OneSigned(Check):
                 "signed {} for {} in view {}", record.type, short(record.digest), record.view
             )
             what += f" after one for {short(first)}: the sign guard let an honest key equivocate"
-            self.fail_at(record, what + (_RESTARTED if self._starts[record.node] > 1 else ""))
+            self.fail_at(record, what)
 
     def _forget_votes(self, node: NodeId) -> None:
         lost = [key for key in self._signed if key[0] == node and key[1] != Checkpoint.TYPE]

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from chainsim.checks.context import LedgerStatus, NodeStatus, RunEnd
 from chainsim.results.run_result import receipts_of
 from chainsim.simulation.world import World
-from consensus.common.waits import Idle
+from consensus.common.waits import Halted, Idle
 from consensus.types import NodeId
 from nodes.block import Block
 from nodes.client import Client
@@ -107,6 +107,7 @@ def node_status(validator: Validator, held: Mapping[str, int]) -> NodeStatus:
         turn=validator.turn,
         leader=validator.leader,
         idle=isinstance(wait, Idle),
+        halted=isinstance(wait, Halted),
         transfer=validator.full.transfer,
     )
 

@@ -85,11 +85,6 @@ CAUSES = [
         "consensus.request_timeout",
         [fault('kind="byzantine", node="v0", behaviour="censor"'), WITHIN],
     ),
-    (
-        "failed-leader",
-        "consensus.request_timeout",
-        [QBFT, fault('kind="crash", node="v2", at="1s"'), WITHIN],
-    ),
     ("overload", "[cpu]", ["cpu.execute=800ms", WITHIN]),
     (
         "block-limit",
@@ -97,14 +92,8 @@ CAUSES = [
         ["consensus.protocol=besu", "consensus.block_max_txs=1", "expect.within=2s"],
     ),
     ("fault", "faults[0]", [fault('kind="mangle", type="commit", drop=true, at="2s"')]),
-    ("loss", "network.loss", ['network.loss="30%"', WITHIN]),
     ("block-interval", "consensus.block_interval", ["consensus.block_interval=1500ms", WITHIN]),
     ("latency", "network.latency", [FAR, WITHIN]),
-    (
-        "recovery",
-        "consensus.request_timeout",
-        [fault(f'{HALVES}, for="5s"'), "expect.within=300ms"],
-    ),
 ]
 
 
@@ -115,6 +104,33 @@ def test_a_finding_names_the_cause_of_a_stall_and_its_setting(
     stall = stall_of(run(*overrides))
     assert (stall.cause, stall.setting) == (cause, setting)
     assert f"; see {setting}" in stall.explanation
+
+
+COINCIDENCES = {
+    "crash": [QBFT, fault('kind="crash", node="v2", at="1s"'), WITHIN],
+    "loss": ['network.loss="30%"', WITHIN],
+    "healed": [fault(f'{HALVES}, for="5s"'), "expect.within=300ms"],
+    "byzantine": [fault('kind="byzantine", node="v3", behaviour="silent"'), "expect.within=1ms"],
+}
+
+
+@pytest.mark.parametrize("name", COINCIDENCES)
+def test_a_fault_is_not_blamed_merely_because_it_was_active(name):
+    stall = stall_of(run(*COINCIDENCES[name]))
+    assert "faults[" not in stall.explanation + stall.setting
+    assert stall.cause in ("unknown", "block-interval", "latency")
+
+
+def test_a_byzantine_validator_is_not_blamed_if_crashes_alone_leave_no_quorum():
+    crash = 'kind="crash", nodes=["v1", "v2"], at="2s"'
+    stall = stall_of(run(fault(crash, 'kind="byzantine", node="v3", behaviour="equivocate"')))
+    assert (stall.cause, stall.setting) == ("validators-down", "faults[0]")
+    assert "v3" not in stall.explanation
+
+
+def test_a_crash_that_a_safe_quorum_tolerates_points_only_to_the_quorum():
+    stall = stall_of(run("consensus.quorum=n", fault('kind="crash", node="v3", at="2s"')))
+    assert stall.explanation.endswith("although 3 would be safe; see consensus.quorum.")
 
 
 def test_a_validator_whose_link_is_too_slow_to_vote_turns_the_run_amber() -> None:
@@ -152,8 +168,8 @@ def test_endless_elections_are_a_livelock_in_every_output_and_no_validator_is_ca
     assert document["first_violation"]["stall"]["cause"] == "timeout-below-round-trip"
 
 
-def test_open_requests_without_a_verdict_get_a_likely_cause() -> None:
+def test_open_requests_without_a_verdict_get_a_cause() -> None:
     slow = fault('kind="slow-fsync", nodes=["v0", "v1", "v2"], factor=100.0, at="2s"')
     [note] = run(*SHORT_ELECTIONS, slow, "consensus.request_timeout=200ms").notes
     assert note.startswith("liveness is not judged: ")
-    assert "; the likely cause is that the disks took up to " in note
+    assert "; the trace shows that the disks took up to " in note

@@ -147,5 +147,5 @@ def test_a_stall_names_a_quorum_that_the_scenario_sets(down, is_tolerable):
     result = run(pay(10, "ann", "bob"), fault=fault, settings=["consensus.quorum=n"])
     assert 'The votes needed were set by consensus.quorum = "n".' in told(result)
     (liveness,) = (check for check in result.summary.checks if check.name == "liveness")
-    blame = "although 3 would be safe; see consensus.quorum and faults[0]"
+    blame = "although 3 would be safe; see consensus.quorum."
     assert (blame in liveness.findings[0].text) == is_tolerable

@@ -224,7 +224,7 @@ def values(result: CheckResult, index: int = 0) -> list[object]:
 
 
 def stall_cause(result: CheckResult) -> str:
-    """The name of the likely cause of the first finding."""
+    """The name of the cause of the first finding."""
     stall = result.findings[0].stall
     assert stall is not None
     return stall.cause

@@ -138,6 +138,15 @@ def test_a_fork_finding_names_the_violated_rules(view: int, rules: str) -> None:
     assert rules in result.detail
 
 
+def test_a_fork_after_a_change_of_membership_cites_no_rule_of_view_changes() -> None:
+    story = three_blocks()
+    which = _is(Reached, "v2", sequence=2, event="committed")
+    records = tampered(story.records, which, digest=OTHER, view=3)
+    entered = Reached(0, "v0", "epoch-entered", 0, 1, OTHER)
+    result = judge("agreement", story.context(), [entered, *records], story.end(10_000))
+    assert result.findings[0].what.endswith("a fork; the validator set had changed before")
+
+
 def test_a_state_root_finding_names_differing_batches_or_a_state_transfer() -> None:
     story = three_blocks()
     which = _is(Executed, "v2", sequence=2)
@@ -188,10 +197,9 @@ def test_signing_two_digests_for_one_slot_is_a_violation(second: Signed) -> None
     story.add(second)
     result = judge("one-signed-digest", story.context(), story.records, story.end(10_000))
     assert first_finding(result) == (8000, "v1", second.sequence)
-    assert "it has restarted" not in result.detail
     story.records[:0] = [NodeChanged(0, "v1", "up"), NodeChanged(1, "v1", "up")]
     result = judge("one-signed-digest", story.context(), story.records, story.end(10_000))
-    assert "it has restarted, maybe without all that it had signed (PBFT rule 23)" in result.detail
+    assert "restart" not in result.detail
 
 
 @pytest.mark.parametrize(
@@ -283,7 +291,7 @@ def test_a_view_change_must_cover_its_senders_commits_above_the_checkpoint(
         assert result.ok, result.detail
         return
     assert first_finding(result) == finding
-    assert "says that nothing was prepared there; it restarted in between" in result.detail
+    assert "says that nothing was prepared there (PBFT rule 13)" in result.detail
     byzantine = story.context(honest=frozenset(NAMES) - {"v1"})
     assert judge("remembered-commits", byzantine, story.records, story.end(10_000)).ok
 
@@ -295,4 +303,4 @@ def test_a_view_change_with_a_certificate_older_than_the_commit_is_a_violation()
     result = judge("remembered-commits", story.context(), story.records, story.end(10_000))
     assert first_finding(result) == (8000, "v1", 3)
     assert values(result) == ["a COMMIT", 1, "VIEW-CHANGE", 2, 0]
-    assert "it ran all the time" in result.detail
+    assert "of view 0 only (PBFT rule 13)" in result.detail

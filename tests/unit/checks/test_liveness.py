@@ -295,6 +295,12 @@ def test_a_stall_is_a_livelock_if_views_change_and_otherwise_a_deadlock() -> Non
     assert verdict(story, 100 * SECOND, **waiting).findings[0].category == "livelock"
 
 
+def test_a_halted_validator_is_not_called_idle() -> None:
+    halted = replace(status(0, waits="nothing: halted"), halted=True)
+    what = verdict(told(None), 60 * SECOND, v2=halted).findings[0].what
+    assert "v2 was halted at height 0" in what
+
+
 def test_a_finding_without_a_fault_groups_the_missing_messages_and_calls_the_cause_unknown() -> (
     None
 ):

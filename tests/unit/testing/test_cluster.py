@@ -222,6 +222,19 @@ def test_forking_protocol_fails_the_agreement_check() -> None:
         c.check()
 
 
+@pytest.mark.parametrize("has_market", [False, True])
+def test_a_fork_reports_balances_only_in_a_market(has_market: bool) -> None:
+    parties = [{"id": "ann", "role": "bank", "balance": ["5 PKR"]}]
+    c = cluster(quorum=2, settings={"genesis.parties": parties} if has_market else {})
+    c.partition(["r0", "r1", "dealer-a"], ["r2", "r3", "dealer-b"])
+    c.submit("a", client="dealer-a")
+    c.submit("b", client="dealer-b")
+    c.run_for("2s")
+    with pytest.raises(CheckFailed, match="a fork of the ledger") as caught:
+        c.check("agreement")
+    assert ("PKR" in str(caught.value)) == ("balance" in str(caught.value)) == has_market
+
+
 def forked(c: Cluster) -> Cluster:
     lost = c.drop("commit", to=("r1", "r2", "r3"))
     c.submit("a")
