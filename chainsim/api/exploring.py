@@ -36,7 +36,7 @@ from scenarios.users_code import users_code
 SAVED: Final = 10
 """Maximum number of failure groups that are saved after a sweep, besides those of errors."""
 SHRINK_S: Final = 60.0
-"""The time limit for shrinking one failure."""
+"""The time that a sweep with a time limit reserves for shrinking one failure."""
 SHRINK_SHARE: Final = 0.5
 """The largest share of its time limit that a sweep gives up for shrinking its failures."""
 UNDECIDED_SAVED: Final = 3
@@ -217,7 +217,7 @@ def _save_failures(
             if plan.shrink and not (done.interrupted or group.needs_hash_seed):
                 waiting.append((saver, group))
     while waiting:
-        limit_s = min(SHRINK_S, left_s() / len(waiting))
+        limit_s = left_s() / len(waiting)
         saver, group = waiting.popleft()
         try:
             saver.shrink(group, limit_s)

@@ -63,9 +63,7 @@ class Observer:
         """A context manager that yields the progress callback of one sweep."""
         return nullcontext(lambda _found: None)
 
-    def watching_shrink(
-        self, _limit_s: float, /
-    ) -> AbstractContextManager[Callable[[ShrinkStep], None]]:
+    def watching_shrink(self) -> AbstractContextManager[Callable[[ShrinkStep], None]]:
         """A context manager that yields the progress callback for shrinking one failure."""
         return nullcontext(lambda _step: None)
 
@@ -119,7 +117,7 @@ class Saver:
         checkpoint()
         scenario, observer = self.scenario_of(group), self._observer
         run = run_on_ledger if group.ledger_only else None
-        with observer.watching_shrink(limit_s) as tell:
+        with observer.watching_shrink() as tell:
             try:
                 start = as_script(scenario) if group.ledger_only else scenario
                 small = shrink(start, group.check, limit_s=limit_s, run=run, tell=tell)
@@ -157,7 +155,7 @@ class Saver:
             lines += "Further findings:", *further
         observer.note("\n".join(lines))
         if not small.complete:
-            observer.note(f"Shrinking ran out of time. Continue with: {line}")
+            observer.note(f"Shrinking reached its limit. Continue with: {line}")
 
     def _file(self, group: Group, scenario: Scenario, ending: str) -> Path:
         """The path for a scenario of a failure group that has no run folder."""
@@ -221,7 +219,7 @@ def write_shrunk(small: Shrunk, target: Path, observer: Observer) -> None:
 
 
 def _write(small: Shrunk, target: Path, continuation: str) -> None:
-    lines = ["Unfinished: shrinking ran out of time. Continue with:", *continuation.splitlines()]
+    lines = ["Unfinished: shrinking reached its limit. Continue with:", *continuation.splitlines()]
     header = "" if small.complete else "".join(f"# {line}\n" for line in lines) + "\n"
     header = hash_seed.header(small.scenario.consensus.protocol) + header
     write_or_refuse(target, header + brief_toml(small.described()))

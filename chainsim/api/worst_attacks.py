@@ -13,9 +13,10 @@ from msgspec.structs import replace
 
 from chainsim.api.findings import Observer
 from chainsim.explore.generate.strategies.attacks import Attack
+from chainsim.explore.shrink.budget import Budget
 from chainsim.explore.shrink.listing import fault_lines
 from chainsim.explore.shrink.passes import PASSES, Pass
-from chainsim.explore.shrink.shrinker import LIMIT_S, Shrinker
+from chainsim.explore.shrink.shrinker import Shrinker
 from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.search import Search, Trial
@@ -48,7 +49,7 @@ def worst_of(
             small = trial, False
             try:
                 if left_s > 0 and not found.interrupted:
-                    small = _shrunk(search, trial, min(LIMIT_S, left_s), observer)
+                    small = _shrunk(search, trial, left_s, observer)
             except KeyboardInterrupt:
                 found.interrupted = True
             chosen.append(small)
@@ -95,13 +96,13 @@ def _shrunk(search: Search, trial: Trial, limit_s: float, observer: Observer) ->
         attack = trial.attack._replace(faults=scenario.faults[own:])
         return search.trial(attack, outcome.effect_if_passed)
 
-    with observer.watching_shrink(limit_s) as tell:
+    with observer.watching_shrink() as tell:
         work = Shrinker(
             attacks.scenario(trial.attack),
             Outcome(seed=attacks.base.seed, found=(), effect=trial.effect),
             lambda *run: (found := rated(*run)) is not None and found.matches(trial),
             search.run,
-            wall_clock.now_ns() + int(limit_s * 1e9),
+            Budget(limit_s),
             tell,
         )
         complete = work.simplify({name: partial(candidates, PASSES[name]) for name in FAULT_PASSES})

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -24,7 +25,10 @@ if TYPE_CHECKING:
 @options.recorded_run
 @click.option("--check", metavar="NAME", default="", help="The check, or group, to keep violated.")
 @click.option(
-    "--limit", "--time", metavar="60s", default="60s", help="Stop after this time.  [default: 60s]"
+    "--limit",
+    "--time",
+    metavar="60s",
+    help="Stop after this time.  [default: after a million simulated events]",
 )
 @options.written_file("Where the scenario goes.  [default: smallest.toml in the run's folder]")
 @click.option(
@@ -33,7 +37,12 @@ if TYPE_CHECKING:
 @options.as_json
 @options.external
 def command(
-    run: str, check: str, limit: str, target: Path | None, save_regressions: bool, as_json: bool
+    run: str,
+    check: str,
+    limit: str | None,
+    target: Path | None,
+    save_regressions: bool,
+    as_json: bool,
 ) -> int:
     """Make the scenario of a failing run smaller while the same property stays violated.
 
@@ -44,17 +53,20 @@ def command(
     from chainsim.api.findings import SMALLEST, keep_regression, run_folder, write_shrunk
     from chainsim.cli.progress import interruptible
     from chainsim.cli.sweeping import Terminal, watching_shrink
+    from chainsim.explore.shrink.budget import MAX_EVENTS
     from chainsim.explore.shrink.shrinker import shrink
     from chainsim.explore.sweep.outcome import NothingFails
 
     source, scenario = load_run_or_file(run)
-    limit_s = options.seconds("--limit", limit)
+    limit_s, max_events = inf, float(MAX_EVENTS)
+    if limit is not None:
+        limit_s, max_events = options.seconds("--limit", limit), inf
     target = target or source.parent / SMALLEST
     options.refuse_unwritable(target)
     with interruptible(), time_limit(limit_s):
         try:
-            with watching_shrink(limit_s) as tell:
-                small = shrink(scenario, check, limit_s=limit_s, tell=tell)
+            with watching_shrink() as tell:
+                small = shrink(scenario, check, limit_s=limit_s, max_events=max_events, tell=tell)
         except NothingFails as error:
             raise Refused(f"{source} can't be shrunk: {error}") from None
         except Abandoned:
@@ -103,7 +115,7 @@ def _show(small: Shrunk, target: Path, before: tuple[int, int], *, as_json: bool
     from chainsim.checks.suite import SPECIFICATION
     from chainsim.explore.shrink.listing import remaining_lines
 
-    ended = "" if small.complete else "; the time was up; a longer --limit may find a smaller one"
+    ended = "" if small.complete else "; unfinished; a longer --limit may find a smaller one"
     if not small.complete and is_interrupted():
         ended = "; interrupted; shrinking it again may find a smaller one"
     shown = shell.quote(as_argument(target)) + flag(small.scenario.consensus.protocol)

@@ -13,7 +13,6 @@ from chainsim.explore.shrink.shrinker import ShrinkStep
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.outcome import ALONE
 from chainsim.explore.sweep.runner import Sweep, rounded_rate
-from chainsim.support import wall_clock
 from chainsim.support.text.quantities import plural
 
 _display = partial(display, line_ns=LINE_NS, estimate=True)
@@ -69,16 +68,14 @@ def watching(what: str) -> Iterator[Callable[[int, int], None]]:
 
 
 @contextmanager
-def watching_shrink(limit_s: float) -> Iterator[Callable[[ShrinkStep], None]]:
+def watching_shrink() -> Iterator[Callable[[ShrinkStep], None]]:
     """Yields a callback that shows the progress of minimising a failing scenario."""
-    start_ns = wall_clock.now_ns()
-    with _display(int(limit_s * 1000)) as (show, _say):
+    with _display(100) as (show, _say):
 
         def on_progress(step: ShrinkStep) -> None:
-            done_ms = int(wall_clock.seconds_since(start_ns) * 1000)
             size = plural(step.steps, "step") if step.steps else plural(step.faults, "fault")
             show(
-                min(done_ms, int(limit_s * 1000)),
+                int(step.used * 100),
                 f"shrinking, {step.name}: {plural(step.runs, 'run')}; the smallest so far has "
                 f"{size} and {plural(step.validators, 'validator')}",
             )

@@ -7,6 +7,7 @@ so several of them estimate how many seeds detection takes.
 from __future__ import annotations
 
 from concurrent.futures import Executor
+from math import inf
 
 import msgspec
 
@@ -14,7 +15,7 @@ from chainsim.checks import SPECIFICATION
 from chainsim.explore.generate.market.ledger import as_script
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Planted, planted
-from chainsim.explore.shrink.shrinker import LIMIT_S, shrink
+from chainsim.explore.shrink.shrinker import shrink
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.ledger_run import run_on_ledger
@@ -165,7 +166,7 @@ def _specification_detail(job: Job, first: Group) -> str | None:
 
 
 def shrunk(
-    what: Planted, base: Scenario, model: FaultModel, found: Hunt, limit_s: float = LIMIT_S
+    what: Planted, base: Scenario, model: FaultModel, found: Hunt, limit_s: float = inf
 ) -> Small:
     """Shrink the scenario in which a search detected the mutant."""
     assert found.seed is not None

@@ -1,31 +1,31 @@
 """Shrinking: finds a smaller scenario that violates the same property in the same way.
 
-It simplifies the scenario greedily, pass by pass, until no pass finds anything smaller or the time
-is up. A scenario that is within the fault budget stays within it.
+It simplifies the scenario greedily, pass by pass, until no pass finds anything smaller or its
+``Budget`` is spent. A scenario that is within the fault budget stays within it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
+from math import inf
 from typing import Final
 
 import msgspec
 
 from chainsim.explore.generate.model import hostile_in
+from chainsim.explore.shrink.budget import MAX_EVENTS, Budget
 from chainsim.explore.shrink.cuts import Cuts
 from chainsim.explore.shrink.passes import PASSES, Pass, size_of, spelt_out
 from chainsim.explore.shrink.step_shrinker import StepShrinker
 from chainsim.explore.shrink.steps import steps_of
 from chainsim.explore.sweep.outcome import Found, Outcome, Runner, judges_of, run_scenario
 from chainsim.simulation.status import Progress
-from chainsim.support import wall_clock
 from chainsim.support.stopping import Abandoned, checkpoint, grace, left_s, time_limit
 from consensus.types import max_byzantine
 from scenarios.schema import Scenario, declared
 from scenarios.validation.rules import problems
 
-LIMIT_S: Final = 60.0
 OTHER_SEEDS: Final = 12
 """Seeds that are tried with a smaller scenario once nothing smaller fails under the original
 seed."""
@@ -34,7 +34,7 @@ RESEEDED: Final = ("fewer faults", "less work", "fewer validators", "simpler fau
 MAX_GROWTH: Final = 20
 MIN_MESSAGES: Final = 2_000
 """A candidate is rejected once it has sent ``MAX_GROWTH`` times the messages of the first run,
-which count as at least this many. A flood of messages would otherwise use up all the time."""
+which count as at least this many. A flood of messages would otherwise use up the budget."""
 MAX_SEED: Final = 2**63
 
 
@@ -50,7 +50,7 @@ class Shrunk(msgspec.Struct, frozen=True, kw_only=True):
     runs: int
     wall_s: float
     complete: bool
-    """True if no pass finds anything smaller, False if time ran out or Ctrl-C was pressed."""
+    """True if no pass finds anything smaller, False after a limit or Ctrl-C."""
     category: str = ""
     """The failure's category, if its check has several."""
 
@@ -60,7 +60,7 @@ class Shrunk(msgspec.Struct, frozen=True, kw_only=True):
         text = f"Violates {self.check}: {' '.join(self.outcome.failure(self.check).detail.split())}"
         if not self.complete:
             title += " (unfinished)"
-            text += "\n\nShrinking ran out of time, so parts may be irrelevant. "
+            text += "\n\nShrinking reached its limit, so parts may be irrelevant. "
             text += "`chainsim shrink` on this file continues."
         return msgspec.structs.replace(self.scenario, title=title, description=text)
 
@@ -73,6 +73,8 @@ class ShrinkStep(msgspec.Struct, frozen=True):
     runs: int
     faults: int
     validators: int
+    used: float
+    """The share of the budget that is spent."""
     steps: int = 0
     """The length of its schedule, if it has one in the place of faults."""
 
@@ -88,7 +90,8 @@ def shrink(
     scenario: Scenario,
     check: str = "",
     *,
-    limit_s: float = LIMIT_S,
+    limit_s: float = inf,
+    max_events: float = MAX_EVENTS,
     run: Runner | None = None,
     tell: OnProgress | None = None,
 ) -> Shrunk:
@@ -98,10 +101,9 @@ def shrink(
     ``run`` defaults to a run with the checks of a sweep. Raises ``NothingFails``, or ``Abandoned``
     if the caller's deadline ends the first run.
     """
+    budget = Budget(limit_s, max_events)
     if scenario.schedule is not None:
-        return _shrink_steps(scenario, check, limit_s, tell)
-    start_ns = wall_clock.now_ns()
-    until_ns = start_ns + int(limit_s * 1e9)
+        return _shrink_steps(scenario, check, budget, tell)
     cuts, messages = None if run else Cuts(), [MIN_MESSAGES]
 
     def count(so_far: Progress) -> None:
@@ -125,7 +127,7 @@ def shrink(
             return False
         return not needs_faults or _holds_without_faults(candidate, failure, run)
 
-    work = Shrinker(scenario, outcome, keeps, run, until_ns, tell)
+    work = Shrinker(scenario, outcome, keeps, run, budget, tell)
     complete = work.minimise(cuts.candidates(scenario, failure.check) if cuts else ())
     return Shrunk(
         scenario=work.scenario,
@@ -135,7 +137,7 @@ def shrink(
         size_before=size_of(scenario),
         size_after=size_of(work.scenario),
         runs=work.runs,
-        wall_s=wall_clock.seconds_since(start_ns),
+        wall_s=budget.elapsed_s,
         complete=complete,
     )
 
@@ -152,20 +154,19 @@ def _holds_without_faults(scenario: Scenario, failure: Found, run: Runner) -> bo
 
 
 def _shrink_steps(
-    scenario: Scenario, check: str, limit_s: float, tell: OnProgress | None
+    scenario: Scenario, check: str, budget: Budget, tell: OnProgress | None
 ) -> Shrunk:
     """Shrink a run of the protocol alone."""
-    start_ns = wall_clock.now_ns()
     with grace():
         failure = run_scenario(scenario).failure(check)
 
     def on_run(name: str) -> None:
         if tell is not None:
-            best = work.scenario
-            tell(ShrinkStep(name, work.runs, 0, len(best.validators), len(steps_of(best))))
+            validators, steps = len(work.scenario.validators), len(steps_of(work.scenario))
+            tell(ShrinkStep(name, work.runs, 0, validators, budget.used, steps))
 
-    work = StepShrinker(scenario, failure, on_run)
-    with time_limit(limit_s):
+    work = StepShrinker(scenario, failure, budget, on_run)
+    with time_limit(budget.left_s):
         complete = work.minimise()
     with grace():
         outcome = run_scenario(work.scenario)
@@ -177,7 +178,7 @@ def _shrink_steps(
         size_before=len(steps_of(scenario)),
         size_after=len(steps_of(work.scenario)),
         runs=work.runs,
-        wall_s=wall_clock.seconds_since(start_ns),
+        wall_s=budget.elapsed_s,
         complete=complete,
     )
 
@@ -201,7 +202,7 @@ class Shrinker:
         outcome: Outcome,
         keeps: Callable[[Scenario, Outcome], bool],
         run: Runner,
-        until_ns: int,
+        budget: Budget,
         tell: OnProgress | None,
     ) -> None:
         self.scenario = scenario
@@ -209,14 +210,14 @@ class Shrinker:
         self.runs = 1
         self._keeps = keeps
         self._run = run
-        self._until_ns = until_ns
+        self._budget = budget
         self._on_progress = tell
         self._within_budget = _is_within_budget(scenario)
         self._refused: set[bytes] = set()
         """Candidates that didn't fail. Passes are repeated, and may propose them again."""
 
     def minimise(self, cuts: Iterable[Scenario]) -> bool:
-        """Simplify the failing scenario as far as possible; False if time ran out first."""
+        """Simplify the failing scenario as far as possible; False if a limit came first."""
         try:
             any(self._try_candidate(cut, "large cuts") for cut in cuts)
             self._try_candidate(spelt_out(self.scenario), "single transactions")
@@ -228,7 +229,7 @@ class Shrinker:
         return False
 
     def simplify(self, passes: Mapping[str, Pass]) -> bool:
-        """Repeat ``passes`` until none applies; False if time ran out first."""
+        """Repeat ``passes`` until none applies; False if a limit came first."""
         try:
             while sum(self._pass(name, each) for name, each in passes.items()):
                 pass
@@ -269,21 +270,24 @@ class Shrinker:
         else:
             self._refused.add(key)
         if self._on_progress is not None:
-            best = self.scenario
-            self._on_progress(ShrinkStep(name, self.runs, len(best.faults), len(best.validators)))
+            faults, validators = len(self.scenario.faults), len(self.scenario.validators)
+            self._on_progress(ShrinkStep(name, self.runs, faults, validators, self._budget.used))
         return self.scenario is candidate
 
     def _outcome_of(self, candidate: Scenario) -> Outcome | None:
         """Run a candidate; None if it was abandoned for its messages. Raises ``_OutOfTime``."""
-        with time_limit((self._until_ns - wall_clock.now_ns()) / 1e9):
+        with time_limit(self._budget.left_s):
             try:
                 checkpoint()
                 self.runs += 1
-                return self._run(candidate)
+                outcome = self._run(candidate)
             except Abandoned:
                 if left_s() <= 0:
                     raise _OutOfTime from None
+                self._budget.count_run(MAX_GROWTH * MIN_MESSAGES)  # it has sent at least these
                 return None
+        self._budget.count_run(outcome.events)
+        return outcome
 
     def _allowed(self, candidate: Scenario) -> bool:
         """Whether a candidate is valid, and stays within the fault budget if the original did."""

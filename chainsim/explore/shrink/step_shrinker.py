@@ -13,6 +13,7 @@ from typing import Final
 
 import msgspec
 
+from chainsim.explore.shrink.budget import Budget
 from chainsim.explore.shrink.endings import healthy_endings
 from chainsim.explore.shrink.step_order import StepOrder
 from chainsim.explore.shrink.steps import PASSES, steps_of, with_steps, without_times
@@ -32,17 +33,20 @@ MAX_SWAPS: Final = 60
 class StepShrinker:
     """A greedy search for the smallest schedule whose steps alone fail like ``failure``."""
 
-    def __init__(self, scenario: Scenario, failure: Found, tell: Callable[[str], None]) -> None:
+    def __init__(
+        self, scenario: Scenario, failure: Found, budget: Budget, tell: Callable[[str], None]
+    ) -> None:
         """``tell`` gets the name of the current pass after each run."""
         self.scenario = scenario
         self.runs = 1
         self._failure: Final = failure
+        self._budget: Final = budget
         self._tell: Final = tell
         self._rejected: Final[set[bytes]] = set()
         """The digests of the candidates that didn't fail alike. Passes propose many again."""
 
     def minimise(self) -> bool:
-        """Simplify the scenario as far as possible; False if time ran out first."""
+        """Simplify the scenario as far as possible; False if a limit came first."""
         try:
             # The failure may have come after the steps, which this run then lists too.
             self.scenario = self._taken(self.scenario, recovers=True) or self.scenario
@@ -102,6 +106,8 @@ class StepShrinker:
     def _taken(self, candidate: Scenario, *, recovers: bool = False) -> Scenario | None:
         """The steps that a candidate takes up to the failure; None if it doesn't fail alike."""
         checkpoint()
+        if self._budget.left_s <= 0:
+            raise Abandoned
         assert candidate.schedule is not None
         without_steps = msgspec.structs.replace(candidate.schedule, steps=())
         if any(schedule_problems(msgspec.structs.replace(candidate, schedule=without_steps))):
@@ -111,6 +117,7 @@ class StepShrinker:
         if digest in self._rejected:
             return None
         finished = run_steps(candidate, recovers=recovers)
+        self._budget.count_run(finished.kernel.events)
         if not outcome_of_steps(finished).fails_like(self._failure):
             self._rejected.add(digest)
             return None

@@ -112,6 +112,7 @@ def _judged(scenario: Scenario, without: str, blocks: Callable[[_Run], Blocks]) 
         found=found,
         height=run.ledger.height,
         transactions=run.transactions,
+        events=run.transactions,
         coverage=(*sorted(run.coverage.seen), *own_verdicts(scenario, judged)),
     )
 

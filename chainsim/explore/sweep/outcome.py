@@ -146,6 +146,8 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     """The number of handlers that ran in them."""
     reach: Reach = Reach()
     """How far those runs got."""
+    events: int = 0
+    """The simulated events of a single run, or the transactions of a ledger alone."""
 
     @property
     def effect_if_passed(self) -> Effect | None:
@@ -239,6 +241,7 @@ def run_scenario(
             counts = messages(simulation.world)
             seen = coverage.seen(counts, ())
             outcome = partial(outcome, deliveries=sum(counts.delivered.values()), coverage=seen)
+            outcome = partial(outcome, events=simulation.world.events)
         is_misread = isinstance(error, ForeignDigest)  # the checks took the digest for a fork
         try:
             before = () if simulation is None or is_misread else simulation.suite.so_far()
@@ -256,6 +259,7 @@ def run_scenario(
         found = broken(error, scenario), *unexpected(scenario, before)
         return outcome(found=_with_disk_use(found, simulation.session if simulation else None))
     found = _with_disk_use(unexpected(scenario, result.checks), simulation.session)
+    outcome = partial(outcome, events=simulation.world.events)
     simulation.discard()
     if result.nondeterminism:
         warning = f"; warning: {result.nondeterminism}"

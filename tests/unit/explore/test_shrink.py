@@ -10,6 +10,7 @@ import pytest
 from chainsim.explore.generate.model import FaultModel, hostile_in
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.shrink import shrinker
+from chainsim.explore.shrink.budget import MAX_EVENTS, SETUP_EVENTS
 from chainsim.explore.shrink.listing import remaining_lines, step_lines
 from chainsim.explore.shrink.passes import PASSES, spelt_out, without_parts
 from chainsim.explore.shrink.shrinker import shrink
@@ -144,6 +145,33 @@ def test_shrinking_rejects_a_scenario_that_does_not_violate_the_check() -> None:
         shrink(quick_base(), "agreement", run=lambda s: _outcome(s, "liveness"))
 
 
+def test_shrinking_stops_at_the_same_scenario_however_slow_the_machine_is(monkeypatch) -> None:
+    drawn = STRATEGIES["random"].draw(quick_base(), MODEL, 1)
+    now_ns = [0]
+    monkeypatch.setattr("chainsim.support.wall_clock.now_ns", lambda: now_ns[0])
+
+    def shrunk(run_s: int, **limits: float) -> shrinker.Shrunk:
+        def run(scenario: Scenario) -> Outcome:
+            now_ns[0] += run_s * 10**9
+            return msgspec.structs.replace(_outcome(scenario, "agreement"), events=MAX_EVENTS // 3)
+
+        return shrink(drawn, run=run, **limits)
+
+    fast, slow = shrunk(0), shrunk(3600)
+    assert (fast.runs, fast.complete) == (slow.runs, slow.complete) == (4, False)
+    assert fast.scenario == slow.scenario != drawn
+    assert shrunk(3600, limit_s=5000).runs == 2
+
+
+def test_the_events_of_real_runs_count_against_the_budget() -> None:
+    crash = '{kind="crash", nodes=["v0", "v1"], at="0s"}'
+    work = 'workload=[{kind="requests", rate="5/s", start="0s", stop="1s"}]'
+    scenario = load_text(EMPTY, "faults", [f"faults=[{crash}]", work])
+    assert run_scenario(scenario).events > 2 * SETUP_EVENTS
+    small = shrink(scenario, max_events=SETUP_EVENTS + 1)
+    assert (small.runs, small.complete) == (2, False)
+
+
 def test_shrinking_with_a_zero_time_limit_returns_the_scenario_unchanged_as_incomplete() -> None:
     drawn = STRATEGIES["random"].draw(quick_base(), MODEL, 1)
     small = shrink(drawn, run=lambda s: _outcome(s, "agreement"), limit_s=0.0)
@@ -275,8 +303,8 @@ def test_candidate_that_never_ends_is_abandoned_at_a_flood_or_the_time_limit(
 
     monkeypatch.setattr(shrinker, "run_scenario", run)
     monkeypatch.setattr(shrinker, "OTHER_SEEDS", 0)
-    monkeypatch.setattr(shrinker.wall_clock, "now_ns", lambda: now_ns[0])
-    small = shrink(first)
+    monkeypatch.setattr("chainsim.support.wall_clock.now_ns", lambda: now_ns[0])
+    small = shrink(first, limit_s=60, max_events=float("inf"))
     assert (small.scenario, small.complete) == (first, complete)
 
 
