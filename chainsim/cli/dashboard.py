@@ -97,22 +97,29 @@ def _watch(app: App) -> None:
 def print_events(simulation: Simulation) -> None:
     """Subscribes to the simulation and prints each dashboard event to standard error."""
     from chainsim.dashboard.model.facts import run_info
+    from chainsim.dashboard.model.notices import Business
     from chainsim.dashboard.model.view_model import ViewModel
+    from chainsim.dashboard.panels.deals import refusal_of
     from chainsim.dashboard.sentences.wording import describe, sentence, stamp
-    from chainsim.trace.records import Executed, Record
+    from chainsim.trace.records import Record
 
     info = run_info(simulation, len(simulation.scenario.faults))
     model = ViewModel(info, simulation.measurement.log, simulation.context)
 
     def on_record(record: Record) -> None:
         model.on_record(record)
-        if model.news and model.news[-1] is record and type(record) is not Executed:
-            time, day = stamp(info.clock, record.at_us), info.clock.date(record.at_us)
+        while model.news:
+            event = model.news.popleft()
+            time, day = stamp(info.clock, event.at_us), info.clock.date(event.at_us)
             if info.clock.is_real:
                 time = f"{day} {time}"
             else:
                 time = f"{time:>10} s" + (f" ({day})" if day else "")
-            output.note(f"{time} {describe(record, info)[0]} {sentence(record, info)}")
+            if isinstance(event, Business):
+                text = f"✗ refused {refusal_of(event, info, model.subjects).wordings[0]}"
+            else:
+                text = f"{describe(event, info)[0]} {sentence(event, info)}"
+            output.note(f"{time} {text}")
 
     for kind in model.readers:
         simulation.recorder.subscribe(kind, on_record)

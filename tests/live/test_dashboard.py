@@ -205,7 +205,7 @@ def test_every_live_fault_has_a_key_and_can_be_undone(tmp_path: Path) -> None:
         person.press(silent)
         person.sees("byzantine silent of v3")
         person.press(">")
-        person.sees("ATTACK   v3 has ")
+        person.sees("ATTACK   v3 ")
         person.press("f")
         person.sees("─ Fault for v3", "slow disk", "amnesia")
         person.press("p")

@@ -260,9 +260,7 @@ class Liveness(ClusterCheck):
         if self.findings and (stall := self.findings[0].stall):
             self.findings[0] = replace(self.findings[0], stall=self._diagnosis.with_facts(stall))
         if end.concluded and not self.findings and (rest := cluster.servable()):
-            self._remark = self._diagnosis.observe(
-                self._open_wait(*rest[0], end)
-            ).cause.remark
+            self._remark = self._diagnosis.observe(self._open_wait(*rest[0], end)).cause.remark
 
     def _check_final_state(self, end: RunEnd) -> None:
         """Report a missing quorum, and the validators and requests that wait for good."""

@@ -56,9 +56,19 @@ def arrange(width: int, lines: range, scene: Scene, overlay: str = "") -> list[P
 
     ``overlay`` replaces every panel.
     """
-    top, rows = lines.start, len(lines)
     if overlay:
-        return [Place(overlay, 0, top, width, rows)]
+        return [Place(overlay, 0, lines.start, width, len(lines))]
+    places = _panels(width, lines, scene)
+    if (scene.filter or scene.log_back) and all(place.panel != "log" for place in places):
+        # The user asks for events, so they take the place of the activity or of the tallest list.
+        activity = (place for place in places if place.panel in ("deals", "activity"))
+        given_up = next(activity, max(places, key=lambda it: (it.rows is None, it.height)))
+        places[places.index(given_up)] = msgspec.structs.replace(given_up, panel="log", rows=None)
+    return places
+
+
+def _panels(width: int, lines: range, scene: Scene) -> list[Place]:
+    top, rows = lines.start, len(lines)
     if scene.shows_market and width < BOTH_VIEWS:
         return _column(_market(scene, width, rows), 0, top, width, rows)
     if scene.tab == "programme" and width < BOTH_VIEWS:
@@ -133,12 +143,12 @@ def _narrow_programme(scene: Scene, width: int, lines: range) -> list[Place]:
     table = votes(scene, width, space, with_totals=not is_brief)[: len(lines)]
     table += [()] * (space - len(table))
     rows = len(lines) - len(table)
-    sizes = _programme(scene, width, rows, "log" if scene.filter or scene.log_back else "deals")
+    sizes = _programme(scene, width, rows)
     below = _column(sizes, 0, lines.start + len(table), width, rows)
     return [Place("votes", 0, lines.start, width, len(table), tuple(table)), *below]
 
 
-def _programme(scene: Scene, width: int, rows: int, activity: str = "deals") -> list[PanelSize]:
+def _programme(scene: Scene, width: int, rows: int) -> list[PanelSize]:
     """The panels of the programme view. The programme gives way to what is overdue."""
     held = scene.market.held
     is_stuck = bool(held) and (held[0].is_overdue or not scene.is_calm)
@@ -147,12 +157,12 @@ def _programme(scene: Scene, width: int, rows: int, activity: str = "deals") -> 
         height = min(whole, rows - 2)
         if is_stuck or height < min(whole, 4):  # a cut table needs four rows to show a token
             height = 1
-        return [("programme", height, height), ("due" if is_stuck else activity, GROWS, 2)]
+        return [("programme", height, height), ("due" if is_stuck else "deals", GROWS, 2)]
     return [
         ("programme", whole, whole),
         ("holdings", 3 + min(len(scene.register.parties), rows // 4), 5),
         ("due", rows // 4 if held else 3, 3),
-        (activity, GROWS, 4),
+        ("deals", GROWS, 4),
         ("day", 2, 2),
     ]
 

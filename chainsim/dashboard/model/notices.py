@@ -1,4 +1,4 @@
-"""Announces each change of a licence or of the validator set once in the event log."""
+"""The event log's own records: business, and each change of a licence or of the validator set."""
 
 from __future__ import annotations
 
@@ -7,12 +7,21 @@ from chainsim.results.story.permissions import licence_template, seats_clause
 from chainsim.results.summary_parts.highlight_values import LicenceChange, Reconfiguration
 from chainsim.support.text.prose import listed
 from chainsim.trace.records import Record
+from nodes.ledger.values.receipts import Receipt
 
 
 class Notice(Record, frozen=True, tag="notice"):
     """A line of the event log that sums up several trace records."""
 
     text: str
+
+
+class Business(Record, frozen=True, tag="business"):
+    """A receipt that may tell of a deal, a refusal or an expiry."""
+
+    receipt: Receipt
+    operation: bytes = b""
+    """The encoded transaction; the ledger's own actions have none."""
 
 
 def of_licence(change: LicenceChange, info: RunInfo) -> Notice:

@@ -36,8 +36,8 @@ from chainsim.trace.records import (
 from consensus.types import Committee, NodeId, Sequence
 from nodes.block import Block
 from nodes.ledger.values.codes import OK
-from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.probe import PROBE
+from scenarios.verbs.outcome import is_harmless
 
 MILESTONES: Final = (ACCEPTED, "prepared", COMMITTED)
 """The ``Reached`` events of normal voting."""
@@ -76,9 +76,7 @@ class ViewModel:
         )
         self.log: Final[deque[Record]] = deque(maxlen=LOG_KEPT)
         self.news: Final[deque[Record]] = deque(maxlen=NEWS_KEPT)
-        self.receipts: Final[deque[tuple[int, Receipt, bytes]]] = deque(maxlen=NEWS_KEPT)
-        """The latest receipts that may tell of a deal or a refusal, each with its time and its
-        encoded transaction. The ledger's own actions have no transaction."""
+        self.receipts: Final[deque[notices.Business]] = deque(maxlen=NEWS_KEPT)
         self.notable: Final[list[int]] = []
         """Times of faults, view changes, proofs of misbehaviour and market events, in order."""
         self.highlights: Final[dict[int, str]] = {}
@@ -90,7 +88,7 @@ class ViewModel:
             Reached: self._on_reached,
             Executed: self._on_executed,
             TimerExpired: self._log,
-            trace.Final: self._on_final,
+            trace.Final: self._log,
             FaultChanged: self._mark_notable,
             NodeChanged: self._on_node,
             trace.Moved: self._mark_notable,
@@ -111,6 +109,16 @@ class ViewModel:
     @property
     def view_changes(self) -> list[ViewChange]:
         return list(self.history.view_changes.values())
+
+    def events(self) -> list[Record]:
+        """All records that the filter can find, in order. ``news`` reaches back the furthest."""
+        records = [*self.log, *self.receipts]
+        for record in self.news:
+            kept = self.receipts if isinstance(record, notices.Business) else self.log
+            first_us = kept[0].at_us
+            if record.at_us < first_us or (record.at_us == first_us and record not in kept):
+                records.append(record)
+        return sorted(records, key=lambda record: record.at_us)
 
     # Views and blocks
 
@@ -200,18 +208,15 @@ class ViewModel:
     def _keep_receipts(self, at_us: int, block: Block) -> None:
         for receipt in all_receipts(block):
             if not receipt.client:
-                self.receipts.append((at_us, receipt, b""))
+                self.receipts.append(notices.Business(at_us, "", receipt))
+            elif is_harmless(receipt.type, receipt.code):
+                continue  # An issue goes on at the day's existing price.
             elif receipt.postings or receipt.code != OK:
                 operation = block.batch.requests[receipt.index].operation
                 if operation != PROBE and (receipt.height, receipt.index) not in self._copies:
-                    self.receipts.append((at_us, receipt, operation))
-
-    # Clients
-
-    def _on_final(self, record: trace.Final) -> None:
-        self._log(record)
-        if record.code != "OK":
-            self.news.append(record)
+                    self.receipts.append(notices.Business(at_us, "", receipt, operation))
+                    if receipt.code != OK:
+                        self.news.append(self.receipts[-1])
 
     # Faults and violations
 

@@ -39,7 +39,7 @@ class Panel(msgspec.Struct, frozen=True):
 
 
 def _log_key(scene: Scene) -> object:
-    return scene.model.log_entries, scene.filter, scene.log_back, scene.today
+    return scene.model.log_entries, scene.filter, scene.log_back, scene.today, bool(scene.fork)
 
 
 def _chain_key(scene: Scene) -> object:

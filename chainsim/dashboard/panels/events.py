@@ -2,35 +2,51 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from itertools import islice
+
 from chainsim.dashboard.drawing.rows import Row, cells, row, span, wrapped
+from chainsim.dashboard.model.notices import Business
 from chainsim.dashboard.model.scene import Property, Scene
-from chainsim.dashboard.sentences.wording import describe, sentence
+from chainsim.dashboard.panels.deals import lines_of
+from chainsim.dashboard.sentences.wording import describe, stamp
 from chainsim.support.text.names import shown_node
 from chainsim.trace.records import Record
 
 
-def log(scene: Scene, _width: int, height: int) -> list[Row]:
+def log(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the events that match the filter, or else the important ones, newest last."""
-    found = _matching(scene)
-    end = len(found) - min(scene.log_back, max(0, len(found) - height))
-    shown = found[max(0, end - height) : end]
-    rows = []
-    for record, at in zip(shown, scene.stamps([it.at_us for it in shown]), strict=True):
+    room = width - len(f" {scene.stamps([scene.now_us])[0]} ")
+    shown = list(islice(_matching(scene, room), scene.log_back + height))[::-1][:height]
+    times = scene.stamps([at_us for at_us, _ in shown])
+    rows = [row(span(f" {at} ", "dim"), *text) for (_, text), at in zip(shown, times, strict=True)]
+    nothing = f" nothing matches {scene.filter!r}" if scene.filter else " nothing yet"
+    return rows or [row(span(nothing, "dim"))]
+
+
+def _matching(scene: Scene, width: int) -> Iterator[tuple[int, Row]]:
+    """The time and the text of each event that has all words of the filter, the newest first."""
+    for record in reversed(scene.model.events() if scene.filter else scene.model.news):
+        time = stamp(scene.info.clock, record.at_us)
+        # A whole number is a height or an amount, and would match too many times.
+        words = [it for it in scene.filter.lower().split() if it.isdecimal() or it not in time]
+        for text, searched in _texts(scene, record, width):
+            if all(word in searched.lower() for word in words):
+                yield record.at_us, text
+
+
+def _texts(scene: Scene, record: Record, width: int) -> Iterator[tuple[Row, str]]:
+    """Each row of a record, with its words in every wording that a panel may show."""
+    if isinstance(record, Business):
+        for line in lines_of(scene, record):
+            mark, style = ("$", "") if line.outcome == "settled" else ("✗", "bad")
+            label = f"{mark} {line.outcome} "
+            searched = " ".join((label, record.receipt.client, record.receipt.code, *line.wordings))
+            yield row(span(label + line.fitting(width - len(label)), style)), searched
+    else:
         mark, style, text = describe(record, scene.info)
         who = f"{shown_node(record.node):<10} " if record.node else ""
-        rows.append(row(span(f" {at} ", "dim"), span(f"{mark} ", style), who, span(text, style)))
-    if not rows:
-        nothing = f" nothing matches {scene.filter!r}" if scene.filter else " nothing yet"
-        rows.append(row(span(nothing, "dim")))
-    return rows
-
-
-def _matching(scene: Scene) -> list[Record]:
-    if not scene.filter:
-        return list(scene.model.news)
-    words = scene.filter.lower().split()
-    texts = ((record, sentence(record, scene.info).lower()) for record in scene.model.log)
-    return [record for record, text in texts if all(word in text for word in words)]
+        yield row(span(f"{mark} ", style), who, span(text, style)), f"{mark} {who}{text}"
 
 
 def properties(scene: Scene, width: int, height: int) -> list[Row]:

@@ -33,7 +33,7 @@ HINTS = (
     ("u", "undo"),
     ("/", "filter"),
 )
-MARKET_LACKS = ("b", "enter", "/", "[]", "[", "]")
+MARKET_LACKS = ("b", "enter", "[]", "[", "]")
 REPLAY_LACKS = (":", "c", "i", "b", "f", "u")
 REAL_LACKS = ("space", "+-", "n/p", *".>+-gnpkubr")
 """Keys and hints unavailable with real processes, because they pause or rewind the run."""

@@ -21,6 +21,7 @@ from chainsim.runs.build import Simulation
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.live_plan import extend_plan
 from chainsim.runs.recording import Recording
+from chainsim.simulation.scheduler import Entry
 from chainsim.support import wall_clock
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Record, Sent
@@ -180,27 +181,28 @@ class LiveRun:
             return 0
         return max(0, min(skipper.next_event_us() or end_us, end_us) - 1 - self.now_us)
 
-    def step(self) -> None:
-        if self.over:
-            return
+    def step(self) -> Entry | None:
+        """Runs the next event and returns it; None if the run has ended instead."""
         self.halted_by = None
-        while not self._step() and not self.over:
-            pass
+        while not self.over:
+            if event := self._step():
+                return event
+        return None
 
-    def _step(self) -> bool:
-        """Runs the next event or ends the run; False if the event was internal to the kernel."""
+    def _step(self) -> Entry | None:
+        """Runs the next event or ends the run; None if the event was internal to the kernel."""
         world = self.simulation.world
         heap = world.scheduler.heap
-        happened = True
+        event = None
         if idle_us := self._idle_us():
             world.run(self.now_us + idle_us, stop=self._stop)
-            happened = False
         elif heap and heap[0][0] <= self._last_us:
-            happened = world.step()
+            first = heap[0]
+            event = first if world.step() else None
         else:
             world.run(self._last_us, stop=self._stop)
         self._after(0, 0)
-        return happened
+        return event
 
     def _after(self, took_ns: int, slice_us: int) -> None:
         if slice_us == self._rate_us or took_ns > SLICE_NS:

@@ -11,7 +11,7 @@ from chainsim.dashboard.playback.auto_pace import AutoPace
 from chainsim.dashboard.playback.breakpoints import BadBreakpoint
 from chainsim.dashboard.playback.live_run import Condition, Goal, LiveRun
 from chainsim.dashboard.playback.pacing import AUTOMATIC, NORMAL, Pace, show_speed
-from chainsim.dashboard.sentences.wording import sentence
+from chainsim.dashboard.sentences.wording import sentence, step_words
 from chainsim.support import wall_clock
 from chainsim.support.text.moments import parse_time
 from chainsim.trace.records import Executed, Record, Violation
@@ -140,11 +140,15 @@ class Player:
         return True
 
     def step_event(self) -> None:
-        """Pauses the run and executes one event."""
+        """Pauses the run, executes one event, and names it with the last thing that it logged."""
+        run, model = self.run, self.run.model
         self.playing = False
-        self.run.step()
-        if self.run.halted_by is not None:
-            self._halt(self.run.halted_by)
+        entries, event = model.log_entries, run.step()
+        if run.halted_by is not None:
+            self._halt(run.halted_by)
+        elif event:
+            logged = [sentence(model.log[-1], model.info)] if model.log_entries > entries else []
+            self._say("; ".join((step_words(event), *logged)))
 
     def step_block(self) -> None:
         """Runs until the first validator executes the next block."""

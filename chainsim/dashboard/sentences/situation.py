@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from chainsim.dashboard.model.ballots import COMMITTED, Ballot
 from chainsim.dashboard.model.scene import Scene, most_common_view
 from chainsim.dashboard.sentences.conditions import LABELS, deeds_of, faults_of
-from chainsim.dashboard.sentences.view_causes import fault_words, why
+from chainsim.dashboard.sentences.view_causes import why
 from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.validators.coalitions import Coalition
 from chainsim.support.text.names import NODES_NAMED, fit_names
@@ -29,7 +29,7 @@ CENSOR_CELLS: Final = 70
 ACTS: Final[dict[Act, str]] = {
     "conflicting": "sent conflicting messages",
     "changed": "changed messages",
-    "added": "added messages",
+    "added": "sent extra messages",
     "withheld": "withheld messages",
     "ignored": "ignored requests",
 }
@@ -80,10 +80,8 @@ def _takeover(scene: Scene) -> str:
     for change in reversed(model.view_changes):
         if change.entered_us and (change.committee.epoch, change.view, change.primary) == place:
             text = f" It took over at {clock.at(change.entered_us)}"
-            cause = why(model.history, change, clock)
-            if cause is None:
-                return f"{text}."
-            return f"{text}, {fault_words(scene.info.name(change.before), cause)}."
+            cause = why(model.history, change, clock, scene.info.name(change.before))
+            return f"{text}, {cause}." if cause else f"{text}."
     return ""
 
 
@@ -273,14 +271,16 @@ def censorship(scene: Scene) -> str:
     return f"{text}, and {plural(len(others), 'more request')}." if others else f"{text}."
 
 
-def _goal_of(scene: Scene, id_: NodeId) -> str:
-    """What a validator has done for a coalition with a goal, of which its messages say little."""
+def _deed_of(scene: Scene, id_: NodeId) -> str:
+    """What a validator did, in the words of the run's story; empty if its acts say more."""
     for line in scene.model.history.faults:
         deeds = scene.probe.deeds.get(line.index, ()) if line.until_us is None else ()
         for own in (it for it in deeds if it.node == id_ and it.counts):
             traits = traits_of(scene.info.faults[line.index].behaviour)
-            if traits.TAKES_LEAD and (own.attacked or "ignored" in own.counts):
-                return traits.DEED if own.attacked else ACTS["ignored"]
+            if own.attacked and (traits.TAKES_LEAD or not traits.ALTERS_OR_DROPS):
+                return traits.DEED
+            if traits.TAKES_LEAD and "ignored" in own.counts:
+                return ACTS["ignored"]
     return ""
 
 
@@ -291,9 +291,6 @@ def attacks(scene: Scene) -> str:
         if node.byzantine:
             acts = {act for deeds in deeds_of(scene, node) for act in deeds.counts}
             done = listed([words for act, words in ACTS.items() if act in acts])
-            done = _goal_of(scene, node.id) or done
-            groups.setdefault(done or "not attacked yet", []).append(node.id)
-    return " ".join(
-        f"{_names(scene, ids)} {'have' if ids[1:] else 'has'} {done}."
-        for done, ids in groups.items()
-    )
+            done = _deed_of(scene, node.id) or done
+            groups.setdefault(done or "made no attack so far", []).append(node.id)
+    return " ".join(f"{_names(scene, ids)} {done}." for done, ids in groups.items())

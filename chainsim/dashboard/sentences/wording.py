@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from chainsim.dashboard.model.facts import RunInfo
 from chainsim.dashboard.model.notices import Notice
+from chainsim.simulation.scheduler import CLIENT, DISK, FAULT, LINK, MESSAGE, TIMER, Entry
 from chainsim.support.text.amounts import OUNCES, Units
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.names import shown_node
@@ -61,7 +62,7 @@ _FORMATS: Final[dict[type[Record], tuple[str, str, Callable[[Any], str]]]] = {
         lambda r: f"block {r.sequence}: {plural(r.transactions, 'transaction')}",
     ),
     TimerExpired: ("◷", "dim", lambda r: f"timer {with_names(r.key)} expired"),
-    records.Final: ("$", "", lambda r: f"request {r.number} final: {r.code}"),
+    records.Final: ("$", "", lambda r: f"gets the result of request {r.number}"),
     FaultChanged: ("!", "fault", lambda r: f"{r.kind} {'begins' if r.active else 'is over'}"),
     NodeChanged: ("!", "fault", lambda r: _STATES.get(r.state, r.state)),
     records.Moved: ("!", "warn", lambda r: f"moves to its other site, in {r.city}"),
@@ -80,6 +81,16 @@ _MARKS: Final = {
 }
 """(symbol, style) of the milestones that stand out."""
 
+_STEPS: Final = {
+    FAULT: "a fault acts",
+    DISK: "{0} finishes work or an fsync",
+    TIMER: "a timer of {0} is due",
+    MESSAGE: "{1} reaches {0}",
+    CLIENT: "a planned step is due",
+    LINK: "a network card is free again",
+}
+"""The templates of the scheduler's events, by priority. They get the node and the message."""
+
 
 def describe(record: Record, info: RunInfo) -> tuple[str, str, str]:
     """Formats a record for the event log as (symbol, style, text without the node's name)."""
@@ -97,6 +108,14 @@ def describe(record: Record, info: RunInfo) -> tuple[str, str, str]:
 def sentence(record: Record, info: RunInfo) -> str:
     """Formats a record with the name of its node, if it has one."""
     return f"{shown_node(record.node)} {describe(record, info)[2]}".lstrip()
+
+
+def step_words(event: Entry) -> str:
+    """Names an event of the scheduler, such as ``prepare reaches v2``."""
+    _, priority, _, action, payload = event
+    target = getattr(action, "__self__", action)
+    node = shown_node(getattr(target, "id", "a node"))
+    return _STEPS.get(priority, "time passes").format(node, getattr(payload, "TYPE", "a message"))
 
 
 def with_names(text: str) -> str:

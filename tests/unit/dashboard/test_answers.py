@@ -63,7 +63,7 @@ def test_status_lines_match_the_simulation_state(name: str) -> None:
             assert bool(out) == bool(down or cut)
         # Quorum margin.
         byzantine = {host.id for host in hosts if world.faults.is_hostile(host)}
-        assert named(label(text, "ATTACK"), "") == byzantine
+        assert set(re.findall(r"v\d+", label(text, "ATTACK"))) == byzantine
         left = n - len(down | byzantine)
         if not cut and left >= quorum_size(n):
             more = left - quorum_size(n) + 1

@@ -12,7 +12,7 @@ from chainsim.dashboard.actions.live_faults import LIVE_BEHAVIOURS, LIVE_FAULTS
 from chainsim.dashboard.app import KEYS, App
 from chainsim.dashboard.panels.footer import LEGEND
 from chainsim.dashboard.playback.breakpoints import EVENTS, BadBreakpoint, parse
-from chainsim.dashboard.sentences.view_causes import fault_words, why
+from chainsim.dashboard.sentences.view_causes import why
 from chainsim.dashboard.sentences.wording import bar, sparkline, stamp
 from chainsim.support.text.moments import Clock
 from chainsim.trace.records import Executed, FaultChanged, Reached
@@ -189,9 +189,7 @@ def test_view_change_records_its_first_requester_and_the_primarys_fault() -> Non
         run.simulation.recorder.record(record)
     (change,) = seen.view_changes
     assert (change.node, change.callers) == ("v2", {"v2", "v3"})
-    cause = why(seen.history, change, Clock())
-    assert cause
-    assert fault_words(change.before, cause) == "as v0 was Byzantine"
+    assert why(seen.history, change, Clock(), change.before) == "as v0 was Byzantine"
     assert seen.notable == [5, 9]
 
 

@@ -46,7 +46,7 @@ def test_table_shows_who_signed_which_version_of_an_equivocating_leader() -> Non
         "v0 leads view 0, and has proposed two versions of block 2. "
         "Block 2 has waited 1.77 s for v1 to catch up and execute it."
     )
-    assert label(text, "ATTACK") == "v0 has sent conflicting messages."
+    assert label(text, "ATTACK") == "v0 sent conflicting proposals to different validators."
     assert label(text, "OUT") == ""
     assert table_row(text, "v0") == ["Byzantine", "sent A B", "A B", "A B", "view 1", "0"]
     assert table_row(text, "v3") == ["got B", "B", "-", "-", "1"]
@@ -56,7 +56,7 @@ def test_table_shows_who_signed_which_version_of_an_equivocating_leader() -> Non
 
 def test_validator_that_has_not_attacked_is_not_called_byzantine() -> None:
     text = screen(paused("equivocating-primary", 500_000), 80, 24)
-    assert label(text, "ATTACK") == "v0 has not attacked yet."
+    assert label(text, "ATTACK") == "v0 made no attack so far."
     assert table_row(text, "v0")[0] == "no attack yet"
 
 
