@@ -9,11 +9,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import rich_click as click
+from msgspec.structs import replace
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load
 from chainsim.protocols.external.commands import require_internal
 from chainsim.support.exit_codes import ExitCode, Refused
+from consensus.protocol import PROTOCOLS
 from scenarios import shell
 
 if TYPE_CHECKING:
@@ -82,9 +84,18 @@ def command(
         raise Refused(f"{file}: {error}") from None
     limit_s = None if limit is None else options.seconds("--time", limit)
     options.refuse_unwritable_folder(out)
-    search = Search(bound, setting_of(scenario, bound))
-    with _watching() as tell:
-        coverage = search.run(limit_s=limit_s, memory_bytes=memory_bytes(memory), tell=tell)
+    # The reductions assume the shipped rules. They may find a subclass's flaw, but can't clear it.
+    unreduced = replace(bound, plain=True, symmetry=False)
+    while True:
+        search = Search(bound, setting_of(scenario, bound))
+        with _watching() as tell:
+            coverage = search.run(limit_s=limit_s, memory_bytes=memory_bytes(memory), tell=tell)
+        is_sound = scenario.consensus.protocol in PROTOCOLS or bound == unreduced
+        if is_sound or coverage.stop is not Stop.COMPLETE:
+            break
+        bound = unreduced
+        if limit_s is not None:
+            limit_s -= coverage.wall_ns / 1e9
     schedule, where = None, ""
     if coverage.found is not None:
         schedule = schedule_of(search, scenario, coverage.found)

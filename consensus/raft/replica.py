@@ -88,6 +88,10 @@ class Replica:
         """Override this to change a rule: return ``message``, or a changed copy to sign instead."""
         return message
 
+    def before_replying(self, message: Message) -> Message:
+        """Override this to change a reply to a client: return ``message``, or a changed copy."""
+        return message
+
     def counts_vote(self, vote: Rpc) -> bool:
         """Override this to change whether a peer's ``VoteReply`` or ``AppendReply`` counts."""
         return vote.view == self.view

@@ -77,8 +77,8 @@ def test_a_replica_that_counts_an_outsiders_votes_fails_the_checks(protocol, bas
 
 @every
 def test_replies_for_another_request_confirm_nothing(base):
-    def before_replying(_self, reply):
-        return replace(reply, number=reply.number + 1)
+    def before_replying(self, reply):
+        return replace(base.before_replying(self, reply), number=reply.number + 1)
 
     c = after_a_request(variant(base, before_replying=before_replying))
     assert c.sent["reply"] > 0

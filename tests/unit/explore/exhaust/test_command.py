@@ -10,6 +10,9 @@ from click.testing import CliRunner, Result
 
 from chainsim.cli.group import cli
 from chainsim.explore.mutants import MODULE, Planted, planted
+from consensus.effects import Milestone
+from consensus.events import Receive
+from consensus.pbft.replica import Replica
 
 EXAMPLE = Path(__file__).parents[4] / "docs" / "examples" / "equivocator.toml"
 
@@ -88,3 +91,26 @@ def test_unsupported_fault_or_missing_schedule_exits_2(tmp_path: Path) -> None:
     assert done.exit_code == 2
     assert "faults[0]: the search covers" in done.output
     assert exhaust(tmp_path / "gone.json").exit_code == 2
+
+
+class HaltsAfterAnEarlyVote(Replica):
+    """A single vote changes its state without an effect, which the reductions would discard."""
+
+    has_vote = False
+
+    def handle(self, event):
+        kind = event.message.TYPE if isinstance(event, Receive) else ""
+        if kind == "commit" and not self.log:
+            self.has_vote = True
+        if kind == "pre-prepare" and self.has_vote:
+            return [Milestone("halted", 0, 0, b"", "a vote came first")]
+        return super().handle(event)
+
+
+def test_reductions_do_not_hide_the_flaw_of_a_subclass(tmp_path: Path) -> None:
+    protocol = f"consensus.protocol={__name__}:HaltsAfterAnEarlyVote"
+    done = exhaust(EXAMPLE, "--set", protocol, "--out", tmp_path)
+    assert done.exit_code == 3
+    assert "a vote came first" in done.output
+    assert "every single delivery" in done.output
+    assert exhaust(*tmp_path.iterdir()).exit_code == 3
