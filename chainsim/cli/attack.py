@@ -101,14 +101,6 @@ def _show(wording: AttackWording, page: Path) -> None:
 
     console = output.console()
     goals = wording.findings.goals
-    # The method comes first, so that the answers and the remedy stay on a small screen.
-    console.print(Text(" ".join((*wording.assumptions(), wording.limits())), style="dim"))
-    console.print(Text(" ".join(wording.remarks())))
-    output.line(f"The sheet is {page}")
-    runs = [row.demonstration for row in goals if row.demonstration]
-    if runs:
-        file = max(runs, key=lambda run: (bool(run.reached), run.subject.amount)).file
-        output.line(f"To see an attack: {output.invocation()} run {shell.quote(file)}")
     table = Table(
         Column("They try to", no_wrap=True),
         Column("Needs", justify="center", no_wrap=True),
@@ -122,15 +114,25 @@ def _show(wording: AttackWording, page: Path) -> None:
         label, needs, answer, happened = wording.cells(row)
         table.add_row(label, needs, Text(answer, "bold red" if row.is_open else ""), Text(happened))
     answers = Group(
-        Text(f"\n{wording.title()}\n{wording.verdict()}", style="bold"),
+        Text(f"{wording.title()}\n{wording.verdict()}", style="bold"),
         table,
         Text(" ".join(wording.powers())),
         *(Text(alarm, style="bold red") for alarm in wording.alarms()),
         Text(" ".join(("Remedy:", *wording.remedy())), style="bold"),
     )
-    if console.is_terminal and len(console.render_lines(answers)) > console.height:
-        # One line for each goal keeps the headline on the screen; the sheet has the whole text.
+    method = Text(" ".join((*wording.remarks(), *wording.assumptions())), style="dim")
+    closing = Text(f"{wording.limits()}\nThe sheet, with all assumptions, is {page}", style="dim")
+    if runs := [row.demonstration for row in goals if row.demonstration]:
+        file = max(runs, key=lambda run: (bool(run.reached), run.subject.amount)).file
+        closing.append(f"\nTo see an attack: {output.invocation()} run {shell.quote(file)}")
+
+    def fits(*parts: Group | Text) -> bool:
+        return not console.is_terminal or len(console.render_lines(Group(*parts))) < console.height
+
+    # The headline must stay on a small screen; the sheet has the whole text.
+    if not fits(answers, closing):
         for cell in table.columns[-1].cells:
             assert isinstance(cell, Text)
             cell.no_wrap, cell.overflow = True, "ellipsis"
-    console.print(answers)
+    console.print(Group(answers, method) if fits(answers, method, closing) else answers)
+    console.print(closing, soft_wrap=True)

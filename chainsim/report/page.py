@@ -47,6 +47,7 @@ from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.service.periods import LABELS, Service, State
 from chainsim.results.storage.run_folder import SCENARIO
 from chainsim.results.story.facts import story_of
+from chainsim.results.story.steps import failed_steps
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import RunSummary
 from chainsim.support.exit_codes import Refused
@@ -120,6 +121,7 @@ def page(observed: Observed) -> str:
             verdict=verdict(summary),
             notes=notes(summary),
             story=story,
+            failed_steps=failed_steps(summary, observed.names),
             sentences_of=sentences_of,
             scope=scope,
             side=side,

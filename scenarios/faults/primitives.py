@@ -264,7 +264,7 @@ class PowerCut(Primitive, frozen=True, kw_only=True):
     ``written``: right after a write to the buffer. ``synced``: right after an fsync.
     """
 
-    IDLE = "no disk came to the boundary"
+    IDLE = "the power fails at a disk's next write or sync, and none came"
 
     nodes: tuple[str, ...]
     boundary: Literal["written", "synced"]

@@ -74,7 +74,7 @@ def test_another_firms_order_is_refused_and_not_said_to_have_missed_the_offer(sc
     story = story_of(run.summary)
     assert story.business[0].startswith("an issue settled on time")
     assert story.rulings == (
-        "the ledger refused a step because the rules on custodians did not allow it",
+        "the ledger refused a transaction because the rules on custodians did not allow it",
     )
 
 

@@ -21,6 +21,7 @@ from chainsim.results.fork.wording import contrast, guilt
 from chainsim.results.judging.verdict import counted
 from chainsim.results.story.alarms import BROKEN
 from chainsim.results.story.names import Names
+from chainsim.results.story.steps import failed_steps
 from chainsim.results.summary import OF_WORKLOAD, CheckLine, RunSummary
 from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import listed
@@ -28,6 +29,7 @@ from chainsim.support.text.quantities import plural
 
 MAX_FAILURES: Final = 3
 """The number of failed checks, and of unmet expectations, that the table explains."""
+MAX_STEPS: Final = 4
 MAX_NAME_LINES: Final = 12
 """The greatest level of detail, at which a single row may fill half the screen."""
 LABEL_WIDTH: Final = 13
@@ -48,6 +50,20 @@ def findings_table(
         if len(console.render_lines(table)) <= height:
             return table
     return _Findings(summary, names, console, name_lines=1).table()
+
+
+def steps_table(summary: RunSummary, names: Names) -> Iterator[RenderableType]:
+    """Yield the table of the steps that ended unexpectedly, if there are any."""
+    if steps := failed_steps(summary, names):
+        table = grid("", "step", "outcome")
+        table.columns[0].no_wrap = True
+        for step in steps[:MAX_STEPS]:
+            table.add_row(
+                step.place, Text("  " * step.is_dependent + step.text), Text(step.outcome)
+            )
+        if steps[MAX_STEPS:]:
+            table.add_row("", f"and {len(steps) - MAX_STEPS:,} more")
+        yield Padding(table, (1, 0, 0, 2))
 
 
 class _Findings:
@@ -165,7 +181,7 @@ class _Findings:
     def _expectations(self) -> Iterator[Entry]:
         if self._summary.ended == "interrupted":
             return
-        unmet = [line for line in self._summary.expectations if not line.ok]
+        unmet = [line for line in self._summary.expectations if not (line.ok or line.step)]
         unmet.sort(key=lambda line: line.subject not in OF_WORKLOAD)  # refusals cause others
         for line in unmet[: self._max_failures]:
             yield self._fails, f"{line.title}: wanted {line.shown.wanted}, got {line.shown.got}"

@@ -18,7 +18,7 @@ from chainsim.report.terminal.account import account_lines, is_brief
 from chainsim.report.terminal.auction import auction_sections
 from chainsim.report.terminal.baseline import baseline_table, change_lists
 from chainsim.report.terminal.brief import overview
-from chainsim.report.terminal.findings import findings_table
+from chainsim.report.terminal.findings import findings_table, steps_table
 from chainsim.report.terminal.fork import fork_view
 from chainsim.report.terminal.lanes import timeline
 from chainsim.report.terminal.layout import (
@@ -42,7 +42,7 @@ from chainsim.results.judging.verdict import RESOURCES, counted, notes, result_l
 from chainsim.results.measuring.measures import REASONS
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.names import Names, party_names
-from chainsim.results.story.wording import sentences_of
+from chainsim.results.story.wording import paragraphs_of, sentences_of
 from chainsim.results.summary import (
     CheckLine,
     ExpectationLine,
@@ -182,13 +182,16 @@ def _short(summary: RunSummary, scenario: Scenario | None, console: Console, hei
     ending += (findings_table(summary, names, console, room), closing)
 
     # To make room, the story loses its later paragraphs, and then the timeline is folded.
-    paragraphs = sentences_of(story, draws_fork=True)
-    choices = [(count, MAX_LANES) for count in range(len(paragraphs), 1, -1)]
-    choices += ((1, lanes) for lanes in range(MAX_LANES, 0, -1))
+    # The rest of the conclusion stays if it may have a default, or a further failure.
+    paragraphs = paragraphs_of(story)
+    kept = 2 if story.alarms or story.money.count("failed") else 1
+    choices = [(count, MAX_LANES) for count in range(len(paragraphs), kept, -1)]
+    choices += ((kept, lanes) for lanes in range(MAX_LANES, 0, -1))
+    steps = list(steps_table(summary, names))
     for count, lanes in choices:
-        told = "\n\n".join(paragraphs[:count])
+        told = "\n\n".join(filter(None, paragraphs[:count]))
         rows = Padding(overview(labelled, marks.dot, told), (1, 0, 0, 2))
-        body = Group(*top, Text(told), *timeline(summary, console, lanes), rows, *ending)
+        body = Group(*top, Text(told), *steps, *timeline(summary, console, lanes), rows, *ending)
         if has_failed or len(console.render_lines(body)) <= height:
             break
     return body

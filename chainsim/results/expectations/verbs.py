@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from chainsim.results.expectations.facts import NOT_DUE, Facts, line, unjudged
 from chainsim.results.fork.wording import scope
 from chainsim.results.summary import IGNORED, ExpectationLine
+from chainsim.results.summary_parts.check_values import StepResult
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
 from chainsim.support.text.amounts import scenario_units
@@ -103,10 +104,11 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         elif rows[0].due_us > now_us or (is_open and step.at_us > now_us):
             result = facts.unless_early(result)
         if not result.ok:
-            clause = f'the step "{text}" {_fate(outcome, wanted, why)} ({code}; {place})'
+            ending = StepResult(text, place, code, _predicate(outcome, wanted), why)
+            clause = f'the step "{text}" {ending.fate()} ({code}; {place})'
             if facts.fork:
                 clause = f"{scope(facts.fork)}, {clause}"
-            result = replace(result, clause=clause)
+            result = replace(result, clause=clause, step=ending)
             if not outcome.ok:
                 result = replace(result, root_cause=facts.roots.of(row))
         yield result
@@ -122,13 +124,12 @@ def failed_issues(requests: Requests, chain: Iterable[Receipt]) -> tuple[str, ..
     return tuple(verb.id for verb in issues if not verbs.outcome(verb, receipts).ok)
 
 
-def _fate(outcome: VerbOutcome, wanted: str, why: str) -> str:
+def _predicate(outcome: VerbOutcome, wanted: str) -> str:
     """The predicate of a sentence on a verb with an unexpected outcome."""
     words = "succeeded" if outcome.ok else "failed" if outcome.code else "did not finish"
     if wanted != OK:
         words = f"was meant to fail with {wanted}, but {words}"
-    link = ":" if "because" in why else " because"
-    return f"{words}{link} {why}" if why else words
+    return words
 
 
 def _plans(rows: Sequence[RequestRow]) -> list[Submission]:
@@ -148,7 +149,7 @@ def _result(
         code = "no result"
         reason = f"it still waited for an earlier step, its proposer {step.party}, or a quorum"
     elif outcome.receipt is None:
-        code, reason = "no result", f"the {step.type} of {step.party} was not executed"
+        code, reason = "no result", f"a request of {step.party} was not executed"
     elif not code and verb.spec.is_governance:
         code, reason = "no result", unfinished_change(verb)
     elif not code:

@@ -66,9 +66,6 @@ def _used(extension: Extension) -> str:
 
 def _needed(extension: Extension, failed: int) -> str:
     length = _length(_rounded_up(extension.settled_within_us))
-    rows = f"{plural(extension.outstanding, 'settlement')} outstanding at the close"
-    if extension.days > 1:
-        rows += f" of {extension.days:,} days"
     if extension.kind == "needed" and failed:
         return f"an extension of {length} would have saved only late settlements, not failed ones"
     if extension.kind == "needed":
@@ -77,11 +74,9 @@ def _needed(extension: Extension, failed: int) -> str:
         # A longer run need not tell more: the chain may have stopped for good.
         return "no extension up to the end of the run would have saved all that missed the close"
     if extension.settled:
-        return (
-            f"{extension.settled:,} of the {rows} needed an extension of {length}, and no "
-            "extension saves the rest"
-        )
-    return f"no extension up to midnight would have saved the {rows}"
+        saved = plural(extension.settled, "settlement")
+        return f"an extension of {length} would have saved {saved}, but none saves the rest"
+    return "no extension up to midnight would have saved what was outstanding at the close"
 
 
 def _rounded_up(us: int) -> int:

@@ -14,7 +14,8 @@ from chainsim.results.judging.outcome import Outcome, idle_faults
 from chainsim.results.judging.verdict import concerns, recorded_losses
 from chainsim.results.money.summary.wording import SOURCES, queue_overflow
 from chainsim.results.story.names import Names
-from chainsim.results.summary import CheckLine, ExpectationLine, RunSummary, Subject
+from chainsim.results.story.steps import step_clauses
+from chainsim.results.summary import CheckLine, RunSummary, Subject
 from chainsim.results.validators.quorum_wording import quorum_alarm
 from chainsim.support.text.prose import MAX_NAMED, first_few, listed
 from chainsim.support.text.quantities import plural
@@ -170,10 +171,12 @@ def _is_users(check: CheckLine) -> bool:
     return ":" in check.name  # as in module:Class
 
 
-def breaks_only_users_rules(summary: RunSummary) -> bool:
-    """Whether all broken safety rules are the user's own, which cast no doubt on the ledger."""
+def doubts_record(summary: RunSummary, outcome: Outcome) -> bool:
+    """Whether a broken safety rule casts doubt on the ledger, which a user's own rule doesn't."""
+    if "safety" not in outcome.violated or has_only_false_receipts(summary):
+        return False
     failed = [it for it in summary.checks if it.kind in ("safety", "money") and not it.ok]
-    return bool(failed) and all(map(_is_users, failed))
+    return not all(map(_is_users, failed))
 
 
 def has_only_false_receipts(summary: RunSummary) -> bool:
@@ -209,14 +212,6 @@ def _stall(summary: RunSummary, failed: Collection[CheckLine]) -> str:
     return grave[0] if grave else "the network did not serve all users in time"
 
 
-def _step_clause(line: ExpectationLine, names: Names) -> str:
-    """The clause on a verb with an unexpected outcome, and on the absent party behind that."""
-    root = line.root_cause
-    if root and root.kind == "absent":
-        return f"{line.clause}, after {names.party(root.party)} had become absent"
-    return str(line.clause)
-
-
 def _expected(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
     """Says whether the scenario expects a failure, and lists the unmet expectations."""
     if outcome.violated and outcome.tone != "bad":
@@ -225,10 +220,7 @@ def _expected(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
             if outcome.violated == outcome.ignored
             else "the scenario is designed to show this failure"
         )
-    verbs = [_step_clause(it, names) for it in summary.expectations if it.clause and not it.ok]
-    yield from verbs[:MAX_NAMED]
-    if rest := verbs[MAX_NAMED:]:
-        yield f"{plural(len(rest), 'more step')} did not end as expected"
+    yield from step_clauses(summary, names)
     words = first_few(
         MISSED.get(it.subject, MISSED[None]).format(
             name=it.title, got=it.shown.got, wanted=it.shown.wanted

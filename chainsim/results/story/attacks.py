@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 from chainsim.results.judging.outcome import Outcome
 from chainsim.results.story.names import Names
-from chainsim.results.story.network import NOTABLE_PPM
 from chainsim.results.summary import RunSummary
 from chainsim.results.validators.tolerance import shielding
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural, seconds
 from nodes.byzantine import traits_of
 from scenarios.units import PPM
+
+NOTABLE_PPM: Final = 50_000
 
 
 def missing_attacks(summary: RunSummary, names: Names) -> Iterator[str]:

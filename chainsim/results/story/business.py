@@ -7,21 +7,19 @@ from collections.abc import Container, Iterable, Iterator
 from typing import Final
 
 from chainsim.results.fork.wording import scope
-from chainsim.results.judging.outcome import Outcome
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.obligations import Kind, Total
 from chainsim.results.money.summary.row_wording import is_exchange
 from chainsim.results.money.summary.setbacks import COLLECTIVE
 from chainsim.results.money.summary.values import Settlements
-from chainsim.results.story.alarms import breaks_only_users_rules, has_only_false_receipts
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights, VerbBusiness
 from chainsim.support.text.prose import MAX_NAMED, first_few, listed
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal
 from chainsim.support.text.scales import spoken
-from nodes.ledger.conventions.currencies import COMMODITY_UNITS, OUNCES
-from nodes.ledger.values.codes import E_DUP, E_FREE_BAL, E_FUNDS, E_NONCE, E_STATE, OK
+from nodes.ledger.conventions.currencies import COMMODITY_UNITS
+from nodes.ledger.values.codes import E_CAP, E_DUP, E_FREE_BAL, E_FUNDS, E_NONCE, E_STATE, OK
 
 MAX_REASONS: Final = 5
 
@@ -41,6 +39,7 @@ NOUNS: Final[dict[Kind, str]] = {
     "transfer": "transfer",
 }
 """The noun for each kind of business, in the order in which a sentence lists them."""
+CASH_ISSUE: Final = "cash issue"
 
 _VERBS: Final = {
     "issue": "issue",
@@ -102,6 +101,12 @@ _STEPS: Final = {
     "DVP_SETTLE": "trade settlement",
     "VALIDATOR_UPDATE": "membership change",
 }
+_FITS: Final = {
+    E_FREE_BAL: "had enough funds",
+    E_FUNDS: "had enough funds",
+    E_CAP: "fitted under a cap",
+}
+"""The refusals that depend on other business, and are no ban that a step could evade."""
 
 
 def counted(count: int, noun: str) -> str:
@@ -133,7 +138,7 @@ def verb_noun(verbs: Container[VerbBusiness], kind: Kind, series: str, reference
     return _VERBS[_VERB_OF[kind]] if is_verb and kind in _VERB_OF else ""
 
 
-def settled(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
+def settled(summary: RunSummary, *, is_doubtful: bool) -> Iterator[str]:
     """Yield clauses on what settled on time or, without settlements, on the requests."""
     money = summary.money
     work = summary.transactions
@@ -153,19 +158,10 @@ def settled(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
         worth = f"a turnover of {worth}"  # "in all" would read as the asset's supply
     elif count > 1:
         worth += " in all"
-    is_intact = has_only_false_receipts(summary) or breaks_only_users_rules(summary)
-    is_doubtful = "safety" in outcome.violated and not is_intact
     doubt = "by a record that may not stand, " if is_doubtful else ""
     if summary.fork:
         doubt = f"{scope(summary.fork)}, "
     yield f"{doubt}{listed(what)} settled on time: {worth}"
-    yield _tax(money)
-    queues = summary.settlement.queues
-    for currency, use in queues.liquidity.items() if queues else ():
-        if use.offsets and 2 * use.used < use.settled:  # a smaller saving isn't worth a sentence
-            paid, used = (wording.rounded(money, n, currency) for n in (use.settled, use.used))
-            yield f"the queue offset payments, and settled {paid} with {used} of liquidity"
-            break
 
 
 def extended_sales(summary: RunSummary) -> Iterator[str]:
@@ -194,7 +190,6 @@ def _deals(summary: RunSummary, totals: Iterable[Total]) -> list[str]:
     troubled |= {("allotment", series, id_) for series, id_ in sales if id_ in failed}
     verbs = highlights.verb_business or ()
     deals = Counter[str]()
-    rows = Counter[str]()
     for total in sorted(totals, key=lambda total: list(NOUNS).index(total.kind)):
         noun = NOUNS[total.kind]
         is_whole = total.kind in COLLECTIVE
@@ -202,37 +197,19 @@ def _deals(summary: RunSummary, totals: Iterable[Total]) -> list[str]:
             noun = "allotment" if total.kind == "allotment" else f"{noun} payment"
             is_whole = False
         elif verb := verb_noun(verbs, total.kind, total.series, total.reference):
-            noun = verb
+            noun = CASH_ISSUE if total.kind == "mint" and total.currency else verb
             if total.kind in ("transfer", "burn") and not total.currency:
                 noun = f"{'commodity' if total.unit in COMMODITY_UNITS else 'securities'} {verb}"
         elif total.kind == "allotment" and total.series not in offered:
             noun = "auction"
         elif is_exchange(total):
             noun = "currency exchange"
-        elif total.unit == OUNCES:
-            noun = f"metal {noun}"
         elif total.unit in COMMODITY_UNITS:
             noun = f"commodity {noun}"
         elif total.kind in ("transfer", "burn") and not total.currency:
             noun = f"securities {noun}"
         deals[noun] += 1 if is_whole else total.count
-        rows[noun] += total.count
-    words = []
-    for noun, count in deals.items():
-        is_wide = count == 1 and rows[noun] >= 10 and noun in ("sale", "coupon")
-        words.append(counted(count, noun) + (f" to {rows[noun]:,} accounts" if is_wide else ""))
-    return words
-
-
-def _tax(money: Settlements) -> str:
-    taxes = Counter[str]()
-    for total in money.details.totals:
-        if total.tax and total.outcome in ("on-time", "late"):
-            taxes[total.currency] += total.tax
-    if not taxes or money.details.totals_left_out:
-        return ""
-    amounts = [wording.rounded(money, tax, currency) for currency, tax in taxes.items()]
-    return f"{listed(amounts)} of tax was withheld"
+    return [counted(count, noun) for noun, count in deals.items()]
 
 
 def rulings(summary: RunSummary) -> Iterator[str]:
@@ -261,8 +238,6 @@ def _effects(money: Settlements, highlights: Highlights) -> Iterator[str]:
     if seized and not money.details.totals_left_out:
         amounts = (wording.rounded(money, amount, asset) for asset, amount in seized.items())
         yield f"the authorities seized {listed(first_few(amounts))}"
-    if moved := [counted(count, NOUNS[kind]) for kind, count in highlights.moved.items()]:
-        yield f"the change of holidays moved {listed(moved)} to another business day"
     for code, count in list(highlights.abandoned.items())[:MAX_REASONS]:
         yield (
             f"{counted(count, 'trade')} could not settle because {refusal(code)}, "
@@ -271,33 +246,24 @@ def _effects(money: Settlements, highlights: Highlights) -> Iterator[str]:
 
 
 def reversals(summary: RunSummary) -> Iterator[str]:
-    """Yield clauses on the steps that only one of two compared runs refused, if all are on
-    record."""
+    """Yield clauses on the steps that only the run without faults refused, if all are on record."""
     changes = summary.changes
     if not changes or len(changes.receipts) < changes.receipt_count:
         return
     let_through: dict[str, list[str]] = {}
-    blocked: list[str] = []
     for step in changes.receipts:
         if {step.disturbed, step.undisturbed} & {E_DUP, E_NONCE}:
             continue
         if step.disturbed == OK and step.undisturbed.startswith("E_"):
             let_through.setdefault(step.undisturbed, []).append(step.type)
-        elif step.undisturbed == OK and step.disturbed.startswith("E_"):
-            blocked.append(step.type)
     for code, types in list(let_through.items())[:MAX_REASONS]:
         what = _steps(types, summary)
         them = "it" if len(types) == 1 else "them"
-        if code in (E_FREE_BAL, E_FUNDS):  # a lack of funds is no ban that a step could evade
-            yield f"{what} had enough funds only with the faults"
+        if code in _FITS:
+            yield f"{what} {_FITS[code]} only with the faults"
             continue
-        if set(summary.order_fates) == {"lifted"}:
-            yield f"the ledger accepted {what} only with the faults"
-        else:
-            yield f"the faults let {what} slip through"
+        yield f"the ledger accepted {what} only with the faults"
         yield f"without the faults, the ledger refused {them} because {refusal(code)}"
-    if blocked:
-        yield f"the ledger refused {_steps(blocked, summary)} only with the faults"
 
 
 def _refusals(money: Settlements, highlights: Highlights) -> Iterator[str]:
@@ -306,7 +272,7 @@ def _refusals(money: Settlements, highlights: Highlights) -> Iterator[str]:
     by_reason = defaultdict[tuple[str, str], Counter[str]](Counter)
     for tally in highlights.receipts:
         if tally.code.startswith("E_") and tally.code not in told:
-            noun, rest = _STEPS.get(tally.type, "step"), tally.count
+            noun, rest = _STEPS.get(tally.type, "transaction"), tally.count
             for part in highlights.steps or ():
                 if (part.type, part.code) == (tally.type, tally.code):
                     by_reason[tally.code, part.limit][_VERBS.get(part.verb, noun)] += part.count
@@ -315,10 +281,9 @@ def _refusals(money: Settlements, highlights: Highlights) -> Iterator[str]:
                 by_reason[tally.code, ""][noun] += rest
     ranked = sorted(by_reason.items(), key=lambda entry: -entry[1].total())
     for number, ((code, limit), steps) in enumerate(ranked[:MAX_REASONS]):
-        what = counted(steps.total(), next(iter(steps)) if len(steps) == 1 else "step")
-        why = refusal(code, limit=limit)
-        if code == E_STATE and set(steps) <= {_STEPS["DVP_SETTLE"], _STEPS["AUCTION_SETTLE"]}:
-            why = "the deal was not ready to settle, or was already over"
-        yield f"{'it' if number else 'the ledger'} refused {what} because {why}"
+        what = counted(steps.total(), next(iter(steps)) if len(steps) == 1 else "transaction")
+        # E_STATE has too many meanings for one reason to be true.
+        why = "" if code == E_STATE else f" because {refusal(code, limit=limit)}"
+        yield f"{'it' if number else 'the ledger'} refused {what}{why}"
     if rest := sum(steps.total() for _, steps in ranked[MAX_REASONS:]):
-        yield f"it refused {plural(rest, 'more step')} on other grounds"
+        yield f"it refused {plural(rest, 'more transaction')} on other grounds"

@@ -6,6 +6,7 @@ These passages move to the front, so the conclusion adds no sentence and can't c
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from typing import Final
 
 from chainsim.results.money.summary import wording
 from chainsim.results.story import cost
@@ -14,21 +15,24 @@ from chainsim.results.story.facts import Story
 Passage = Iterable[str]
 """Consecutive clauses of one paragraph. They move together, since they refer to each other."""
 
+MAX_OPENING_FAULTS: Final = 2
+"""With more faults than this, a story gives their effect first."""
 
-def conclusion(story: Story, service: Passage, amber: str) -> list[Passage]:
-    """The opening passages; none if the story can begin with what settled. ``service`` tells the
-    outages, and ``amber`` lists the concerns."""
+
+def conclusion(story: Story, service: Passage) -> list[Passage]:
+    """The opening passages: the worst concern, or else the faults and their effect, or else what
+    settled. ``service`` tells the outages."""
     alarms = [*story.alarms, story.holdings]
     if story.fork or story.is_cut_short or "safety" in story.outcome.violated:
         return [alarms]  # every amount is in doubt
-    worst = _worst_concern(story, service, amber)
+    worst = _worst_concern(story, service)
     # As in the verdict, only harm to money goes before a missed expectation.
     if story.outcome.violated or not (story.money.escapes or cost.worst_setbacks(story)):
         return [alarms, *worst]
     return [*worst, alarms]
 
 
-def _worst_concern(story: Story, service: Passage, amber: str) -> list[Passage]:
+def _worst_concern(story: Story, service: Passage) -> list[Passage]:
     concern = next(iter(story.outcome.concerns), None)
     if story.money.escapes:
         return [cost.escapes(story), story.reversals, *cost.worst_setbacks(story)]
@@ -38,9 +42,13 @@ def _worst_concern(story: Story, service: Passage, amber: str) -> list[Passage]:
     hides_outage = story.recovery.completed is False and not story.money.is_compared
     context = [fault, service] if hides_outage else []
     if setbacks := cost.worst_setbacks(story, *context):
-        return setbacks
+        return [*setbacks, story.reversals]
+    effect = [story.faults, service]
+    if len(story.faults) > MAX_OPENING_FAULTS:
+        effect.reverse()
+    calm = effect if story.faults else [story.business[:1]]
     if concern is None:
-        return []
+        return calm
     outage = [fault, service, cost.held_up(story)]
     passages: dict[str, list[Passage]] = {
         "overnight": [story.credit],
@@ -48,14 +56,15 @@ def _worst_concern(story: Story, service: Passage, amber: str) -> list[Passage]:
         "open": [[wording.still_open(story.money)], *outage],
         "missed-bids": [[wording.missed_bids(story.money)]],
         "extended": [[wording.extension(story.money)], *outage],
-        "censored": [[amber], story.faults, story.defences],
-        "diverged": [[amber], story.faults],
-        "resisted": [[amber], story.faults],
+        "censored": [story.faults, story.defences],
+        "diverged": [story.faults, service],
+        "resisted": [story.faults, service],
+        "untested-order": [cost.held_back(story)],
         "outage": outage,
         "short-outages": outage,
         "unserved": [fault, story.entry_failures, story.unserved, cost.held_up(story)],
     }
-    return passages.get(concern, [[amber], story.caveats])
+    return passages.get(concern, [story.caveats, *calm])
 
 
 def moved_first(passages: Iterable[Passage], paragraphs: Sequence[Passage]) -> list[list[str]]:

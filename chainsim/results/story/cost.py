@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import Final
 
-from msgspec import UNSET, UnsetType
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.changes.values import Cause, joint
@@ -16,13 +16,12 @@ from chainsim.results.money.summary.obligations import FAILURES, business_minute
 from chainsim.results.money.summary.orders import ORDER_NOUNS
 from chainsim.results.money.summary.row_wording import hours
 from chainsim.results.money.summary.setback_values import Origin, Setback
-from chainsim.results.money.summary.subjects import in_turns
-from chainsim.results.money.summary.values import Breach, HoldUp, Settlements, Sum
-from chainsim.results.story.business import NOUNS, counted, noun_of, verb_noun
+from chainsim.results.money.summary.values import Settlements, Sum
+from chainsim.results.story.business import CASH_ISSUE, NOUNS, counted, noun_of, verb_noun
 from chainsim.results.story.facts import Story
 from chainsim.results.story.grounds import ledger_reason
-from chainsim.support.text.prose import MAX_NAMED, first_few, listed
-from chainsim.support.text.quantities import long_duration, percent, plural
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import long_duration, plural
 from nodes.ledger.values.codes import E_DEADLINE, E_FREE_BAL, E_FUNDS
 from scenarios.units import CLOCK_DAY_US
 
@@ -31,9 +30,6 @@ _OF_PAYERS: Final = (E_DEADLINE, E_FREE_BAL, E_FUNDS)
 
 _RESULTS: Final = {"unpaid": ("unpaid",), "failed": ("failed", "unsold"), "late": ("late", "later")}
 """The results of setbacks that make up each concern."""
-
-_ONE_WAY: Final = {"payment", "transfer", "coupon", "claim", "redemption", "refund"}
-"""The kinds of business in which only the payee waits. In a sale, the payer lacks its goods too."""
 
 MIN_DELAY_US: Final = 60_000_000
 
@@ -44,38 +40,30 @@ MAX_SETBACKS: Final = 4
 def own_setbacks(story: Story) -> Iterator[str]:
     """Yield clauses on what is not known to come from the faults, each with its recorded reason."""
     money = story.money
-    early, later = _own_groups(story)
-    for group in early[:MAX_SETBACKS] + later[:MAX_SETBACKS]:
+    groups = _own_groups(money)
+    for group in groups[:MAX_SETBACKS]:
         yield from _own(story, group)
-    yield _rest(early)
-    yield _rest(later)
-    yield from _unknown_blame(story)
-    if "open" in story.outcome.concerns or story.is_cut_short or money.waits_only_for_orders:
+    yield _rest(groups)
+    # A reason on record, such as a lack of cash, may itself be an effect of the faults.
+    if groups and story.faults and not (money.is_compared or story.changed or story.fork):
+        yield "a complete run with --set expect.beside=undisturbed shows what the faults added"
+    is_routine = money.count("on_time") and "open" not in story.outcome.concerns
+    if not is_routine or story.is_cut_short or money.waits_only_for_orders:
         yield wording.still_open(money)
     if not money.is_compared and not money.details.count("unsold"):
         yield wording.missed_bids(money)
 
 
-def _own_groups(story: Story) -> tuple[list[list[Setback]], list[list[Setback]]]:
-    """The setbacks that are not known to come from the faults: before any fault, and later."""
-    setbacks = _of_origin(story.money, "anyway", "unknown")
-    early = _grouped(each for each in setbacks if _precedes_faults(story, each))
-    return early, _grouped(each for each in setbacks if not _precedes_faults(story, each))
-
-
-def _precedes_faults(story: Story, setback: Setback) -> bool:
-    """Whether the time of a failure clears the faults of it, where no comparison does."""
-    if not story.faults or story.money.is_compared or "safety" in story.outcome.violated:
-        return False
-    return setback.result == "failed" and (setback.asset, setback.code) in story.early_refusals
+def _own_groups(money: Settlements) -> list[list[Setback]]:
+    """The setbacks that are not known to come from the faults."""
+    return _grouped(_of_origin(money, "anyway", "unknown"))
 
 
 def worst_setbacks(story: Story, *context: Iterable[str]) -> list[Iterable[str]]:
     """The passages on every default, on any order that stopped a failing run's business, and on
     the worst other concern, in which the faults' harm goes first. Empty without any of these.
     The passages of ``context`` follow that harm."""
-    early, later = _own_groups(story)
-    sections = _grouped(_of_origin(story.money, "faults")), later, early
+    sections = _grouped(_of_origin(story.money, "faults")), _own_groups(story.money)
     groups = [group for section in sections for group in section[:MAX_SETBACKS]]
     chosen = list(filter(_is_default, groups))
     if story.outcome.tone == "bad":
@@ -92,7 +80,7 @@ def worst_setbacks(story: Story, *context: Iterable[str]) -> list[Iterable[str]]
     chosen += [group for group in groups if group not in chosen and _totals(group) & totals]
     passages = [(_caused if it[0].origin == "faults" else _own)(story, it) for it in chosen]
     rests = [[_rest(each)] for each in sections if _totals(*each[MAX_SETBACKS:]) & totals]
-    return [*passages, *rests, *context, _unknown_blame(story)] if harms else [*passages, *rests]
+    return [*passages, *rests, *context] if harms else [*passages, *rests]
 
 
 def _totals(*groups: Sequence[Setback]) -> set[tuple[str, bool]]:
@@ -107,40 +95,27 @@ def _is_default(group: Sequence[Setback]) -> bool:
 
 def _own(story: Story, group: Sequence[Setback]) -> Iterator[str]:
     words = _what(story, group)
-    if _precedes_faults(story, group[0]):
-        words = f"before any fault, {words}"
-    elif group[0].is_extra:
+    if group[0].is_extra:
         words += ", and does not settle at all without the faults"
     elif group[0].origin == "anyway" and not group[0].order:
         words = f"with or without the faults, {words}"
-    yield words
-    if "safety" not in story.outcome.violated:  # or else the record can't be relied on
-        yield ledger_reason(story.money, *group)
+    if "safety" in story.outcome.violated:  # the recorded reason can't be relied on
+        yield words
+    elif group[0].ground == "not-sent" and story.cause_of_steps:
+        yield f"{words}, because {story.cause_of_steps}"
+    else:
+        yield ": ".join(filter(None, (words, ledger_reason(story.money, *group))))
 
 
 def _caused(story: Story, group: Sequence[Setback]) -> Iterator[str]:
     money = story.money
-    yield f"{_because(story, group)}, {_what(story, group)}"
-    if group[0].order:
+    yield f"{_what(story, group)}, {_because(story, group)}"
+    is_refused = len(group) == 1 and group[0].result == "failed" and group[0].code.startswith("E_")
+    if group[0].order or is_refused:
         yield ledger_reason(money, group[0])
     if group[0].result == "later":
         baseline = _lateness(money, max(setback.baseline_us for setback in group), group)
         yield f"without the faults, it settles {baseline}"
-
-
-def _unknown_blame(story: Story) -> Iterator[str]:
-    """Warn that the reasons on record, such as a lack of cash, may be effects of the faults."""
-    if story.money.is_compared or story.changed or "safety" in story.outcome.violated:
-        return
-    early, later = _own_groups(story)
-    grounds = {setback.ground for group in later for setback in group if not setback.order}
-    if story.faults and grounds - {"no-step", "planned-late"}:  # no fault changes the plan
-        harm = "later harm" if early else "harm"
-        yield f"it is unknown how much of the {harm} the faults caused, directly or indirectly"
-        if story.is_cut_short:  # the comparison may have been asked for, but never reached
-            yield "to find out, let a run with expect.beside=undisturbed finish"
-        else:
-            yield "to find out, run again with --set expect.beside=undisturbed"
 
 
 def added_by_faults(story: Story) -> Iterator[str]:
@@ -148,7 +123,7 @@ def added_by_faults(story: Story) -> Iterator[str]:
     money = story.money
     if not money.is_compared:
         yield from balances(story)
-        yield from _held_back(story)
+        yield from held_back(story)
         return
     yield from escapes(story)
     if money.escapes:  # further down, the same payments would read as additional ones
@@ -175,8 +150,8 @@ def added_by_faults(story: Story) -> Iterator[str]:
         if not money.escapes:
             yield from story.reversals  # first, or else what settled would read as a benefit
         yield wording.extra(money)
-    yield from _bearers(story)
-    yield from _held_back(story)
+    yield from balances(story)
+    yield from held_back(story)
 
 
 def escapes(story: Story) -> Iterator[str]:
@@ -194,7 +169,7 @@ def escapes(story: Story) -> Iterator[str]:
             yield f"the {ORDER_NOUNS[escape.order.type]} was never sent"
 
 
-def _held_back(story: Story) -> Iterator[str]:
+def held_back(story: Story) -> Iterator[str]:
     """State the cooperation on which the result rests, and how to run without it."""
     if not (step := story.held_back) or step.is_expected:
         return
@@ -256,14 +231,9 @@ def _rest(groups: Sequence[Sequence[Setback]]) -> str:
 
 
 def _what(story: Story, group: Sequence[Setback]) -> str:
-    """A clause such as "5.00 EUR failed to settle (2 transfers, 10 % of the day's value)"."""
-    money = story.money
-    sums = wording.by_asset(group)
-    notes = [_business(story, group)]
-    if share := _group_share(money, group):
-        notes.append(_share(story, share))
-    note = ", ".join(filter(None, notes))
-    return f"{wording.in_assets(money, sums)} {_result(story, group)} ({note})"
+    """A clause such as "5.00 EUR failed to settle (2 transfers)"."""
+    value = wording.in_assets(story.money, wording.by_asset(group))
+    return f"{value} {_result(story, group)} ({_business(story, group)})"
 
 
 def _result(story: Story, group: Sequence[Setback]) -> str:
@@ -309,84 +279,23 @@ def _lateness(money: Settlements, late_us: int, group: Sequence[Setback]) -> str
 
 def _business(story: Story, group: Sequence[Setback]) -> str:
     counts = Counter[str]()
-    values = Counter[str]()
     series: dict[str, set[str]] = {}
     for setback in group:
         for business in setback.business:
             verb = verb_noun(story.verb_business, business.kind, business.series)
             noun = verb or NOUNS[business.kind]
+            if verb and business.kind == "mint" and setback.asset not in story.money.units:
+                noun = CASH_ISSUE
             counts[noun] += business.count
-            values[noun] += business.value
             series.setdefault(noun, set()).add(business.series)
     if not all(setback.business for setback in group):
         return plural(sum(setback.count for setback in group), "settlement")
-    is_one_asset = len({setback.asset for setback in group}) == 1
-    is_mixed = is_one_asset and counts.keys() & {"payment", NOUNS["payment"], NOUNS["transfer"]}
     words = []
     for noun, count in counts.items():
         name = series[noun].pop() if len(series[noun]) == 1 else ""
         is_named = name and name != group[0].asset
-        phrase = counted(count, noun) + (f" of {name}" if is_named else "")
-        # Business in securities must not get lost among plain payments.
-        if is_named and is_mixed and values[noun]:
-            phrase += f" for {wording.rounded(story.money, values[noun], group[0].asset)}"
-        words.append(phrase)
+        words.append(counted(count, noun) + (f" of {name}" if is_named else ""))
     return listed(words)
-
-
-class _Share(NamedTuple):
-    """A part of one day's value. ``asset`` is empty if the story need not name it."""
-
-    value: int
-    day_value: int
-    day: int | UnsetType
-    asset: str = ""
-
-    @property
-    def is_told(self) -> bool:
-        """Whether the share is from 1 % to 100 %."""
-        return 0 < self.value <= self.day_value <= 100 * self.value
-
-
-def _group_share(money: Settlements, group: Sequence[Setback]) -> _Share | None:
-    """The share of setbacks that are all of one asset and one real day."""
-    wholes = {(setback.day_value, setback.day, setback.asset) for setback in group}
-    if money.details.day_us != CLOCK_DAY_US or len(wholes) > 1:
-        return None
-    day_value, day, asset = wholes.pop()
-    value = sum(setback.value for setback in group)
-    share = _Share(value, day_value, day, asset if len(money.totals) > 1 else "")
-    return share if share.is_told else None
-
-
-def _held_share(story: Story, held: HoldUp) -> _Share | None:
-    """The share of a hold-up whose value is all of one real day."""
-    if not story.clock.is_real or held.peak_us is None or held.carried_over:
-        return None
-    day = story.clock.timetable.number_at(held.peak_us)
-    share = _Share(held.value_held_up, held.day_value, day)
-    return share if share.is_told else None
-
-
-def _has_shares_of_several_days(story: Story) -> bool:
-    money = story.money
-    groups = _grouped(_of_origin(money, "anyway", "unknown"))[:MAX_SETBACKS]
-    groups += _grouped(_of_origin(money, "faults"))[:MAX_SETBACKS]
-    shares = [_group_share(money, group) for group in groups]
-    shares += [_held_share(story, held) for held in _hold_ups(money.shown)]
-    return len({share.day for share in shares if share} - {UNSET}) > 1
-
-
-def _share(story: Story, share: _Share) -> str:
-    """A phrase for a share, which names the day if the story also gives a share of another."""
-    scope = f" in {share.asset}" if share.asset else ""
-    if share.day is not UNSET and _has_shares_of_several_days(story):
-        day = story.clock.timetable.date_of(share.day)
-        scope += f" on {day:%A} {day.day} {day:%B}"
-    part = percent(share.value, share.day_value)
-    if share.value < share.day_value and part == percent(1, 1):
-        part = "nearly all"
-    return f"{part} of the day's value{scope}"
 
 
 def _because(story: Story, group: Sequence[Setback]) -> str:
@@ -395,6 +304,8 @@ def _because(story: Story, group: Sequence[Setback]) -> str:
     is_unsold = group[0].result == "unsold"
     if cause and is_absence and is_unsold and set(cause.parties) <= set(story.late_bidders):
         return f"because {listed(first_few(cause.parties))} missed the auction"
+    if cause and is_absence and not cause.entry_nodes and not cause.others:
+        return f"because {story.absences.get(cause.party) or brief_cause(cause)}"
     return _because_of(cause)
 
 
@@ -407,64 +318,28 @@ def _because_of(cause: Cause | None) -> str:
         return f"because of the transactions that a fault made {cause.party} send"
     if cause.kind == "absent" and cause.outage:  # in either order
         return f"because {brief_cause(replace(cause, outage=UNSET))} and the network was out"
-    return f"because {brief_cause(cause)}"
-
-
-def _hold_ups(money: Settlements) -> list[HoldUp]:
-    return [each for each in money.hold_ups if each.value_held_up][: wording.MAX_ASSETS]
+    return f"because {brief_cause(replace(cause, type=f'a {noun_of([cause.type])}'))}"
 
 
 def held_up(story: Story) -> Iterator[str]:
-    """Yield clauses on the most value that waited at one moment."""
+    """Yield clauses on the most value that waited at one moment, if all of it settled later.
+    Value that never settled may have been refused on arrival, and is told as a setback."""
     money = story.money.shown
     opening = "at the worst moment, the faults"
-    for held in _hold_ups(money):
+    waited = [each for each in money.hold_ups if each.value_held_up and not each.never_settled]
+    for held in waited[: wording.MAX_ASSETS]:
         value = wording.rounded(money, held.value_held_up, held.asset)
         if held.converted_from:
             own = {asset: Sum(1, minor) for asset, minor in held.converted_from.items()}
             value = f"{wording.in_assets(money, own)} (converted: {value})"
-        is_all_settled = not (money.count("failed") or money.count("open"))
-        if money.missed_bids and is_all_settled and held.never_settled == held.value_held_up:
-            yield f"with other bids, {value} less was paid than without the faults"
-            yield "that difference counts as held up, although nobody owes it"
-            continue
-        words = f"{opening} held up {value}"
-        if share := _held_share(story, held):
-            words += f", {_share(story, share)}"
-        yield words
-        length = wording.waits(held)
+        yield f"{opening} held up {value}"
+        yield f"it waited {wording.waits(held)}"
         opening = "in another asset, they"
-        if not held.never_settled:
-            yield f"it waited {length}"
-        elif held.never_settled == held.value_held_up == _refused(story, held.asset):
-            yield "the ledger refused all of it, so it never settled"
-        elif held.never_settled == held.value_held_up == _unsent(story, held.asset):
-            yield "it was never sent"
-        elif held.never_settled == held.value_held_up:
-            yield "none of it had settled when the run ended"
-        else:
-            rest = wording.rounded(money, held.never_settled, held.asset)
-            if held.converted_from:
-                rest = f"the equivalent of {rest}"
-            yield f"of that, {rest} had not settled when the run ended"
-            yield f"the rest waited {length}"
         if longer := held.longer:
             value = wording.rounded(money, longer.value, held.asset)
             if longer.is_converted:
                 value = f"the equivalent of {value}"
             yield f"at other times, {value} waited up to {long_duration(longer.duration_us)}"
-
-
-def _refused(story: Story, asset: str) -> int:
-    """The value that failed only with the faults, by a refusal of the ledger."""
-    failed = (it for it in story.money.setbacks or () if it.result == "failed" and it.code)
-    return sum(it.value for it in failed if it.origin == "faults" and it.asset == asset)
-
-
-def _unsent(story: Story, asset: str) -> int:
-    """The value that failed only with the faults, because its steps were never sent."""
-    unsent = (it for it in story.money.setbacks or () if it.ground == "not-sent")
-    return sum(it.value for it in unsent if it.origin == "faults" and it.asset == asset)
 
 
 def balances(story: Story) -> Iterator[str]:
@@ -475,44 +350,3 @@ def balances(story: Story) -> Iterator[str]:
         # Without a common cause, the phrase names the faults itself.
         cause = story.cause_of_change
         yield f"{_because_of(cause)}, {story.changed}" if cause else story.changed
-
-
-def _bearers(story: Story) -> Iterator[str]:
-    if unpaid := _payees(story, "failed", FAILURES):
-        scope = " only with the faults" if story.money.count("failed_anyway") else ""
-        yield f"the amounts that stayed unpaid{scope} were meant for {unpaid}"
-    if waiting := _payees(story, "late", ["late"]):
-        scope = " only with the faults" if story.money.count("late_anyway") else ""
-        yield f"the payments that settled late{scope} were meant for {waiting}"
-    yield from balances(story)
-    if need := story.need:
-        extra = wording.rounded(story.money, need.extra, need.currency)
-        if any(impact.is_unsettled for impact in story.money.impacts):
-            extra = f"at least {extra}"
-        yield f"the need for liquidity rose most for {need.party}, by {extra}"
-
-
-def _payees(story: Story, part: Breach, results: Sequence[str]) -> str:
-    """List the parties with the largest failed or late receipts; a sole one needs no amount.
-    Empty unless all the faults' setbacks with these ``results`` are known to be plain payments."""
-    for setback in _of_origin(story.money, "faults"):
-        kinds = {business.kind for business in setback.business}
-        if setback.result in results and not (kinds and kinds <= _ONE_WAY):
-            return ""
-    rankings = []
-    for table in story.parties:
-        rows = (
-            (it.name, table.asset, it.late if part == "late" else it.failed) for it in table.rows
-        )
-        rankings.append(sorted((row for row in rows if row[2]), key=lambda row: -row[2].value))
-    shares: dict[str, dict[str, Sum]] = {}
-    for name, asset, share in in_turns(rankings):
-        shares.setdefault(name, {})[asset] = share
-    named = [name for name in shares if name]
-    if len(shares) == 1:
-        return listed(named)
-    shown = named if len(shares) <= MAX_NAMED else named[: MAX_NAMED - 1]
-    words = [f"{name} ({wording.in_assets(story.money, shares[name])})" for name in shown]
-    if rest := len(shares) - len(shown):
-        words.append("others" if "" in shares else f"{rest} others")
-    return listed(words)

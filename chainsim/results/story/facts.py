@@ -15,13 +15,13 @@ from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.money.summary.setbacks import plain_cause
-from chainsim.results.money.summary.values import Settlements, Usage
+from chainsim.results.money.summary.values import Settlements
 from chainsim.results.service.periods import Outage
-from chainsim.results.story.alarms import alarms, caveats, holdings
+from chainsim.results.story.alarms import alarms, caveats, doubts_record, holdings
 from chainsim.results.story.attacks import delay, missing_attacks
 from chainsim.results.story.business import extended_sales, reversals, rulings, settled
 from chainsim.results.story.divergences import disputed_checkpoints, divergence_clauses
-from chainsim.results.story.faults import fault_clauses, moment, unreliable_links
+from chainsim.results.story.faults import fault_clauses, moment, sole_absence, unreliable_links
 from chainsim.results.story.membership_votes import vote_clauses
 from chainsim.results.story.names import Names, party_names
 from chainsim.results.story.network import aftermath, defences
@@ -36,6 +36,7 @@ from chainsim.results.story.sites import (
     spared_standbys,
     unserved,
 )
+from chainsim.results.story.steps import common_cause
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import (
     HeldBack,
@@ -44,9 +45,7 @@ from chainsim.results.summary_parts.highlight_values import (
     VerbBusiness,
 )
 from chainsim.support.text.moments import Clock
-from chainsim.support.text.prose import first_few
 from consensus.types import Quorum
-from scenarios.client_ids import party_of
 from scenarios.schema import Scenario
 from scenarios.units import MINUTE_US
 
@@ -66,13 +65,12 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     rulings: tuple[str, ...]
     """The acts of authorities, and the steps that the ledger refused."""
     reversals: tuple[str, ...]
-    """The steps that the ledger refused only with the faults, or only without them."""
+    """The steps that the ledger refused only without the faults."""
     faults: tuple[str, ...]
     """The faults that had an effect, and any divergences, in the order of their times."""
     links: str
     defences: tuple[str, ...]
     aftermath: tuple[str, ...]
-    has_faulty_leader: bool
     has_planned_faults: bool
     money: Settlements
     """The totals, impacts and setbacks, without the lists of parties and rows."""
@@ -82,10 +80,6 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     """The state of the holdings if a safety rule was broken; otherwise empty."""
     late_bidders: tuple[str, ...]
     parties: tuple[PartyTable, ...]
-    held_up: tuple[str, ...]
-    """The first few payers that no fault hit, but whose payments another's absence held up."""
-    need: Usage | None
-    """The largest extra need of liquidity, in the first currency that has one."""
     changed: str
     """The changed final balances, with any party that lost most; empty if there are none."""
     cause_of_change: Cause | None
@@ -113,7 +107,10 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     unserved: tuple[str, ...] = ()
     """The parties whose business waited for long while the network served the others."""
     verb_business: tuple[VerbBusiness, ...] = ()
-    early_refusals: tuple[tuple[str, str], ...] = ()
+    absences: dict[str, str] = {}
+    """By name: the clause on a party's absence, if that was the run's only fault."""
+    cause_of_steps: str = ""
+    """The absence to which all failed steps go back, if there is one."""
 
 
 def story_of(
@@ -134,7 +131,6 @@ def story_of(
         money = replace(money, extension=msgspec.UNSET)
     breaches = tuple(total for total in money.details.totals if total.outcome in BREACHES)
     details = replace(money.details, totals=breaches, worst=(), longest_delays=())
-    needs = (replace(need, party=names.party(need.party)) for need in money.liquidity if need.extra)
     # While a fork lasts, its account says whose holdings are in doubt.
     is_split = summary.fork and summary.fork.ledgers > 1
     doubts_holdings = summary.has_assets and "safety" in outcome.violated and not is_split
@@ -157,7 +153,7 @@ def story_of(
         clock=summary.clock,
         alarms=tuple(alarms(summary, outcome, names)),
         is_cut_short=summary.is_cut_short,
-        business=tuple(settled(summary, outcome)),
+        business=tuple(settled(summary, is_doubtful=doubts_record(summary, outcome))),
         rulings=(*permissions(summary, names), *rulings(summary), *after_rulings),
         reversals=tuple(reversals(summary)),
         faults=tuple(clause for _, clause in events),
@@ -173,7 +169,6 @@ def story_of(
             *aftermath(summary, outcome, names),
             *after_faults,
         ),
-        has_faulty_leader=any(line.leader and line.behaviour for line in summary.effective_faults),
         has_planned_faults=bool(summary.faults),
         money=replace(
             money,
@@ -189,9 +184,6 @@ def story_of(
         holdings=holdings(summary) if doubts_holdings else "",
         late_bidders=tuple(dict.fromkeys(names.party(bid.bidder) for bid in late_bids)),
         parties=tuple(party_tables(money, names)),
-        held_up=tuple(first_few(map(names.party, _held_up(summary)))),
-        # In compressed days without a close, a second's delay moves a need into another day.
-        need=next(needs, None) if summary.clock.is_real or summary.service.hours else None,
         changed=_changed(summary, names),
         cause_of_change=_cause_of_change(summary, names),
         held_back=_held_back(summary, names),
@@ -205,7 +197,8 @@ def story_of(
         set_quorum=scenario.consensus.quorum if scenario else None,
         stopped_at=stopped_at,
         verb_business=highlights.verb_business or (),
-        early_refusals=highlights.early_refusals or (),
+        absences=sole_absence(summary, names),
+        cause_of_steps=common_cause(summary, names),
         caveats=tuple(caveats(summary, outcome)),
         fork=_fork(summary, names),
         hint=spared_standbys(summary, scenario),
@@ -242,19 +235,6 @@ def _held_back(summary: RunSummary, names: Names) -> HeldBack | None:
         return None
     censored_party = names.party(step.censored_party)
     return replace(step, party=names.party(step.party), censored_party=censored_party)
-
-
-def _held_up(summary: RunSummary) -> list[str]:
-    money = summary.money
-    if {(cause.kind, bool(cause.outage)) for cause in money.causes} != {("absent", False)}:
-        return []
-    hit = {party_of(node) for fault in summary.effective_faults for node in fault.nodes}
-    hit.update(party_of(client.id) for client in summary.service.clients)
-    hit.update(party for cause in money.causes for party in cause.parties)
-    harmed = (line for line in money.payers if line.caused("failed") or line.caused("late"))
-    return [
-        line.party for line in harmed if line.party and not (line.is_unsold or line.party in hit)
-    ]
 
 
 def _changed(summary: RunSummary, names: Names) -> str:

@@ -19,10 +19,11 @@ from nodes.byzantine import is_users, traits_of
 from nodes.byzantine.behaviours.veto import Veto
 from nodes.byzantine.behaviours.withhold import Withhold
 from nodes.touched import Deeds
+from scenarios.client_ids import party_of
 from scenarios.faults.base import several
 from scenarios.faults.byzantine import ALTER
 from scenarios.faults.clock import Drift, Jump, Skew
-from scenarios.faults.network import Link, Mangle, Partition
+from scenarios.faults.network import Clog, Link, Mangle, Partition
 from scenarios.faults.outsider import Outsider
 from scenarios.faults.process import Crash, Restart
 from scenarios.schema import Scenario, conduct
@@ -73,6 +74,16 @@ def fault_clauses(
         yield NEVER_US, f"the run had {plural(rest, 'further fault')}"
 
 
+def sole_absence(summary: RunSummary, names: Names) -> dict[str, str]:
+    """By a party's name: the clause on its crash or isolation, if the run has no other fault."""
+    match summary.effective_faults:
+        case [line] if line.kind in ("crash", "isolate") and not line.places:
+            party, *others = {party_of(node) for node in line.nodes}
+            if not others:
+                return {names.party(party): f"{names.fault(line)} {_period(summary, line)}"}
+    return {}
+
+
 def _simultaneous(lines: Iterable[FaultLine]) -> Iterator[FaultLine]:
     """Merge the faults of one kind that begin and end together."""
     groups: dict[object, list[FaultLine]] = {}
@@ -109,8 +120,10 @@ def _as_done(line: FaultLine) -> Iterator[FaultLine]:
             by_behaviour.setdefault(_fitting(line.behaviour, deeds), []).append(deeds)
     for behaviour, group in by_behaviour.items():
         done = replace(line, behaviour=behaviour, deeds=tuple(group)).as_carried_out()
-        # A validator that withholds messages doesn't stop just because it has none to send.
-        if not all(map(_only_withheld, group)):
+        # A validator that withholds messages is as silent while it has none to send.
+        if all(map(_only_withheld, group)):
+            done = replace(done, from_us=line.from_us)
+        else:
             done = replace(done, until_us=max(deeds.last_us or 0 for deeds in group))
         yield done
 
@@ -195,6 +208,8 @@ def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
     match fault := scenario.faults[line.index]:
         case Mangle() | Link() if fate := _fate(fault):
             return f"{_messages(fault, line, names)} were {fate}"
+        case Clog():
+            return f"{_messages(fault, line, names)} were held back"
         case Partition(asymmetric=True):
             detail = ", in one direction only"
         case Outsider(impersonates="primary"):
@@ -214,7 +229,7 @@ def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
     return names.fault(line, template, with_leader=True) + detail
 
 
-def _messages(fault: Mangle | Link, line: FaultLine, names: Names) -> str:
+def _messages(fault: Mangle | Link | Clog, line: FaultLine, names: Names) -> str:
     words = []
     if isinstance(fault, Mangle) and fault.type:
         words.append(listed([type_.upper() for type_ in several(fault.type)]))
@@ -223,6 +238,7 @@ def _messages(fault: Mangle | Link, line: FaultLine, names: Names) -> str:
         words.append(f"about decision {fault.sequence}")
     # "All" is true only if the phrase names every limit of the fault.
     is_all = isinstance(fault, Mangle) and fault.drop and fault.is_outage()
+    is_all = is_all or (isinstance(fault, Link) and fault.loss == PPM)
     for side, ends in (("from", fault.from_), ("to", fault.to), ("to and from", fault.node)):
         selectors = several(ends or ())
         if selectors and set(selectors) <= set(line.nodes):
@@ -236,6 +252,8 @@ def _messages(fault: Mangle | Link, line: FaultLine, names: Names) -> str:
 
 def _fate(fault: Mangle | Link) -> str:
     fates: dict[str, object] = {"duplicated": fault.duplicate, "damaged": fault.corrupt}
+    if isinstance(fault, Link) and fault.loss == PPM:
+        return "lost"
     if isinstance(fault, Link):
         fates[f"lost ({percent(fault.loss, PPM)})"] = fault.loss
         fates["delayed"] = fault.latency or fault.bandwidth or fault.reorder

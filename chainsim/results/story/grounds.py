@@ -10,7 +10,7 @@ from chainsim.results.money.summary.values import Settlements
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal
-from nodes.ledger.values.codes import E_CAP, E_DEADLINE, E_FREE_BAL, E_FUNDS, E_NOT_DUE
+from nodes.ledger.values.codes import E_CAP, E_DEADLINE, E_FREE_BAL, E_FROZEN, E_FUNDS, E_NOT_DUE
 
 GROUNDS: Final[dict[Ground, str]] = {
     "no-step": "the scenario has no step that pays this",
@@ -50,6 +50,8 @@ def ledger_reason(money: Settlements, *group: Setback) -> str:
         why = f"{LIMITS[setback.limit]} would have been exceeded"
     elif setback.code == E_DEADLINE and payers and kinds == {"payment"}:
         why = f"the instructions of {payers} arrived after the deadline"
+    elif setback.code == E_FROZEN and payers and kinds <= {"coupon", "redemption"}:
+        why = f"the issuer, {payers}, was frozen"  # A frozen holder is paid in frozen cash.
     elif setback.code == E_CAP and kinds == {"allotment"}:
         why = "a cap on issuance would have been exceeded"
     elif setback.code in (E_FREE_BAL, E_FUNDS) and payers and "trade" not in kinds:

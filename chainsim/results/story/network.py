@@ -17,10 +17,8 @@ from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.rejections import rejected
 from nodes.byzantine import traits_of
-from scenarios.units import PPM
 
 MAX_ATTACKS: Final = 4
-NOTABLE_PPM: Final = 50_000
 
 _REPAIRS: Final = {
     "disk-repaired": "on restarting, {who} found and discarded damaged data",
@@ -71,7 +69,7 @@ def _attacks(summary: RunSummary, highlights: Highlights, names: Names) -> Itera
         executed = plural(attack.accepted, "original request" if is_once else "request")
         yield f"the ledger executed {executed} of {who}{once}{refused}"
     if summary.money.totals and any(attack.accepted for attack in highlights.attacks):
-        yield "the amounts above cover the planned business, and not what an attacker moved"
+        yield "the amounts cover the planned business, and not what an attacker moved"
 
 
 def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
@@ -100,7 +98,6 @@ def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
         yield from _age_of_proofs(summary, names)
     # In real days, the money says what users noticed, and seconds don't matter.
     if not (summary.clock.is_real and summary.money.totals):
-        yield from _pace(summary)
         yield _agreement(summary, names)
 
 
@@ -164,21 +161,6 @@ def _age_of_proofs(summary: RunSummary, names: Names) -> Iterator[str]:
         if watcher.outdated:
             accounts = listed(first_few(watcher.outdated))
             yield f"its proven balances of {accounts} are out of date"
-
-
-def _pace(summary: RunSummary) -> Iterator[str]:
-    """Compare waits and throughput with the run without faults, where they differ notably."""
-    if not (beside := summary.beside):
-        return
-    is_slower = summary.figures.get("beside_finality_p99_ppm", PPM) > PPM + NOTABLE_PPM
-    # The waits during an attack have a sentence of their own.
-    if is_slower and not all(fault.deeds for fault in summary.effective_faults):
-        yield (
-            f"99 % of the answers came within {beside.disturbed.finality('p99')}, against "
-            f"{beside.undisturbed.finality('p99')} without the faults"
-        )
-    if summary.figures.get("beside_throughput_ppm", PPM) < PPM - NOTABLE_PPM:
-        yield f"the faults cut throughput to {summary.throughput_ratio}"
 
 
 def _agreement(summary: RunSummary, names: Names) -> str:

@@ -4,17 +4,15 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from itertools import takewhile
 from typing import Final
 
-from chainsim.results.judging.outcome import LONG_OUTAGE_US
 from chainsim.results.money.summary import wording
 from chainsim.results.service.periods import State
-from chainsim.results.story.business import NOUNS, counted
 from chainsim.results.story.conclusion import conclusion, moved_first
 from chainsim.results.story.cost import added_by_faults, own_setbacks
 from chainsim.results.story.facts import Story
-from chainsim.results.summary_parts.outcome_values import Concern
-from chainsim.support.text.prose import listed, sentences
+from chainsim.support.text.prose import sentences
 from chainsim.support.text.quantities import long_duration, plural
 
 MAX_PARAGRAPH: Final = 6
@@ -24,42 +22,24 @@ _STOPS: Final[dict[State, str]] = {
     "no-quorum": ", because too few validators could work together",
     "changing-leader": ", while the validators chose a leader",
 }
-AMBER: Final[dict[Concern, str]] = {
-    "diverged": "a miscalculated ledger",
-    "escaped": "money that escaped an order",
-    "unpaid": "unpaid settlements",
-    "failed": "failed settlements",
-    "late": "late settlements",
-    "overnight": "overnight credit",
-    "changed": "changed balances",
-    "open": "open settlements",
-    "missed-bids": "missed bids",
-    "extended": "the extended day",
-    "censored": "censored requests",
-    "resisted": "a removal that a coalition blocked",
-    "dropped": "transactions without a result",
-    "outage": f"an outage of {long_duration(LONG_OUTAGE_US)} or more",
-    "short-outages": f"outages that total {long_duration(LONG_OUTAGE_US)} or more",
-    "unserved": "business that waited without service",
-    "held": "steps that still wait",
-    "doubt": "a warning",
-    "untested-order": "a possible escape that the run could not test",
-    "liveness-not-judged": "a check without a verdict",
-    "idle-faults": "faults without an effect",
-    "stuck": "validators that decided nothing new after the steps",
-}
-"""The reason for an amber mark that each concern gives."""
 
 
 def sentences_of(
     story: Story, *, has_objectives: bool = False, draws_fork: bool = False
 ) -> tuple[str, ...]:
-    """The story's sentences, joined into a string for each paragraph: any fork, the conclusion,
-    the business, the faults, and what they added. An output that ``has_objectives`` or
-    ``draws_fork`` shows those itself."""
+    """The story's sentences, joined into a string for each paragraph. An output that
+    ``has_objectives`` or ``draws_fork`` shows those itself."""
+    fork = ""
+    if (told := story.fork) and not draws_fork:
+        fork = " ".join((told.heading, sentences(told.branches), *told.findings, told.remarks))
+    return tuple(filter(None, (fork, *paragraphs_of(story, has_objectives=has_objectives))))
+
+
+def paragraphs_of(story: Story, *, has_objectives: bool = False) -> list[str]:
+    """The opening, the rest of the conclusion, and then less and less important paragraphs, which
+    a small screen may cut. Any of them can be empty."""
     objectives = [] if has_objectives else _objectives(story)
-    closing = [*objectives, wording.extension(story.money), *story.caveats, _amber(story)]
-    closing.append(story.hint)
+    closing = [*objectives, wording.extension(story.money), *story.caveats, story.hint]
     cost = list(added_by_faults(story))
     if len(cost) == 1:  # too little for a paragraph
         closing.insert(0, cost.pop())
@@ -68,22 +48,16 @@ def sentences_of(
     coping = list(filter(None, (*_service(story), *absences, *story.aftermath)))
     network = [faults, coping] if len(faults + coping) > MAX_PARAGRAPH else [faults + coping]
     business = list(filter(None, (*story.business, *own_setbacks(story))))
-    if len(business) == 1 and not (story.rulings or story.faults):  # a quiet run needs only one
-        network[0].insert(0, business.pop())
-    paragraphs = (
-        [*story.alarms, story.holdings],
-        business,
-        story.rulings,
-        *network,
-        cost,
-        story.credit,
-        closing,
-    )
-    fork = ""
-    if (told := story.fork) and not draws_fork:
-        fork = " ".join((told.heading, sentences(told.branches), *told.findings, told.remarks))
-    opening = conclusion(story, _service(story), _amber(story))
-    return tuple(filter(None, (fork, *map(sentences, moved_first(opening, paragraphs)))))
+    if story.faults:
+        body = [*network, cost, business, story.rulings]
+    else:
+        body = [business, story.rulings, *network, cost]
+    paragraphs = ([*story.alarms, story.holdings], *body, story.credit, closing)
+    opening = conclusion(story, list(_service(story)))
+    first, *rest = moved_first(opening, paragraphs)
+    # The opening is one sentence, but faults open together with their effect.
+    count = len(list(takewhile(story.faults.__contains__, first))) + 1
+    return list(map(sentences, (first[:count], first[count:], *rest)))
 
 
 def _faults(story: Story) -> Iterator[str]:
@@ -121,8 +95,6 @@ def _service(story: Story) -> Iterator[str]:
             yield f"of {calls} to install a new leader, {recovery.leader_changes:,} succeeded"
         else:
             yield f"the leader was replaced {_times(recovery.leader_changes)}"
-    elif story.has_faulty_leader and not recovery.leader_changes and not recovery.outages:
-        yield "the leader was not voted out"
 
 
 def _times(count: int) -> str:
@@ -175,34 +147,14 @@ def _stops(story: Story) -> Iterator[str]:
 
 
 def _objectives(story: Story) -> Iterator[str]:
-    recovery, money = story.recovery, story.money
+    recovery = story.recovery
     if not recovery.objectives or recovery.is_routine:
         return
     if recovery.resumed_in_time is not None:
         verdict = "met" if recovery.resumed_in_time else "missed"
         source = "the international standard for settlement systems (PFMI)"
         yield f"the two-hour recovery objective of {source} was {verdict}"
-    breaches = money.details.totals
-    has_only_failures = {it.outcome for it in breaches} == {"failed"} and not money.count("late")
-    if recovery.completed is False and has_only_failures:
-        kinds = {it.kind for it in breaches}
-        is_one_kind = len(kinds) == 1 and not money.details.totals_left_out
-        what = counted(money.count("failed"), NOUNS[kinds.pop()] if is_one_kind else "settlement")
-        yield f"nothing settled late, but {what} failed"
-        yield "settlement on the day of the outage therefore counts as incomplete"
-    elif recovery.completed is False:
+    if recovery.completed is False:
         yield "settlement on the day of the outage was not completed on time"
-    elif recovery.completed and recovery.has_other_breaches:
-        yield "the faults kept nothing from settling on the day of the outage, but other causes did"
-    elif recovery.completed and recovery.omits_blocked:
-        yield "settlement on the day of the outage was completed, apart from what an order blocked"
-    elif recovery.completed:
+    elif recovery.completed and not (recovery.has_other_breaches or recovery.omits_blocked):
         yield "settlement on the day of the outage was completed"
-
-
-def _amber(story: Story) -> str:
-    """The reason for an amber mark, unless an alarm gives it."""
-    if story.outcome.tone != "warning" or story.alarms or not story.outcome.concerns:
-        return ""
-    reasons = [AMBER[concern] for concern in story.outcome.concerns]
-    return f"the result needs attention because of {listed(reasons)}"

@@ -94,6 +94,24 @@ class RootCause(msgspec.Struct, frozen=True):
     """That step's place in the scenario."""
 
 
+class StepResult(msgspec.Struct, frozen=True):
+    """A verb with an unexpected outcome."""
+
+    text: str
+    source: str
+    """Its place in the scenario."""
+    code: str
+    result: str
+    """A predicate such as ``failed``."""
+    reason: str
+
+    def fate(self, cause: str = "") -> str:
+        """The result with its reason, or with a deeper ``cause`` in its place."""
+        reason = cause or self.reason
+        link = ":" if "because" in reason else " because"
+        return f"{self.result}{link} {reason}" if reason else self.result
+
+
 class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     """One expectation of the scenario and whether it was met."""
 
@@ -111,9 +129,11 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     doubt: str | msgspec.UnsetType = msgspec.UNSET
     """A warning that the run's closing line shows, although the expectation is met."""
     clause: str | msgspec.UnsetType = msgspec.UNSET
-    """For a verb with an unexpected outcome: what the story says. Unset up to release 0.12.0."""
+    """For a verb with an unexpected outcome: a sentence on it. Unset up to release 0.12.0."""
     root_cause: RootCause | msgspec.UnsetType = msgspec.UNSET
     """For a verb or scripted step that unexpectedly did not succeed. Unset up to release 0.13.0."""
+    step: StepResult | msgspec.UnsetType = msgspec.UNSET
+    """The parts of ``clause``. Unset up to release 0.13.0."""
 
     @property
     def title(self) -> str:

@@ -66,10 +66,10 @@ def stop_reason(outcome: VerbOutcome, verb: PlannedVerb, step: Submission) -> st
     if outcome.seat == "lost":
         return f"{verb.spec.subject} lost its new seat before it was seen to vote"
     if outcome.seat == "none":
-        return f"{verb.spec.subject} did not catch up in time, so it got no seat"
+        return f"{verb.spec.subject} had not caught up when its admission ended"
     if outcome.seat == "unused":
         return f"{verb.spec.subject} got a seat, but did not catch up in time"
-    return f"the {step.type} of {step.party} had not succeeded after 24 hours"
+    return f"a request of {step.party} had not succeeded after 24 hours"
 
 
 def shortfall(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:

@@ -125,7 +125,7 @@ def test_a_completed_day_mentions_what_a_freeze_blocked_on_that_day(run, at, rem
     assert story_of(summary).recovery.objectives[1][1:] == (True, remark)
     facts = story_of(summary)  # only a longer outage has its objectives told
     longer = sentences_of(replace(facts, recovery=replace(facts.recovery, longest_us=60_000_000)))
-    assert f"the outage was completed{remark and ', '}{remark}." in " ".join(longer)
+    assert ("the outage was completed" in " ".join(longer)) == (not remark)
 
 
 @pytest.mark.parametrize(

@@ -163,7 +163,7 @@ def test_a_payment_that_only_wins_a_race_for_cash_has_not_escaped(market):
 
 def test_a_blocked_payment_names_its_order_and_still_counts_as_unsettled(market):
     summary = api.run(market(FREEZE, PAY)).summary
-    told = "was blocked (a transfer). The ledger enforced a freeze that court ordered (o1)."
+    told = "was blocked (a transfer): the ledger enforced a freeze that court ordered (o1)."
     assert told in story(summary)
     assert "40.00 USD was blocked by a freeze" in verdict(summary)
     assert summary.outcome.tone == "good"
@@ -275,4 +275,5 @@ def test_a_run_that_cannot_show_an_escape_is_amber(market):
 def test_a_failed_seizure_is_not_told_as_lateness(market):
     days = 'calendar={start=2027-03-01, day="24h"}'
     told = story(api.run(market(SEIZE, PAY), [censor("FORCED_TRANSFER"), days]).summary)
-    assert "Nothing settled late, but a seizure failed." in told
+    assert "(a seizure)" in told
+    assert " late" not in told

@@ -13,7 +13,7 @@ from tests.simulation.steps.verb_market import codes, executed, outcomes
 from tests.stored.releases import STORED
 
 PROTOCOLS = ["pbft", "qbft"]
-NO_SEAT = "E_DEADLINE (east did not catch up in time, so it got no seat)"
+NO_SEAT = "E_DEADLINE (east had not caught up when its admission ended)"
 
 
 def market(steps, faults=(), protocol="pbft", **fields):

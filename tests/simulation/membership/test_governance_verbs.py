@@ -152,7 +152,7 @@ def test_newcomer_that_never_catches_up_is_told_as_such_and_can_be_expelled():
     net.crash("ghost")
     (result,) = ministry.wait(admission)
     assert result.code == "E_DEADLINE"
-    assert "ghost did not catch up in time, so it got no seat" in result.detail
+    assert "ghost had not caught up when its admission ended" in result.detail
     assert ministry.expel("ghost").ok
     assert_sound(net)
 

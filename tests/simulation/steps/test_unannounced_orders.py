@@ -124,8 +124,8 @@ def test_an_auction_closes_without_a_falsely_confirmed_bid():
     day["faults"][0]["for"] = "60s"
     result = run(day)
     told = " ".join(sentences_of(story_of(result.summary)))
-    assert "EUR less was paid than without the faults" in told
-    assert "BID of alder was falsely confirmed and never executed" in told
+    assert "held up" not in told
+    assert "a bid of alder was falsely confirmed and never executed" in told
     steps = steps_of(result)
     assert [(step.plan.party, step.type) for step in steps if not step.succeeded] == [
         ("alder", "BID")

@@ -277,8 +277,7 @@ def test_payment_to_a_party_that_an_absent_firm_did_not_onboard_blames_that_firm
     )
     assert list(run.settlements["reason"]) == ["never sent"]
     story = " ".join(sentences_of(story_of(run.summary, scenario=run.scenario)))
-    assert story.startswith("Because LionX")
-    assert "never sent" in story
+    assert story.startswith("1.00 million USD failed to settle (a payment), because LionX was down")
     assert "ledger refused" not in story
 
 

@@ -84,8 +84,8 @@ def test_a_fake_within_the_tolerance_deceives_no_client():
 
 def test_a_split_that_only_swaps_two_payments_is_blamed_on_its_leader():
     _, story = attack("spend-twice", 2, pay("b"), pay("c"), protocol="qbft")
-    assert "The ledger refused all of it" in story
-    assert "Because the leader v1 reordered transactions" in story
+    assert "held up" not in story
+    assert "because the leader v1 reordered transactions" in story
 
 
 @pytest.mark.parametrize(("amount", "twice"), [(50, 50), (30, 10), (25, 0)])
@@ -97,7 +97,7 @@ def test_money_is_spent_twice_as_far_as_the_payments_exceed_the_funds(amount, tw
 
 def test_a_blocked_removal_is_no_idle_fault():
     summary, story = attack("veto", 3, pay("b", minute=2), fault=REMOVAL)
-    assert "needs attention because of a removal that a coalition blocked." in story
+    assert "v1 and v2 refused to sign the removal of v0" in story
     assert "received no transaction" not in str(summary.faults[0].what_each_did(summary.clock))
 
 

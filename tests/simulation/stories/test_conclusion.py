@@ -9,6 +9,7 @@ from chainsim.results.judging import verdict as verdicts
 from chainsim.results.judging.verdict import full_verdict, result_line, verdict
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.names import Names
+from chainsim.results.story.steps import failed_steps
 from chainsim.results.story.wording import sentences_of
 from scenarios.loader import load_text
 from tests.simulation.studies.estimated import estimate
@@ -107,7 +108,7 @@ def test_a_party_that_was_cut_off_leads_the_story_and_has_a_bar():
     cut = '{ kind = "isolate", node = "oasis", at = "2027-03-02 10:30", for = "2h" }'
     summary = api.run(week(ISSUE, PAY, faults=cut)).summary
     assert "oasis was cut off" in opening(summary)
-    assert "held up 5.00 KZT" in opening(summary)
+    assert "held up 5.00 KZT" in sentences_of(story_of(summary))[1]
     ((label, bar),) = absences(summary.service, Names(summary), 65)  # a cell is an hour
     assert (label, bar) == ("oasis: cut off for 2 h", [(False, 34), (True, 3), (False, 28)])
 
@@ -116,4 +117,44 @@ def test_an_issue_that_reaches_its_deadline_blames_the_absent_issuer_and_not_the
     absence = '{ kind = "crash", node = "ministry", at = "2027-03-01 09:30", for = "26h" }'
     scenario = week(ISSUE, faults=absence, text=WEEK.replace("schema = 5", "schema = 6"))
     first = sentences_of(story_of(api.run(scenario).summary, scenario))[0]
-    assert first.startswith("Because the finance ministry was absent")
+    assert "because the finance ministry was down" in first
+
+
+@pytest.mark.parametrize("is_compared", [True, False])
+def test_the_opening_is_one_sentence_and_dependent_steps_follow_their_cause(is_compared):
+    steps = (
+        '{ at = "2027-03-01 10:00", onboard = "ama", by = "falcon" }',
+        '{ at = "2027-03-01 11:00", pay = "5 KZT", from = "lotus", to = "ama" }',
+    )
+    more = 'faults = [{ kind = "crash", node = "falcon", at = "2027-03-01 09:00" }]\n'
+    more += 'expect.beside = "undisturbed"' * is_compared
+    summary = api.run(week(*steps, text="\n" + more + WEEK.replace("= 5\n", "= 6\n"))).summary
+    assert opening(summary) == (
+        "5.00 KZT failed to settle (a payment), because falcon was down from 09:00 on Monday "
+        "1 March onwards."
+    )
+    root, dependent = failed_steps(summary, Names(summary))
+    assert (root.text, root.is_dependent) == ("onboard ama", False)
+    assert (dependent.outcome, dependent.is_dependent) == (f"it needs {root.place}", True)
+
+
+def test_an_unpaid_redemption_names_its_frozen_issuer():
+    summary = api.run(week(ISSUE, FREEZE.replace("oasis", "ministry"))).summary
+    assert opening(summary).endswith("because the issuer, ministry, was frozen.")
+
+
+def test_a_late_issue_of_cash_has_no_payer():
+    issue = '{ at = "2027-03-01 12:00", issue = "5 KZT", to = "lotus" }'
+    crash = '{ kind = "crash", node = "cb", at = "2027-03-01 11:00", for = "8h" }'
+    summary = api.run(week(issue, faults=crash)).summary
+    assert "late (a cash issue)" in opening(summary)
+    assert [line.party for line in summary.money.payers] == [""]
+
+
+def test_a_silent_validator_is_silent_from_the_start_of_its_fault():
+    silent = (
+        '{ kind = "byzantine", nodes = ["v0", "v1"], behaviour = "silent", '
+        'at = "2027-03-02 10:58", for = "3m" }'
+    )
+    scenario = week(PAY, faults=silent, text='\nexpect.safety = "ignore"' + WEEK)
+    assert "From 10:58 to 11:01" in " ".join(sentences_of(story_of(api.run(scenario).summary)))

@@ -7,7 +7,7 @@ import pytest
 import chainsim
 from chainsim.results.judging.verdict import full_verdict
 from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.results.story.wording import paragraphs_of, sentences_of
 from chainsim.runs.baseline import BESIDE
 
 MARKET = """
@@ -47,6 +47,10 @@ def paragraphs(result):
     return sentences_of(story_of(result.summary, result.scenario))
 
 
+def conclusion(result):
+    return " ".join(paragraphs_of(story_of(result.summary, result.scenario))[:2])
+
+
 def told(result):
     return " ".join(paragraphs(result))
 
@@ -55,28 +59,21 @@ def test_a_failed_sale_is_not_told_as_the_loss_of_its_absent_seller():
     issue = '{ at = "10h", issue = "1000 USD BOND", to = "ann" }'
     fault = '{ kind = "crash", node = "ministry", at = "9h", for = "26h" }'
     story = told(run(issue, fault=fault, settings=[*DAYS, BESIDE]))
-    assert story.startswith("Because the finance ministry was absent, 1,000.00 USD failed")
+    assert "failed to settle (an issue of BOND), because the finance ministry was down" in story
     assert not re.search("(on|for) the finance ministry", story)
-
-
-def test_the_list_of_payees_says_that_it_leaves_out_what_fails_anyway():
-    steps = pay(9000, "bob", "east", "10h"), pay(5, "ann", "bob", "12h")
-    fault = '{ kind = "crash", node = "ann", at = "11h" }'
-    story = told(run(*steps, fault=fault, settings=[*DAYS, BESIDE]))
-    assert "The amounts that stayed unpaid only with the faults were meant for bob." in story
 
 
 def test_the_conclusion_tells_all_that_orders_blocked_in_an_asset():
     orders = '{ freeze = "bob" }, { suspend = "east" }'
-    opening = paragraphs(run(orders, pay(70, "bob", "ann"), pay(55, "east", "ann")))[0]
+    opening = conclusion(run(orders, pay(70, "bob", "ann"), pay(55, "east", "ann")))
     assert re.findall(r"(\S+) USD was blocked", opening) == ["70.00", "55.00"]
 
 
 def test_the_conclusion_tells_all_failures_in_an_asset():
     steps = pay(9000, "bob", "east", "10h"), pay(5, "ann", "bob", "12h")
     fault = '{ kind = "crash", node = "ann", at = "11h" }'
-    opening = paragraphs(run(*steps, fault=fault, settings=[*DAYS, BESIDE]))[0]
-    assert opening.startswith("Because ann was absent, 5.00 USD")
+    opening = conclusion(run(*steps, fault=fault, settings=[*DAYS, BESIDE]))
+    assert re.match(r"5\.00 USD [^.]*, because ann was down", opening)
     assert "With or without the faults, 9,000.00 USD failed" in opening
 
 
@@ -85,8 +82,8 @@ def test_the_conclusion_tells_an_outage_in_which_a_deadline_passed(start, is_at_
     faults = f'{{ kind = "crash", nodes = ["v0", "v1"], at = "{start}", for = "3h" }}'
     if not is_at_deadline:
         faults += ', { kind = "crash", node = "ann", at = "15h", for = "3h" }'
-    opening = paragraphs(run(pay(5, "ann", "bob", "16h"), fault=faults, settings=DAYS))[0]
-    assert "The ledger had not executed the instructions of ann by the deadline." in opening
+    opening = conclusion(run(pay(5, "ann", "bob", "16h"), fault=faults, settings=DAYS))
+    assert "the ledger had not executed the instructions of ann by the deadline." in opening
     assert ("service stopped for 3 h" in opening.lower()) == is_at_deadline
 
 

@@ -1,8 +1,5 @@
 """A story tells verbs as the user wrote them, and faults as they turned out."""
 
-import re
-
-import pytest
 from msgspec.structs import replace
 
 import chainsim
@@ -74,15 +71,7 @@ def test_a_refusal_names_its_verb_and_its_limit():
     assert "refused an issue because the programme's cap would have been exceeded." in text
     assert "refused an expulsion because four validators must remain." in text
     assert 'The step "expel v3" failed because four validators must remain, so' in text
-    assert re.search(r"another \(E_QUORUM; [^)]*line 1\)\.", text)
-
-
-@pytest.mark.parametrize(("times", "is_early"), [([1], True), ([20], False), ([1, 20], False)])
-def test_only_a_refusal_before_every_fault_is_cleared_of_them(times, is_early):
-    steps = [f'{{ at = "{at}s", pay = "900 USD", from = "bob", to = "ann" }}' for at in times]
-    text = told(run(*steps, PAY, faults='{ kind = "crash", node = "v3", at = "9s", for = "5s" }'))
-    assert ("Before any fault, 900.00 USD failed" in text) == is_early
-    assert ("unknown how much" in text) != is_early
+    assert "E_QUORUM" not in text
 
 
 def test_objectives_are_omitted_only_after_brief_and_harmless_outages():
@@ -120,10 +109,10 @@ def test_a_held_step_names_the_absent_party_and_the_step_that_it_waited_for(tmp_
     assert "for the absent party bob and for the step bob#1 (DVP_ACCEPT)" in shown
 
 
-def test_a_planned_admission_is_told_before_the_faults():
+def test_a_planned_admission_is_told_apart_from_the_faults():
     crash = '{ kind = "crash", node = "v3", at = "20s", for = "5s" }'
     text = told(run('{ admit = "east" }', PAY, faults=crash))
-    assert text.rindex("east joined the validators") < text.index("v3 was down")
+    assert text.index("settled on time") < text.index("east joined the validators")
 
 
 def test_a_step_that_escapes_an_order_keeps_its_verb():
@@ -131,4 +120,4 @@ def test_a_step_that_escapes_an_order_keeps_its_verb():
     summary = run(
         '{ at = "20s", freeze = "ann", by = "regulator" }', PAY, faults=crash, overrides=[BESIDE]
     )
-    assert "The faults let a payment slip through." in told(summary)
+    assert "The ledger accepted a payment only with the faults." in told(summary)

@@ -89,7 +89,7 @@ def test_an_unnoticed_divergence_is_amber_although_the_validator_crashes(until):
     faults = '{ kind = "diverge", node = "v1", at = "30s" }', down("v1", "5m", until)
     summary, _ = run(PAYMENTS, *faults, settings=["consensus.protocol=raft"])
     assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("diverged",))
-    assert "needs attention because of a miscalculated ledger" in banner(summary)
+    assert "v1 miscalculated" in banner(summary)
 
 
 @pytest.mark.parametrize(("amount", "offsets"), [(150, 0), (151, 1)])
@@ -99,7 +99,6 @@ def test_payments_were_offset_only_if_they_could_not_have_settled_one_by_one(amo
     summary, _ = run(script(pay("1m", "c", "a", "50.00 EUR"), *there_and_back))
     assert summary.highlights.nettings == 1
     assert summary.settlement.queues.liquidity["EUR"].offsets == offsets
-    assert ("The queue offset payments" in banner(summary)) == bool(offsets)
 
 
 @pytest.mark.parametrize("others", [0, 1])
@@ -120,7 +119,7 @@ IN_RUPEES = pay("3m", "c", "b", "5000.00 INR")
 
 def test_the_only_currency_of_business_is_shown_exactly_and_figures_keep_their_unit():
     summary, _ = run(script(IN_RUPEES), down("c", "2m"), settings=RUPEES)
-    assert "held up 5,000.00 INR" in banner(summary)
+    assert "5,000.00 INR remained open" in banner(summary)
     assert "EUR" not in " ".join((banner(summary), *wording.impact(summary.money)))
     assert summary.money.shown.curve().points[-1].baseline == 500_000
     assert str(summary.measured["value_held_up"]) == "16.43 EUR"
@@ -134,7 +133,7 @@ def test_the_table_of_a_variation_shows_the_only_currency_of_business():
 
 
 def test_business_in_two_currencies_is_added_up_in_the_home_currency():
-    summary, _ = run(script(IN_RUPEES, pay("4m", "c", "b")), down("c", "2m"), settings=RUPEES)
+    summary, _ = run(script(IN_RUPEES, pay("4m", "c", "b")), down("c", "2m", "6m"), settings=RUPEES)
     assert "held up 100.00 EUR and 5,000.00 INR (converted: 116.43 EUR)" in banner(summary)
 
 

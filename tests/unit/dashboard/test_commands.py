@@ -254,7 +254,7 @@ def test_the_screen_follows_a_candidate_until_it_fails_and_is_expelled() -> None
     assert "waits for zed to catch up" in wide
     assert "zed must catch up before its seat is voted" in text
     text = command(app, "heal; crash zed", 60_000_000)
-    assert "zed did not catch up in time, so it got no seat" in text
+    assert "zed had not caught up when its admission ended" in text
     assert "candidate" not in text
     assert "✓ no transaction was needed; zed had no seat" in command(app, "expel zed", 1_000_000)
     assert_repeats(app)

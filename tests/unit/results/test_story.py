@@ -47,24 +47,15 @@ def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
     summary = run(text=AUCTION)
     assert sentences_of(pickle.loads(pickle.dumps(story_of(summary)))) == (
         (
-            "Because b and c missed the auction, 4.00 trillion IDR of face value stayed unsold "
-            "(an auction of FR, 50 % of the day's value)."
+            "4.00 trillion IDR of face value stayed unsold (an auction of FR), because b and c "
+            "missed the auction."
         ),
-        "An allotment settled on time: 3.99 trillion IDR.",
-        "The ledger refused 2 bids because the request came after the close.",
         (
             "From 09:30 to 11:30 on Monday 3 May, b and c were down. The network kept serving. "
             "For 2 h, b and c had no service, and their business waited up to 1 h 25 min."
         ),
-        (
-            "At the worst moment, the faults held up 3.99 trillion IDR, 50 % of the day's value. "
-            "None of it had settled when the run ended."
-        ),
-        (
-            "The result needs attention because of failed settlements, changed balances, "
-            "missed bids "
-            "and business that waited without service."
-        ),
+        "An allotment settled on time: 3.99 trillion IDR.",
+        "The ledger refused 2 bids because the request came after the close.",
     )
     assert cells(summary) == {("treasury", "trillion IDR"): ("4.00", "none", "none")}
     assert [row.name for row in money_table(summary, Names(summary)).payers] == ["unsold", "a"]
@@ -92,7 +83,7 @@ def test_late_money_is_described_with_its_delay_and_the_sale_among_it(late_aucti
     for summary in (late_auction, older):
         assert (
             "7.98 trillion IDR missed the close and settled up to 40 min late "
-            "(a sale of FR for 7.98 trillion IDR and 2 transfers"
+            "(a sale of FR and 2 transfers"
         ) in banner(summary)
 
 
@@ -101,7 +92,7 @@ def test_the_sale_is_named_even_if_plain_payments_outweigh_it(late_auction):
     sale, transfers = money.details.totals
     totals = (replace(transfers, amount=2 * sale.amount), sale)
     money = replace(money, setbacks=UNSET, details=replace(money.details, totals=totals))
-    assert "a sale of FR for 7.98 trillion IDR" in banner(replace(late_auction, settlements=money))
+    assert "2 transfers and a sale of FR" in banner(replace(late_auction, settlements=money))
 
 
 def test_a_payment_that_is_never_funded_does_not_hide_the_extension_that_an_outage_needs():
@@ -119,7 +110,7 @@ def test_a_payment_that_is_never_funded_does_not_hide_the_extension_that_an_outa
     compared, alone = run(*settings, text=text), chainsim.run(text, settings).summary
     assert compared.money.count("failed") == 1
     assert wording.extension(compared.money) == "an extension of 41 min would have been needed"
-    assert "2 of the 3 settlements outstanding at the close of 2 days" in banner(alone)
+    assert "would have saved 2 settlements, but none saves the rest" in banner(alone)
 
 
 def test_no_delay_is_stated_from_a_part_of_an_older_summarys_totals(late_auction):
@@ -144,16 +135,9 @@ def test_an_extension_is_not_offered_as_the_cure_for_failed_payments():
     )
 
 
-def test_a_payer_that_waits_for_an_absent_partys_cash_is_named():
-    summary = run("faults[0].node=alder.desk", "faults[0].for=150m")
-    assert story_of(summary, parties={"birch": "Birch Bank"}).held_up == ("Birch Bank",)
-
-
-def test_late_receipts_are_given_for_each_party_and_currency():
+def test_late_receipts_miss_the_objectives_and_are_listed_by_party():
     summary = run("faults[0].node=city:north", "faults[0].for=150m")
     assert (
-        "The payments that settled late were meant for cedar (3,500.00 EUR) "
-        "and birch (8,000.00 USD and 3,000.00 EUR). "
         "The two-hour recovery objective of the international standard for settlement systems "
         "(PFMI) was missed. Settlement on the day of the "
         "outage was not completed on time. An extension of 31 min would have been needed."

@@ -84,45 +84,9 @@ def test_money_held_up_since_an_earlier_day_is_no_share_of_the_day_of_the_peak()
 def test_payment_that_is_late_anyway_counts_on_the_day_when_it_was_due():
     overnight = pay("1T12:00", "elm", "oak", 60) + pay("2T10:00", "ash", "elm", 200)
     story = told(run(overnight, pay("1T16:30", "ash", "oak", 40), crash("1T16:00", NETWORK, "90m")))
-    assert "held up 40.00 EUR, 40 % of the day's value" in story
-    assert "(a queued payment, 40 % of the day's value)" in story
+    assert "held up 40.00 EUR. It waited" in story
     held = run(overnight, crash("2T09:30", NETWORK, "1h")).money.hold_up()
     assert (held.value_held_up, held.day_value, held.carried_over) == (260_00, 200_00, 60_00)
-
-
-@pytest.mark.parametrize("hours", [', hours = "09:00-17:00"', ""])
-def test_a_share_is_of_one_day_even_if_the_ledger_opens_no_days(hours):
-    base = MARKET.replace('[[workload]]\nkind = "days"\n', "")
-    base = base.replace(', hours = "09:00-17:00"', hours)
-    payments = [("1T10:00", "elm", "oak", 25), ("1T11:00", "oak", "ash", 75)]
-    payments.append(("2T11:00", "ash", "oak", 400))
-    steps = (pay(*payment, "TRANSFER") for payment in payments)
-    story = told(run(*steps, crash("1T10:30", "oak", "1h"), base=base))
-    assert "25.00 EUR failed to settle (a transfer, 25 % of the day's value)" in story
-    assert "held up 75.00 EUR, 75 % of the day's value" in story
-
-
-@pytest.mark.parametrize("is_compared", [True, False])
-def test_shares_of_different_days_name_their_days(is_compared):
-    monday = pay("1T10:00", "elm", "oak", 25, "TRANSFER") + pay("1T11:00", "oak", "ash", 25)
-    tuesday = pay("2T11:00", "oak", "ash", 25) + pay("2T14:00", "ash", "oak", 225)
-    story = told(run(monday, tuesday, crash("2T10:30", "oak", "1h"), is_compared=is_compared))
-    assert "50 % of the day's value on Monday 1 March" in story
-    assert "10 % of the day's value on Tuesday 2 March" in story
-
-
-def test_a_day_whose_share_is_too_small_to_tell_leaves_the_other_unnamed():
-    monday = pay("1T10:00", "elm", "oak", 1, "TRANSFER") + pay("1T11:00", "oak", "ash", 500)
-    story = told(run(monday, pay("2T11:00", "oak", "ash", 25), crash("2T10:30", "oak", "1h")))
-    assert "held up 25.00 EUR, 100 % of the day's value. " in story
-
-
-def test_setbacks_of_two_days_with_equal_totals_are_no_share_of_one_day():
-    steps = pay("1T10:00", "elm", "oak", 25, "TRANSFER") + pay("1T11:00", "oak", "ash", 75)
-    summary = run(steps, pay("2T11:00", "ash", "oak", 100), is_compared=False)
-    [monday] = summary.money.setbacks
-    money = replace(summary.money, setbacks=(monday, replace(monday, day=monday.day + 1)))
-    assert "50.00 EUR failed to settle (2 transfers)" in told(replace(summary, settlements=money))
 
 
 def test_a_deadline_after_the_end_of_the_run_is_not_told_as_missed():
@@ -142,7 +106,7 @@ def test_a_far_longer_wait_outside_the_peak_is_told():
 def test_a_delay_is_the_one_that_the_fault_added_and_not_a_wait_for_cash():
     waiting = pay("1T09:30", "elm", "oak", 50) + pay("1T14:30", "ash", "elm", 50)
     summary = run(waiting, pay("1T16:05", "oak", "ash", 25), crash("1T16:00", "oak", "10m"))
-    assert "held up 25.00 EUR, 20 % of the day's value. It waited up to 5 min." in told(summary)
+    assert "held up 25.00 EUR. It waited up to 5 min." in told(summary)
     assert "25.00 EUR settled on time, but up to 5 min later than without" in full_verdict(summary)
     older = told(as_stored_by_an_older_release(summary))
     assert "25.00 EUR settled on time, but later than without the faults" in older
@@ -151,8 +115,8 @@ def test_a_delay_is_the_one_that_the_fault_added_and_not_a_wait_for_cash():
 def test_without_a_baseline_a_failure_has_the_ledgers_reason_and_no_other():
     unfunded = pay("1T10:00", "elm", "oak", 5, "TRANSFER")
     summary = run(unfunded, crash("1T09:30", "ash", "10m"), is_compared=False)
-    assert "The ledger refused it because elm lacked the cash." in told(summary)
-    assert "It is unknown how much of the harm the faults caused" in told(summary)
+    assert ": the ledger refused it because elm lacked the cash." in told(summary)
+    assert "expect.beside=undisturbed shows what the faults added" in told(summary)
     assert objectives(summary) == []
     assert "the available balance was too low" in told(as_stored_by_an_older_release(summary))
     (setback,) = summary.money.setbacks
@@ -188,31 +152,18 @@ def test_the_needed_extension_leaves_out_what_is_as_late_without_the_fault():
 def test_a_fault_that_makes_a_late_payment_later_is_blamed_for_that():
     steps = pay("1T12:00", "elm", "oak", 50) + pay("1T17:05", "ash", "elm", 50)
     summary = run(steps, crash("1T16:00", "ash", "20h"))
-    assert "ash was absent, 50.00 EUR settled 19 h late" in told(summary)
+    assert "50.00 EUR settled 19 h late (a queued payment), because ash was down" in told(summary)
     for each in (summary, as_stored_by_an_older_release(summary)):
         assert "Without the faults, it settles 5 min late." in told(each)
         assert "not because of the faults" not in full_verdict(each) + told(each)
-
-
-def test_list_of_payees_says_that_it_leaves_out_what_is_late_anyway():
-    steps = pay("1T12:00", "elm", "oak", 50) + pay("1T17:05", "ash", "elm", 50)
-    summary = run(steps, pay("1T16:30", "ash", "oak", 7), crash("1T16:00", "ash", "20h"))
-    assert "The payments that settled late only with the faults were meant for oak" in told(summary)
-
-
-def test_interrupted_run_is_advised_to_finish_its_comparison():
-    outage = crash("1T16:00", NETWORK, "90m")
-    summary = run(pay("1T16:30", "ash", "oak", 100), outage, is_compared=False)
-    assert "run again with --set expect.beside" in told(summary)
-    assert "let a run with expect.beside" in told(replace(summary, ended="interrupted"))
 
 
 def test_each_of_two_faults_has_its_time_and_its_own_part_of_the_lateness():
     steps = pay("1T16:10", "ash", "elm", 10) + pay("1T16:20", "oak", "elm", 50)
     story = told(run(steps, crash("1T15:45", NETWORK, "90m"), crash("1T16:00", "ash", "5h")))
     assert "From 15:45 to 17:15 on Monday 1 March, North was down. From 16:00 to 21:00" in story
-    assert "the network was out, 50.00 EUR missed the close and settled 15 min late" in story
-    assert "Because ash was absent and the network was out, 10.00 EUR" in story
+    assert "settled 15 min late (a queued payment), because the network was out" in story
+    assert "(a queued payment), because ash was absent and the network was out" in story
 
 
 @pytest.mark.parametrize("further", ["", crash("1T11:00", "ash", "3h")], ids=["alone", "with-ash"])

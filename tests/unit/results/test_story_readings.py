@@ -49,8 +49,8 @@ def test_a_loss_beside_a_fault_is_not_attributed_without_a_comparison():
     result = build(scenario, memoise=True, baseline="unread").run()
     story = told(summarise(scenario, result, 0))
     assert story.startswith("150.82 billion PKR")
-    assert story.index("expect.beside=undisturbed.") < story.index("settled on time")
-    assert "Because" not in story
+    assert "expect.beside=undisturbed shows what the faults added" in story
+    assert "), because" not in story
 
 
 def test_the_story_says_whether_censored_bids_got_in(shipped_run):

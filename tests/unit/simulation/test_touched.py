@@ -127,7 +127,10 @@ def test_fault_counts_its_effects(fault: Fault, touched: dict[str, int]) -> None
         (SlowCpu(node="b", factor=2_000_000, **AT), "the CPU had nothing to do"),
         (SlowFsync(node="b", factor=2_000_000, **AT), "no fsync that takes time began"),
         (Full(node="b", **AT), "nothing was written"),
-        (PowerLoss(node="b", **AT), "no disk came to the boundary"),
+        (
+            PowerLoss(node="b", **AT),
+            "the power fails at a disk's next write or sync, and none came",
+        ),
         (LostFsync(node="a", **AT), "no crash lost what it claimed to have written"),
         (TornWrite(node="a", **AT), "no crash came in the middle of a write"),
         (BitRot(node="a", **AT), "nobody read what it damaged"),

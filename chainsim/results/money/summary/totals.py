@@ -150,7 +150,10 @@ def _by_party(
         by_party: dict[str, list[_Entry]] = defaultdict(list)
         ranks: dict[str, list[int]] = defaultdict(lambda: [0, 0, 0])
         for entry in group:
-            by_party[party := table.owner(entry.accounts[side])].append(entry)
+            # New units have no payer, and withdrawn ones no payee.
+            has_party = entry.row.kind != ("mint", "burn")[side]
+            party = table.owner(entry.accounts[side]) if has_party else ""
+            by_party[party].append(entry)
             gravity = 0 if entry.row.outcome in BREACHES else 1 if entry.row.is_delayed else 2
             ranks[party][gravity] += entry.value or 1
         if side == 0 and {entry.row.kind for entry in by_party.get("", ())} == {"auction"}:

@@ -124,8 +124,6 @@ def _cases(analysis: Analysis) -> Iterator[Case]:
             if row.verdict == "unmet":
                 # The expectations were written for the scenario's own fault. A note counts them.
                 story = replace(story, alarms=())
-            if row.works:  # this page shows no amber mark that the story would have to explain
-                story = replace(story, outcome=replace(story.outcome, tone="good"))
             yield Case(analysis.outage(row, ""), row, story)
 
 
