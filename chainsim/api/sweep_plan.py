@@ -192,7 +192,7 @@ def refuse_if_nothing_to_draw(job: Job, seed: int, *, exact_sizes: bool) -> None
             STRATEGIES[job.strategy].draw(job.base, model, seed)
         except CantDraw as error:
             raise Refused(f"--strategy {job.strategy}: {error}") from None
-    if job.model.kinds and not _draws_requested_kind(job):
+    if job.model.kinds and job.model.max_faults and not _draws_requested_kind(job):
         problem = f"draws none of the fault kinds {', '.join(job.model.kinds)} for {job.base.name}"
         raise Refused(f"--strategy {job.strategy} {problem}; change the kinds, sizes or strategy")
 

@@ -24,7 +24,7 @@ from scenarios.faults.base import several
 from scenarios.faults.byzantine import ALTER
 from scenarios.faults.clock import Drift, Jump, Skew
 from scenarios.faults.network import Clog, Link, Mangle, Partition
-from scenarios.faults.outsider import Outsider
+from scenarios.faults.outsider import FORMER_KEYS, Outsider
 from scenarios.faults.process import Crash, Restart
 from scenarios.schema import Scenario, conduct
 from scenarios.units import PPM
@@ -214,6 +214,8 @@ def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
             detail = ", in one direction only"
         case Outsider(impersonates="primary"):
             detail = " in the leader's name"
+        case Outsider() if fault.impersonates == FORMER_KEYS:
+            detail = " with validators' former keys"
         case Outsider(impersonates=str(member)):
             detail = f" in the name of {names.of([member])}"
         case Skew() | Jump():

@@ -18,6 +18,7 @@ from chainsim.simulation.swaps import swapped
 from consensus.types import max_faulty
 from nodes.hostile_clients import ATTACKS
 from scenarios.faults import Fault
+from scenarios.faults.outsider import FORMER_KEYS
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario
 from scenarios.validation.rules import problems
@@ -40,8 +41,20 @@ def drawn(strategy: str, seed: int, model: FaultModel | None = None) -> Scenario
     return STRATEGIES[strategy].draw(BASE, model or model_of(BASE), seed)
 
 
+def has_former_keys(fault: Fault) -> bool:
+    return getattr(fault, "impersonates", None) == FORMER_KEYS
+
+
 def others(scenario: Scenario) -> list[Fault]:
-    return [fault for fault in scenario.faults if fault.kind not in RARE]
+    """The faults that are not rare. Former keys follow from those, and not from chance."""
+    return [fault for fault in scenario.faults if fault.kind not in RARE or has_former_keys(fault)]
+
+
+@pytest.mark.parametrize("kind", ["remove-validator", "rotate-key", "proactive-recovery", "crash"])
+def test_former_keys_vote_in_the_seeds_that_retire_a_key(kind: str) -> None:
+    faults = drawn("random", 0, FaultModel(kinds=(kind, "outsider"), sizes=(6,))).faults
+    assert kind in {fault.kind for fault in faults}
+    assert any(map(has_former_keys, faults)) == (kind != "crash")
 
 
 @pytest.mark.parametrize("strategy", DRAWING)
