@@ -97,7 +97,9 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         is_unfinished = is_open or (not outcome.code and verb.spec.is_governance)
         # A user may save at any moment, but a test must save after the steps that are due.
         may_be_open = step.at_us > scenario.duration or scenario.expect.set_aside is not None
-        if is_cut(scenario) and may_be_open and is_open:
+        # A user may also quit before a typed verb has a result, or after going back to before it.
+        was_left = facts.interrupted and wanted == IGNORED
+        if is_open and (was_left or (is_cut(scenario) and may_be_open)):
             result = unjudged(result, "the run ends before its result")
         elif is_unfinished and not result.ok and facts.is_under_way(row):
             result = unjudged(result, NOT_DUE if row.offered_us is None else "under way")

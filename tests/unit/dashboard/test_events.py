@@ -79,3 +79,15 @@ def test_an_attack_is_named_by_what_the_validator_did() -> None:
     app = App(live(small(fault)), 1_000)
     until(app.run, 4_000_000)
     assert label(screen(app, 100, 30), "ATTACK") == "v3 signed conflicting votes."
+
+
+@pytest.mark.parametrize(("quit_s", "refused"), [("1", []), ("4", ["E_FREE_BAL"])])
+def test_quitting_lists_a_typed_command_as_refused_only_if_it_was_sent(quit_s, refused) -> None:
+    app = App(live(load("programme")), 1_000)
+    until(app.run, 3_000_000)
+    press(app, ":", *"pay 900m USD from=bank-a to=bank-b", "enter")
+    until(app.run, 5_000_000)
+    press(app, "g", *quit_s, "enter")
+    typed = [line for line in app.run.leave().expectations if line.name.startswith("pay 900")]
+    assert len(typed) == 1
+    assert [line.got.split()[0] for line in typed if line.applicable] == refused
