@@ -51,19 +51,13 @@ def delay(summary: RunSummary, outcome: Outcome) -> str:
     if during.requests == 1:
         figures = f"the wait was {longest}"
     requests = plural(during.requests, "request")
-    if usual is None:
+    # The run without faults lacks all of them, so it can't tell which one is to blame.
+    if usual is None or not all(fault.behaviour for fault in summary.effective_faults):
         return f"during and just after the attack, {figures} ({requests})"
     limit = PPM + NOTABLE_PPM
     if during.p50 * PPM <= usual.p50 * limit and during.max * PPM <= usual.max * limit:
         return ""
-    # The run without faults lacks all of them, so it can't tell which one is to blame.
-    is_only_cause = all(fault.behaviour for fault in summary.effective_faults)
-    cause = "the attack" if is_only_cause else "the attack and the other faults"
     against = listed([seconds(usual.p50), seconds(usual.max)][: during.requests])
-    without = "it" if is_only_cause else "them"
-    # Not each of these requests was slowed, so their number only says what the figures cover.
-    if not is_only_cause:  # the other faults may have caused longer waits at other times
-        requests += " during the attack"
     is_selective = any(fault.censored for fault in summary.faults) and not summary.service.outages()
     effect = "delayed some requests" if is_selective else "slowed the ledger"
-    return f"{cause} {effect}: {figures}, against {against} without {without} ({requests})"
+    return f"the attack {effect}: {figures}, against {against} without it ({requests})"

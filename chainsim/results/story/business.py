@@ -170,8 +170,6 @@ def extended_sales(summary: RunSummary) -> Iterator[str]:
     clauses = [auction.extension for auction in sales.auctions if auction.extension]
     clauses += map(str, sales.extended_offers or ())
     yield from clauses[:MAX_NAMED]
-    if rest := clauses[MAX_NAMED:]:
-        yield f"the same happened to {plural(len(rest), 'further sale')}"
 
 
 def _deals(summary: RunSummary, totals: Iterable[Total]) -> list[str]:
@@ -213,7 +211,7 @@ def _deals(summary: RunSummary, totals: Iterable[Total]) -> list[str]:
 
 
 def rulings(summary: RunSummary) -> Iterator[str]:
-    """Yield clauses on the acts that settle nothing, and on the steps that the ledger refused."""
+    """Yield clauses on the acts that settle nothing, and on the most frequent refusals."""
     highlights = summary.highlights or Highlights()
     done = Counter({tally.type: tally.count for tally in highlights.receipts if tally.code == OK})
     for tally in highlights.steps or ():
@@ -285,5 +283,3 @@ def _refusals(money: Settlements, highlights: Highlights) -> Iterator[str]:
         # E_STATE has too many meanings for one reason to be true.
         why = "" if code == E_STATE else f" because {refusal(code, limit=limit)}"
         yield f"{'it' if number else 'the ledger'} refused {what}{why}"
-    if rest := sum(steps.total() for _, steps in ranked[MAX_REASONS:]):
-        yield f"it refused {plural(rest, 'more transaction')} on other grounds"

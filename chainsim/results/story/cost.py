@@ -179,8 +179,6 @@ def held_back(story: Story) -> Iterator[str]:
             f"{ORDER_NOUNS[step.censored_type]} that {step.censored_party} ordered, so this run "
             "can't show whether it would have escaped"
         )
-        if step.count > 1:
-            yield f"{plural(step.count - 1, 'more blocked step')} waited for an order too"
         schema = "schema = 5, or " if step.blocked == "by-schema" else ""
         yield f"to let them race, set {schema}wait = false on both steps"
         return
@@ -189,8 +187,6 @@ def held_back(story: Story) -> Iterator[str]:
         f"the run assumes that {step.party} cooperates: its {noun_of([step.type])} was held back "
         f"{length}, behind the censored {noun_of([step.censored_type])} of {step.censored_party}"
     )
-    if step.count > 1:
-        yield f"{plural(step.count - 1, 'more step')} waited likewise"
     yield f"to run without that wait, set wait = false in {step.source}"
 
 
