@@ -327,9 +327,6 @@ class Causes:
         if 2 * interval_us >= waited_us:
             clause = f"blocks were at least {seconds(interval_us)} apart"
             return Cause("block-interval", clause, "consensus.block_interval")
-        if STEPS * self._context.delay_us >= waited_us:
-            clause = f"each message took up to {seconds(self._context.delay_us)} on its link"
-            return Cause("latency", clause, "network.latency")
         return None
 
 

@@ -93,7 +93,6 @@ CAUSES = [
     ),
     ("fault", "faults[0]", [fault('kind="mangle", type="commit", drop=true, at="2s"')]),
     ("block-interval", "consensus.block_interval", ["consensus.block_interval=1500ms", WITHIN]),
-    ("latency", "network.latency", [FAR, WITHIN]),
 ]
 
 
@@ -108,6 +107,7 @@ def test_a_finding_names_the_cause_of_a_stall_and_its_setting(
 
 COINCIDENCES = {
     "crash": [QBFT, fault('kind="crash", node="v2", at="1s"'), WITHIN],
+    "latency": [FAR, WITHIN],
     "loss": ['network.loss="30%"', WITHIN],
     "healed": [fault(f'{HALVES}, for="5s"'), "expect.within=300ms"],
     "byzantine": [fault('kind="byzantine", node="v3", behaviour="silent"'), "expect.within=1ms"],
@@ -118,7 +118,7 @@ COINCIDENCES = {
 def test_a_fault_is_not_blamed_merely_because_it_was_active(name):
     stall = stall_of(run(*COINCIDENCES[name]))
     assert "faults[" not in stall.explanation + stall.setting
-    assert stall.cause in ("unknown", "block-interval", "latency")
+    assert stall.cause == ("block-interval" if name == "byzantine" else "unknown")
 
 
 def test_a_byzantine_validator_is_not_blamed_if_crashes_alone_leave_no_quorum():

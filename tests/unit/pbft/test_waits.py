@@ -7,6 +7,7 @@ from collections.abc import Callable
 import pytest
 
 from consensus.common.requests import Requests
+from consensus.common.waits import Halted
 from consensus.crypto import FastScheme
 from consensus.messages import (
     Batch,
@@ -348,6 +349,7 @@ def test_diagnosis_of_a_halted_replica_gives_the_reason(bench: Bench) -> None:
     assert waits(bench, "r1") == {
         "nothing: halted, because own state at 2 differs from a quorum's (rule 33)"
     }
+    assert isinstance(bench["r1"].replica.waits_for(), Halted)
 
 
 def test_asking_a_replica_what_it_waits_for_does_not_change_the_run(bench: Bench) -> None:
