@@ -37,20 +37,17 @@ def baseline_table(baseline: Baseline, throughput_ratio: str, protocol: Declarat
     return table
 
 
-def change_lines(changes: Changes, limit: int) -> list[str]:
-    """A count of the differences, and up to ``limit`` lines on the parties most affected."""
-    by_party: dict[str, list[str]] = {}
-    for it in changes.costs:
-        by_party.setdefault(it.party, []).append(wording.cost(changes, it))
-    is_cut = len(by_party) > limit or changes.cost_count > len(changes.costs)
-    shown = list(by_party.items())[: limit - is_cut]
-    lines = [f"{party} {'; '.join(costs)}" for party, costs in shown]
-    return [wording.headline(changes), *lines, *["and other parties"] * is_cut]
-
-
 def change_lists(changes: Changes, clock: Clock) -> Iterator[RenderableType]:
     """The effects on each party, and the balances and receipts that differ, with their causes."""
-    yield from map(Text, change_lines(changes, MAX_SHOWN))
+    yield Text(wording.headline(changes))
+    by_party: dict[str, list[str]] = {}
+    for cost in changes.costs:
+        by_party.setdefault(cost.party, []).append(wording.cost(changes, cost))
+    is_cut = len(by_party) > MAX_SHOWN or changes.cost_count > len(changes.costs)
+    for party, costs in list(by_party.items())[: MAX_SHOWN - is_cut]:
+        yield Text(f"{party} {'; '.join(costs)}")
+    if is_cut:
+        yield Text("and other parties")
     if changes.balances:
         table = grid("balance", ">this run", ">no faults", "cause")
         for it in changes.balances[:MAX_SHOWN]:

@@ -10,16 +10,8 @@ from rich.text import Text
 
 from chainsim.report.terminal.layout import figure_rows, grid
 from chainsim.results.fork.wording import scope, side
-from chainsim.results.judging.verdict import (
-    concerns,
-    expected_wait,
-    laggards,
-    losses,
-    saturation,
-    without_effect,
-)
+from chainsim.results.judging.verdict import concerns, remarks
 from chainsim.results.money.summary import credit_wording, wording
-from chainsim.results.money.summary.market_values import Auction
 from chainsim.results.summary import NodeLine, RunSummary
 from chainsim.support.text.names import fit_names
 from chainsim.support.text.quantities import plural
@@ -27,10 +19,8 @@ from consensus.protocol import known
 from nodes.ledger.values.codes import OK
 from scenarios.short_lists import capped
 
-MAX_LINES: Final = 3
+MAX_LINES: Final = 2
 """Entries shown under one label; the others are counted."""
-_SHOWN_ELSEWHERE: Final = ("outage", "short-outages", "censored", "untested-order")
-"""The concerns that the timeline or the verdict gives."""
 NAME_CELLS: Final = 24
 """The room for the names of the nodes in one state."""
 
@@ -39,23 +29,31 @@ def overview(summary: RunSummary, dot: str, story: str) -> Table:
     """A table of labelled rows, whose length doesn't grow with the size of the run. It repeats no
     warning that is in ``story``, the text above it."""
     gap, money = f" {dot} ", summary.money
-    # The outcome's concerns qualify the verdict, so they are never cut.
-    warnings = [it.long for it in concerns(summary) if it.topic not in _SHOWN_ELSEWHERE]
-    warnings += (wording.missed_bids(money), wording.extension(money))
+    # The outcome's concerns qualify the verdict, so they are never cut. The verdict names two.
+    others = (it for it in concerns(summary) if it.topic not in ("censored", "untested-order"))
+    warnings = [it.short if it.topic == "outage" else it.long for it in others]
+    warnings.append(wording.missed_bids(money))
+    if money.extension and money.extension.used_us:
+        warnings.append(wording.extension(money))
     if summary.changes:
-        warnings.append(wording.changed(summary.changes))
+        warnings.append(wording.changed(summary.changes, with_party=False))
     notes = [it for it in dict.fromkeys(_notes(summary)) if it not in warnings]
+    auctions = [
+        f"{it.series}: {it.compared - it.differing} of {it.compared} figures as published"
+        for it in sorted(summary.settlement.auctions, key=lambda it: -it.differing)
+        if it.compared
+    ]
     rows: dict[str, Iterable[str]] = {
         "blocks": [_blocks(summary)],
         # The row's label is the first word of "finality p50" and "finality p99".
         "finality": [figure_rows(summary, gap).get("finality", "").replace("finality ", "")],
         "settled": _settled(summary, gap),
         "refused": [_refused(summary, gap)],
-        "auctions": _capped([_auction(it) for it in summary.settlement.auctions if it.compared]),
-        "credit": _capped(list(credit_wording.totals(money))),
+        "auctions": capped(auctions, MAX_LINES),
+        "credit": capped(list(credit_wording.totals(money)), MAX_LINES),
         "validators": [gap.join(_states(summary, summary.nodes))],
         "observers": [gap.join(_states(summary, summary.observers))],
-        "warnings": _untold(warnings, story) + _capped(_untold(notes, story)),
+        "warnings": _untold(warnings, story) + capped(_untold(notes, story), MAX_LINES),
     }
     table = grid("", "", header=False)
     table.columns[0].style, table.columns[0].no_wrap = "dim", True
@@ -64,10 +62,6 @@ def overview(summary: RunSummary, dot: str, story: str) -> Table:
         if text := "\n".join(filter(None, lines)):
             table.add_row(label, Text(text, "yellow" if label == "warnings" else ""))
     return table
-
-
-def _capped(lines: list[str]) -> list[str]:
-    return lines if len(lines) <= MAX_LINES else capped(lines, MAX_LINES - 1)
 
 
 def _untold(phrases: Iterable[str], story: str) -> list[str]:
@@ -136,24 +130,11 @@ def _states(summary: RunSummary, nodes: Sequence[NodeLine]) -> Iterator[str]:
         yield f"{who} {state}"
 
 
-def _auction(auction: Auction) -> str:
-    figures = f"{auction.compared} figures"
-    if auction.differing:
-        return f"{auction.series}: {auction.differing} of {figures} DIFFER from the published ones"
-    return f"{auction.series}: {figures} as published"
-
-
 def _notes(summary: RunSummary) -> Iterator[str]:
-    yield from summary.notes
-    yield from expected_wait(summary)
     for line in summary.expectations:
         if line.subject == "verb" and line.covered:  # such as what a move left behind
             yield f"{line.name}: {line.covered}"
-    yield from losses(summary)
-    yield from (fault.note for fault in summary.faults if fault.note)
-    yield from laggards(summary)
-    yield from saturation(summary.resources)
+    yield from remarks(summary)
     for watcher in summary.watchers:
         if watcher.stopped:
             yield f"observer {watcher.id} stopped: {watcher.stopped}"
-    yield from (it.long for it in without_effect(summary.faults))

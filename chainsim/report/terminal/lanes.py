@@ -40,12 +40,12 @@ def timeline(summary: RunSummary, console: Console, max_lanes: int) -> Iterator[
     lanes = _lanes(summary, max_lanes)
     if not lanes and all(period.state == "serving" for period in service.periods):
         return
-    names = ["service", *(fit_names([*map(shown_node, nodes)], NAME_CELLS) for nodes, _ in lanes)]
-    remarks = [f"uptime {summary.measured.get('uptime_ppm') or 'unknown'}"]
-    remarks += (_remark(summary, nodes, hits) for nodes, hits in lanes)
+    names = ["service", *(name for name, _, _ in lanes)]
+    uptime = summary.measured.get("uptime_ppm") or "unknown"
+    remarks = [f"uptime {uptime}", *(_remark(summary, nodes, hits) for _, nodes, hits in lanes)]
     indent = max(map(cell_len, names)) + 4
     cells = max(10, console.width - indent - max(map(cell_len, remarks)) - 2)
-    strips = [service.strip(cells), *(_strip(hits, end_us, cells) for _, hits in lanes)]
+    strips = [service.strip(cells), *(_strip(hits, end_us, cells) for _, _, hits in lanes)]
 
     at = clock.at if clock.is_real and clock.date(0) != clock.date(end_us) else clock.time
     yield Text(f"\n{'':{indent}}{at(0)} {at(end_us).rjust(cells - len(at(0)) - 1)}", "dim")
@@ -57,8 +57,8 @@ def timeline(summary: RunSummary, console: Console, max_lanes: int) -> Iterator[
         yield line.append(f"  {remark}")
 
 
-def _lanes(summary: RunSummary, limit: int) -> list[tuple[list[str], list[Hit]]]:
-    """The nodes and the hits of each lane. The last one takes all that exceed the ``limit``."""
+def _lanes(summary: RunSummary, limit: int) -> list[tuple[str, list[str], tuple[Hit, ...]]]:
+    """The name, nodes and hits of each lane. The last takes all that exceed the ``limit``."""
     end_us = summary.service.length_us
     by_node = defaultdict(list)
     for fault in summary.effective_faults:
@@ -69,11 +69,15 @@ def _lanes(summary: RunSummary, limit: int) -> list[tuple[list[str], list[Hit]]]
     alike = defaultdict(list)
     for node, hits in by_node.items():
         alike[tuple(hits)].append(node)
-    lanes = [(nodes, list(hits)) for hits, nodes in alike.items()]
-    for nodes, hits in lanes[limit:]:
-        lanes[limit - 1][0].extend(nodes)
-        lanes[limit - 1][1].extend(hits)
-    return lanes[:limit]
+    lanes = [
+        (fit_names([*map(shown_node, nodes)], NAME_CELLS), nodes, hits)
+        for hits, nodes in alike.items()
+    ]
+    if len(lanes) > limit:
+        nodes = [node for _, group, _ in lanes[limit - 1 :] for node in group]
+        folded = tuple(hit for node in nodes for hit in by_node[node])
+        lanes[limit - 1 :] = [(f"any of {len(nodes)} nodes", nodes, folded)]
+    return lanes
 
 
 def _targets(fault: FaultLine) -> Sequence[str]:

@@ -182,12 +182,12 @@ def _short(summary: RunSummary, scenario: Scenario | None, console: Console, hei
     ending += (findings_table(summary, names, console, room), closing)
 
     # To make room, the story loses its later paragraphs, and then the timeline is folded.
-    # The rest of the conclusion stays if it may have a default, or a further failure.
+    # The rest of the conclusion stays if it may have a default, or a missed expectation.
     paragraphs = paragraphs_of(story)
-    kept = 2 if story.alarms or story.money.count("failed") else 1
+    kept = 2 if story.alarms or story.money.details.count("unpaid") else 1
     choices = [(count, MAX_LANES) for count in range(len(paragraphs), kept, -1)]
     choices += ((kept, lanes) for lanes in range(MAX_LANES, 0, -1))
-    steps = list(steps_table(summary, names))
+    steps, body = list(steps_table(summary, names)), Group()
     for count, lanes in choices:
         told = "\n\n".join(filter(None, paragraphs[:count]))
         rows = Padding(overview(labelled, marks.dot, told), (1, 0, 0, 2))
@@ -247,10 +247,12 @@ def _opening(
 
 
 def _provenance(summary: RunSummary, marks: Marks) -> Iterable[RenderableType]:
+    is_real = summary.world == "processes"
+    how = "of real processes" if is_real else f"simulated in {summary.wall_s:.1f} s"
     facts = (
         f"seed {summary.seed}",
         f"height {summary.height}",
-        f"{seconds(summary.virtual_time_us)} {_how(summary)}",
+        f"{seconds(summary.virtual_time_us)} {how}",
         f"digest {summary.digest[:16]}",
     )
     # The seed of a find is not the sweep's seed that found it, and its steps decide the run.
@@ -258,12 +260,6 @@ def _provenance(summary: RunSummary, marks: Marks) -> Iterable[RenderableType]:
     if summary.settling_us:
         words = f"went on for {seconds(summary.settling_us)} after its end to settle what was open"
         yield Text(f"  {words}", style="dim")
-
-
-def _how(summary: RunSummary) -> str:
-    if summary.world == "processes":
-        return "of real processes"
-    return f"simulated in {summary.wall_s:.1f} s"
 
 
 def _nodes(summary: RunSummary, nodes: Sequence[NodeLine], marks: Marks, *, wide: bool) -> Table:

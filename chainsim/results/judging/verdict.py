@@ -176,13 +176,7 @@ def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
         _on_branch(summary, wording.late(summary.money)),
         _on_branch(summary, still_due(summary.obligations)),
         _on_branch(summary, wording.delayed(summary.money)),
-        *losses(summary),
-        *summary.notes,
-        *expected_wait(summary),
-        *(fault.note for fault in summary.faults),
-        *full_windows(summary.service),
-        *saturation(summary.resources),
-        *laggards(summary),
+        *remarks(summary),
         *(f"warning: {it}" for it in summary.warnings),
     )
     line = list(headline(summary))
@@ -190,6 +184,17 @@ def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
     while rest and _fits((*line, rest[0])):
         line.append(rest.pop(0))
     return line, rest
+
+
+def remarks(summary: RunSummary) -> Iterator[str]:
+    """The notes that are neither about settlements nor a concern of the outcome."""
+    yield from losses(summary)
+    yield from summary.notes
+    yield from expected_wait(summary)
+    yield from (fault.note for fault in summary.faults if fault.note)
+    yield from full_windows(summary.service)
+    yield from saturation(summary.resources)
+    yield from laggards(summary)
 
 
 def full_verdict(summary: RunSummary) -> str:
@@ -219,8 +224,8 @@ def _counts(summary: RunSummary, *, is_short: bool = False) -> str:
             skipped["set aside by your changes"] = len(line.wanted.split(", "))
         elif asked and not line.applicable:
             skipped["not applicable"] += 1
-    remarks = ", ".join(f"{count} {why}" for why, count in skipped.items())
-    return f"{counts} ({remarks})" if remarks else counts
+    reasons = ", ".join(f"{count} {why}" for why, count in skipped.items())
+    return f"{counts} ({reasons})" if reasons else counts
 
 
 def conclusion(found: Outcome, exit_code: int) -> str:
@@ -379,11 +384,9 @@ def while_closed(service: Service, outage: Outage) -> str:
     return ", while the market was closed" if is_outside else ""
 
 
-def without_effect(faults: Iterable[FaultLine], max_reasons: int | None = None) -> Iterator[Phrase]:
-    """Yields a phrase for each group of faults that had no effect, by kind and reason.
-
-    After ``max_reasons`` phrases, the remaining faults are only counted.
-    """
+def without_effect(faults: Iterable[FaultLine], max_reasons: int) -> Iterator[Phrase]:
+    """A phrase for each kind and reason of faults without effect, up to ``max_reasons``. The
+    remaining faults are only counted."""
     idle = Counter((fault.kind, fault.no_effect) for fault in faults if fault.no_effect)
     named = idle.most_common(max_reasons)
     for (kind, reason), count in named:

@@ -10,12 +10,21 @@ from rich.console import Console
 from chainsim.cli.group import cli
 from chainsim.report.terminal.summary import print_summary
 from chainsim.results.summary import RunSummary
+from scenarios.schema import Scenario
 
 
-def brief(summary: RunSummary) -> str:
-    stream = io.StringIO()
-    print_summary(Console(file=stream, width=80, color_system=None), summary, brief=True)
-    return stream.getvalue()
+def brief(summary: RunSummary, scenario: Scenario | None = None, encoding: str = "utf-8") -> str:
+    """The short summary at 80 columns, with the one command that follows a passed run."""
+    console = Console(file=io.TextIOWrapper(io.BytesIO(), encoding), width=80, record=True)
+    commands = [("browse", "chainsim show runs/folder")]
+    print_summary(console, summary, commands, brief=True, scenario=scenario)
+    return console.export_text()
+
+
+def fits_one_screen(summary: RunSummary, scenario: Scenario | None) -> bool:
+    """Whether the short summary leaves one of 24 lines for the prompt."""
+    lines = brief(summary, scenario).splitlines()
+    return len(lines) < 24 and max(map(len, lines)) <= 80
 
 
 def invoke(*arguments: str) -> tuple[int, str]:

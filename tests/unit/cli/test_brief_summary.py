@@ -68,4 +68,4 @@ def test_short_summary_shows_an_unpaid_coupon_although_all_checks_hold() -> None
     text = brief(replace(GOOD, settlement=replace(GOOD.settlement, obligations=owed)))
     assert "4 of 9 on time, for 2,000.00 PKR" in text
     assert "5 failed (at least 1,234.56 PKR)" in text
-    assert "At least 1,234.56 PKR failed to settle" in " ".join(text.split())
+    assert "! no violation found" in text

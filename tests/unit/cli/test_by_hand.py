@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shlex
+from pathlib import Path
 
 import pytest
 
@@ -134,14 +135,43 @@ def test_name_goes_before_the_position_of_a_validator() -> None:
     assert read_fault_line("crash v0,v1", scenario, 5_000_000) == scenario.faults[0]
 
 
-def test_summary_names_the_limit_of_an_outage_and_counts_in_words(
+OUTAGE = """
+schema = 6
+name = "outage"
+validators = 4
+duration = "60s"
+consensus.signatures = "fast"
+workload = [{ kind = "requests", rate = "1/s", start = "11s", stop = "12s" }]
+faults = [{ kind = "crash", nodes = ["v0", "v1"], at = "10s", for = "10s" }]
+"""
+LATE_CRASH = "--fault=crash node=v3 at=30s for=1s"
+
+
+def test_added_fault_does_not_dilute_a_share_that_has_a_limit(chainsim: Chainsim) -> None:
+    Path("outage.toml").write_text(OUTAGE)
+    done = chainsim("run", "outage.toml", "--limit", "uptime >= 85%", LATE_CRASH, "--json")
+    assert done.returncode == 1
+    assert 790_000 < json.loads(done.stdout)["figures"]["uptime_ppm"] < 840_000  # 10 to 12 of 60 s
+    for other in ([], ["--limit=time down <= 1s"]):
+        assert load("outage.toml", [LATE_CRASH, *other]).duration == 92_000_000
+
+
+def test_limit_on_a_share_is_refused_if_an_added_fault_would_move_the_end(
+    chainsim: Chainsim,
+) -> None:
+    done = chainsim("run", "primary-crash", "--limit", "uptime >= 85%", LATE_CRASH)
+    assert done.returncode == 2
+    assert 'dilute "uptime"' in done.stderr
+
+
+def test_summary_warns_of_a_long_outage_and_names_who_is_down(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("chainsim.cli.options.is_brief", lambda: True)
     done = chainsim("run", "--fault", "crash v2,v3", "--set", "duration=21s")
     assert "exchange-a, exchange-b down" in done.stdout
     done = chainsim("run", "--fault", "partition for=10s", "--set", "duration=30s")
-    assert "because of an outage of 10 s or more" in " ".join(done.stdout.split())
+    assert "warnings no service for 10." in " ".join(done.stdout.split())
 
 
 def test_programme_trades_past_a_late_fault_and_pauses_before_it(chainsim: Chainsim) -> None:

@@ -1,0 +1,100 @@
+"""The short summary fits 80x24, and its timeline shows whom the faults hit, and when."""
+
+import re
+
+import pytest
+from msgspec.structs import replace
+
+import chainsim
+from chainsim.results.summary import FaultLine
+from scenarios import loader
+from tests.cases import sized
+from tests.properties.site_relations import load
+from tests.properties.sites import site_market
+from tests.unit.cli.printed import brief, fits_one_screen
+
+SECOND = 1_000_000
+NETWORK = """
+schema = 6
+name = "network"
+validators = 4
+duration = "20s"
+consensus.signatures = "fast"
+workload = [{ kind = "requests", rate = "1/s", start = "0s", stop = "3s" }]
+"""
+
+
+@pytest.fixture(scope="module")
+def calm():
+    return chainsim.run(NETWORK).summary
+
+
+def lanes(text):
+    """The strip and the remark of each lane of a timeline in ASCII, by its name."""
+    found = re.findall(r"^  (\S.*?) +([=X~.?]{10,})  (.*)$", text, re.MULTILINE)
+    return {name: (strip, remark) for name, strip, remark in found}
+
+
+def test_calm_run_has_no_timeline_and_no_row_without_news(calm):
+    text = brief(calm, encoding="ascii")
+    assert not lanes(text)
+    assert re.findall(r"^  (\w+)  ", text, re.MULTILINE) == ["blocks", "finality"]
+    assert re.search(r"everything holds: \d+ checks and 2 expectations\n", text)
+
+
+def test_summary_keeps_the_height_when_all_validators_are_down():
+    crash = 'faults = [{ kind = "crash", nodes = ["v0", "v1", "v2", "v3"], at = "10s" }]'
+    text = brief(chainsim.run(NETWORK + crash).summary, encoding="ascii")
+    assert re.search(r"blocks +3, with 3 transactions", text)
+    assert re.search(r"validators +all 4 down", text)
+    assert text.isascii()
+    (service, uptime), (nodes, remark) = lanes(text).values()
+    assert (uptime, remark) == ("uptime 50.00 %", "down 10 s")
+    half = len(service) // 2
+    assert service == nodes == "=" * half + "X" * (len(service) - half)
+
+
+def test_partition_of_31_validators_has_one_lane_for_the_smaller_side(calm):
+    ids = tuple(f"v{number}" for number in range(31))
+    split = FaultLine(
+        kind="partition", nodes=ids, groups=(ids[:21], ids[21:]), from_us=0, until_us=5 * SECOND
+    )
+    drawn = lanes(brief(replace(calm, faults=(split,)), encoding="ascii"))
+    assert list(drawn) == ["service", "v21..v30"]
+    assert drawn["v21..v30"][1] == "cut off 5 s"
+
+
+def test_many_different_faults_are_folded_without_losing_a_period(calm):
+    crashes = tuple(
+        FaultLine(kind="crash", nodes=(f"v{n}",), from_us=n * SECOND, until_us=n * SECOND + 1)
+        for n in range(0, 20, 2)
+    )
+    _, *drawn = lanes(brief(replace(calm, faults=crashes), encoding="ascii")).items()
+    assert drawn[-1][0] == f"any of {len(crashes) - len(drawn) + 1} nodes"
+    assert sum(strip.count("X") for _, (strip, _) in drawn) == len(crashes)
+
+
+def test_verdict_counts_the_expectations_that_an_added_fault_set_aside(tmp_path):
+    path = tmp_path / "network.toml"
+    path.write_text(NETWORK + "expect = { min_height = 1, max_view_changes = 0 }")
+    scenario = loader.load(str(path), ["--fault=crash node=v3 at=1s for=1s"])
+    assert "2 expectations (2 set aside by your changes)" in brief(chainsim.run(scenario).summary)
+
+
+def test_concern_stays_when_the_story_is_cut(calm):
+    doubt = replace(calm.checks[0], doubt="a check is in doubt")
+    faults = tuple(
+        FaultLine(kind=kind, nodes=(f"validator-with-a-long-name-{n}",), from_us=n * SECOND)
+        for n, kind in enumerate(("crash", "pause", "isolate", "slow") * 3)
+    )
+    summary = replace(calm, checks=(doubt, *calm.checks[1:]), faults=faults)
+    assert fits_one_screen(summary, None)
+    assert "a check is in doubt" in " ".join(brief(summary).lower().split())
+
+
+@pytest.mark.usefixtures("shared_runs")
+def test_nine_of_ten_generated_markets_with_one_or_two_faults_fit():
+    markets = [market for market in map(site_market, range(60)) if len(market["faults"]) <= 2]
+    scenarios = [load(market) for market in markets[: sized(1, 30)]]
+    fits = [fits_one_screen(chainsim.run(it).summary, it) for it in scenarios]
+    assert 10 * sum(fits) >= 9 * len(fits)
