@@ -40,7 +40,7 @@ MAX_SETBACKS: Final = 4
 def own_setbacks(story: Story) -> Iterator[str]:
     """Yield clauses on what is not known to come from the faults, each with its recorded reason."""
     money = story.money
-    groups = _own_groups(money)
+    groups = _grouped(_of_origin(money, "anyway", "unknown"))
     for group in groups[:MAX_SETBACKS]:
         yield from _own(story, group)
     yield _rest(groups)
@@ -54,16 +54,12 @@ def own_setbacks(story: Story) -> Iterator[str]:
         yield wording.missed_bids(money)
 
 
-def _own_groups(money: Settlements) -> list[list[Setback]]:
-    """The setbacks that are not known to come from the faults."""
-    return _grouped(_of_origin(money, "anyway", "unknown"))
-
-
 def worst_setbacks(story: Story, *context: Iterable[str]) -> list[Iterable[str]]:
     """The passages on every default, on any order that stopped a failing run's business, and on
     the worst other concern, in which the faults' harm goes first. Empty without any of these.
     The passages of ``context`` follow that harm."""
-    sections = _grouped(_of_origin(story.money, "faults")), _own_groups(story.money)
+    own = _grouped(_of_origin(story.money, "anyway", "unknown"))
+    sections = _grouped(_of_origin(story.money, "faults")), own
     groups = [group for section in sections for group in section[:MAX_SETBACKS]]
     chosen = list(filter(_is_default, groups))
     if story.outcome.tone == "bad":

@@ -15,7 +15,7 @@ from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.money.summary.setbacks import plain_cause
-from chainsim.results.money.summary.values import Settlements
+from chainsim.results.money.summary.values import Settlements, Usage
 from chainsim.results.service.periods import Outage
 from chainsim.results.story.alarms import alarms, caveats, doubts_record, holdings
 from chainsim.results.story.attacks import delay, missing_attacks
@@ -111,6 +111,11 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     """By name: the clause on a party's absence, if that was the run's only fault."""
     cause_of_steps: str = ""
     """The absence to which all failed steps go back, if there is one."""
+    # No sentence uses these any longer, but the journals of releases up to 0.13.0 have them.
+    has_faulty_leader: bool = False
+    held_up: tuple[str, ...] = ()
+    need: Usage | None = None
+    early_refusals: tuple[tuple[str, str], ...] = ()
 
 
 def story_of(
