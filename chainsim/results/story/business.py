@@ -236,6 +236,8 @@ def _effects(money: Settlements, highlights: Highlights) -> Iterator[str]:
     if seized and not money.details.totals_left_out:
         amounts = (wording.rounded(money, amount, asset) for asset, amount in seized.items())
         yield f"the authorities seized {listed(first_few(amounts))}"
+    if moved := [counted(count, NOUNS[kind]) for kind, count in highlights.moved.items()]:
+        yield f"the change of holidays moved {listed(moved)} to another business day"
     for code, count in list(highlights.abandoned.items())[:MAX_REASONS]:
         yield (
             f"{counted(count, 'trade')} could not settle because {refusal(code)}, "

@@ -46,7 +46,7 @@ def _worst_concern(story: Story, service: Passage) -> list[Passage]:
     effect = [story.faults, service]
     if len(story.faults) > MAX_OPENING_FAULTS:
         effect.reverse()
-    calm = effect if story.faults else [story.business[:1]]
+    calm: list[Passage] = effect if story.faults else [story.business[:1]]
     if concern is None:
         return calm
     outage = [fault, service, cost.held_up(story)]

@@ -20,7 +20,7 @@ def told(summary):
         ("cap-race", "With or without the faults, 150.82 billion PKR", "Because"),
         (
             "freeze-races-transfer",
-            "refused it because the holdings were frozen. The ledger refused a freeze only with",
+            "refused it because the holdings were frozen.",
             "ends with",
         ),
         (
