@@ -138,8 +138,8 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def title(self) -> str:
         """The name for people, which for a limit is the label of its figure."""
-        kind, _, figure = self.name.partition(" ")
-        return METRICS[figure].label if kind == "metric" and figure in METRICS else self.name
+        labels = {f"metric {name}": metric.label for name, metric in METRICS.items()}
+        return labels.get(self.name, self.name)
 
     @property
     def shown(self) -> Shown:
