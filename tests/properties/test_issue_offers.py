@@ -78,7 +78,7 @@ def test_another_firms_order_is_refused_and_not_said_to_have_missed_the_offer(sc
     )
 
 
-SHARED = "only 500.00 USD of B0 arrived, because other orders through the buyer's firm shared"
+SHARED = "only 500.00 USD of B0 arrived, since other orders through the buyer's firm shared"
 
 
 def test_an_issue_that_shares_its_offer_fails_and_says_what_arrived():

@@ -199,7 +199,9 @@ def _short(summary: RunSummary, scenario: Scenario | None, console: Console, hei
 
 def _heading(summary: RunSummary) -> Text:
     """Names the scenario, the network, the measured time and the seed."""
-    size = plural(sum(not node.removed for node in summary.nodes), "validator")
+    # The story tells who joined or left later.
+    founders = [node for node in summary.nodes if not node.terms or node.terms[0].from_height <= 1]
+    size = plural(len(founders), "validator")
     protocol = summary.protocol.upper() if summary.protocol in PROTOCOLS else summary.protocol
     time = long_duration(summary.service.length_us or summary.virtual_time_us)
     if summary.world == "processes":

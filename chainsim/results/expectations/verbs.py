@@ -159,7 +159,7 @@ def _result(
     elif outcome.delivered is not None:
         reason = shortfall(outcome, verb, units)
     elif outcome.receipt.code == OK:
-        reason = f"nothing was delivered, because {refusal(code)}"
+        reason = f"nothing was delivered, since {refusal(code)}"
     else:
         reason = refusal(code, details.readable(outcome.detail, step), limit_in(outcome.detail))
     return code, "; ".join(filter(None, (reason, remark(outcome, verb, units))))

@@ -218,14 +218,15 @@ def _counts(summary: RunSummary, *, is_short: bool = False) -> str:
         counts = f"{plural(len(checks), 'check')} and {plural(len(asked), 'expectation')}"
     elif asked:
         counts += f", {sum(line.ok for line in asked)} of {len(asked)} expectations are met"
-    skipped = Counter[str]()
-    for line in summary.expectations:
-        if line.subject == "set_aside":  # one line names all that an option or a command set aside
-            skipped["set aside by your changes"] = len(line.wanted.split(", "))
-        elif asked and not line.applicable:
-            skipped["not applicable"] += 1
-    reasons = ", ".join(f"{count} {why}" for why, count in skipped.items())
-    return f"{counts} ({reasons})" if reasons else counts
+    skipped = [line.subject for line in summary.expectations if not line.applicable]
+    reasons = []
+    if "set_aside" in skipped:
+        # One line stands for whole keys of ``expect``, so the number of expectations is unknown.
+        skipped.remove("set_aside")
+        reasons.append("your changes set some aside")
+    if asked and skipped:
+        reasons.append(f"{len(skipped)} not applicable")
+    return f"{counts} ({', '.join(reasons)})" if reasons else counts
 
 
 def conclusion(found: Outcome, exit_code: int) -> str:

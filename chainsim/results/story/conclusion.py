@@ -26,6 +26,8 @@ def conclusion(story: Story, service: Passage) -> list[Passage]:
     if story.fork or story.is_cut_short or "safety" in story.outcome.violated:
         return [alarms]  # every amount is in doubt
     worst = _worst_concern(story, service)
+    # Stranded holdings are no concern of the verdict, but matter more than a calm outcome.
+    worst.insert(len(worst) if story.outcome.concerns else 0, story.stranded)
     # As in the verdict, only harm to money goes before a missed expectation.
     if story.outcome.violated or not (story.money.escapes or cost.worst_setbacks(story)):
         return [alarms, *worst]

@@ -111,6 +111,8 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     """By name: the clause on a party's absence, if that was the run's only fault."""
     cause_of_steps: str = ""
     """The absence to which all failed steps go back, if there is one."""
+    stranded: tuple[str, ...] = ()
+    """Those clauses of ``rulings`` or ``aftermath`` that tell stranded holdings."""
     # No sentence uses these any longer, but the journals of releases up to 0.13.0 have them.
     has_faulty_leader: bool = False
     held_up: tuple[str, ...] = ()
@@ -150,7 +152,8 @@ def story_of(
     escapes = (replace(each, order=names.in_order(each.order)) for each in money.escapes or ())
     highlights = summary.highlights or Highlights()
     # What moved or is stranded follows the revocation, which the paragraph on the faults may tell.
-    after_rulings, after_faults = list(custody(summary, names)), []
+    stranded, other_firms = custody(summary, names)
+    after_rulings, after_faults = [*other_firms, *stranded], []
     if any(fault.kind == "revoke-licence" for fault in summary.effective_faults):
         after_rulings, after_faults = [], after_rulings
     return Story(
@@ -160,6 +163,7 @@ def story_of(
         is_cut_short=summary.is_cut_short,
         business=tuple(settled(summary, is_doubtful=doubts_record(summary, outcome))),
         rulings=(*permissions(summary, names), *rulings(summary), *after_rulings),
+        stranded=tuple(stranded),
         reversals=tuple(reversals(summary)),
         faults=tuple(clause for _, clause in events),
         links=unreliable_links(scenario),

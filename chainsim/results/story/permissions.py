@@ -58,8 +58,9 @@ def permissions(summary: RunSummary, names: Names) -> list[str]:
     return [clause for _, clause in sorted(events, key=lambda event: event[0])]
 
 
-def custody(summary: RunSummary, names: Names) -> Iterator[str]:
-    """Yield clauses on what investors moved, and on what lost licences have left stranded."""
+def custody(summary: RunSummary, names: Names) -> tuple[list[str], list[str]]:
+    """The clauses on what lost licences have left stranded, and those on the other firms: what
+    investors moved to them, or that nothing was stranded there."""
     highlights = summary.highlights or Highlights()
     decimals = summary.money.details.decimals
 
@@ -68,18 +69,21 @@ def custody(summary: RunSummary, names: Names) -> Iterator[str]:
         return listed(first_few(amounts))
 
     branch = f" {scope(summary.fork)}" if summary.fork else ""
-    clauses = []
+    stranded, others = [], []
     for firm in highlights.taken_over or ():
         # No count of customers: one may have moved twice, or only in part.
-        clauses.append(f"moves brought {holdings(firm)} to {names.party(firm.custodian)}{branch}")
-    for firm in sorted(highlights.custody or (), key=lambda firm: not firm.is_stranded):
-        what = "nothing was"
+        others.append(f"moves brought {holdings(firm)} to {names.party(firm.custodian)}{branch}")
+    for firm in highlights.custody or ():
+        place = f"stranded at {names.party(firm.custodian)}"
         if firm.is_stranded:
-            what = f"{plural(firm.customers, 'customer')} had {holdings(firm)}"
-        clauses.append(f"at the end{branch}, {what} stranded at {names.party(firm.custodian)}")
-    yield from clauses[:MAX_SENTENCES]
-    if clauses[MAX_SENTENCES:]:
-        yield "the programme's table of custody has the other firms"
+            owners = f"{plural(firm.customers, 'customer')} had {holdings(firm)}"
+            stranded.append(f"at the end{branch}, {owners} {place}, whose licence was not in force")
+        else:
+            others.append(f"at the end{branch}, nothing was {place}")
+    for clauses in (stranded, others):
+        if clauses[MAX_SENTENCES:]:
+            clauses[MAX_SENTENCES:] = ["the programme's table of custody has the other firms"]
+    return stranded, others
 
 
 def _licences(summary: RunSummary, names: Names, seats_us: list[int]) -> Iterator[tuple[int, str]]:

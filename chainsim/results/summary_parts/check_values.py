@@ -108,8 +108,7 @@ class StepResult(msgspec.Struct, frozen=True):
     def fate(self, cause: str = "") -> str:
         """The result with its reason, or with a deeper ``cause`` in its place."""
         reason = cause or self.reason
-        link = ":" if "because" in reason else " because"
-        return f"{self.result}{link} {reason}" if reason else self.result
+        return f"{self.result} because {reason}" if reason else self.result
 
 
 class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):

@@ -79,7 +79,7 @@ def shortfall(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:
     arrived = "nothing"
     if outcome.delivered:
         arrived = f"only {units.text(outcome.delivered, verb.purchase.series)}"
-    return f"{arrived} arrived, because other orders through the buyer's firm shared the offer"
+    return f"{arrived} arrived, since other orders through the buyer's firm shared the offer"
 
 
 def unfinished_change(verb: PlannedVerb) -> str:

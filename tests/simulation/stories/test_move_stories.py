@@ -38,7 +38,10 @@ def told(run):
 def test_the_story_says_what_moved_and_what_stayed(run):
     assert run.ok
     assert "Moves brought 300.00 USD of NOTE and 5.00 USD to Elm Bank." in told(run)
-    assert "At the end, 1 customer had 70.00 USD stranded at fir." in told(run)
+    stranded = (
+        "At the end, 1 customer had 70.00 USD stranded at fir, whose licence was not in force."
+    )
+    assert f"ivy lacked the cash. {stranded}" in told(run)  # only the failed payment goes first
     assert "seiz" not in told(run)
     assert not run.summary.money.blocked  # No order has emptied the old account.
 

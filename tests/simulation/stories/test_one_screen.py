@@ -78,7 +78,7 @@ def test_verdict_counts_the_expectations_that_an_added_fault_set_aside(tmp_path)
     path = tmp_path / "network.toml"
     path.write_text(NETWORK + "expect = { min_height = 1, max_view_changes = 0 }")
     scenario = loader.load(str(path), ["--fault=crash node=v3 at=1s for=1s"])
-    assert "2 expectations (2 set aside by your changes)" in brief(chainsim.run(scenario).summary)
+    assert "2 expectations (your changes set some aside)" in brief(chainsim.run(scenario).summary)
 
 
 def test_concern_stays_when_the_story_is_cut(calm):

@@ -53,7 +53,7 @@ def test_the_json_of_a_firms_page_has_the_programmes_value(run):
 
 
 def test_the_story_says_what_a_suspension_left_stranded(run):
-    assert "At the end, 2 customers had 200.00 USD of NOTE and 75.00 USD stranded at fir." in told(
+    assert "At the end, 2 customers had 200.00 USD of NOTE and 75.00 USD stranded at fir," in told(
         run
     )
 
