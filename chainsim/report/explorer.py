@@ -1,7 +1,7 @@
 """Selects the screens of ``chainsim show`` that the report's explorer embeds.
 
-The page's script only lays out and searches these screens, so it words and computes nothing. Each
-kind of screen is added in the order of its interest, until its share of the size limit is used.
+The page's script only lays out and searches these screens, and words only the search's results.
+Each kind of screen is added in the order of its interest, until its share of the size is used.
 """
 
 from __future__ import annotations

@@ -57,7 +57,9 @@ def search(tab: Any, query: str, title: str) -> None:
 
 def test_the_search_opens_the_same_cells_as_python(tab: Any, folder: Path) -> None:
     chain = chain_of_run(folder)
-    for query in ("2", "B#1", chain.block(3).hash[:12], "b/cash", "php", "refused"):
+    # "B#1" is one transaction's id and another's reference, so its screen has a note.
+    names = ("2", "B#1", "reference B#1", "b/cash", "php", "refused")
+    for query in (*names, chain.block(3).hash[:12]):
         screen = chain.find(query).screen(None)
         search(tab, query, screen.title)
         rows = [row for section in screen.sections for row in section.rows]

@@ -72,11 +72,28 @@ function unpackedJson(id) {
       element("p", {}, command(name), " looks in the whole chain."));
   }
 
+  // The word that selects a page by one of its aliases. Only a transaction's name has no such word.
+  function aliasKind(page) {
+    return /^(\w+) /.exec(page.names[0])?.[1] ?? "reference";
+  }
+
+  // Adds the note of Chain.find. It is about what the user typed, so no embedded page has it.
+  function noteOtherMeanings(query, others) {
+    if (!others.length) return;
+    const names = [...new Set(others.map((page) => `"${aliasKind(page)} ${query}"`))];
+    target.firstChild.after(table([[`This name is ambiguous; also see ${names.join(" or ")}.`]], []));
+  }
+
   function search(query) {
     const text = query.toLowerCase();
     const equal = (field) => pages.filter((page) => page[field].some((name) => name.toLowerCase() === text));
     const named = equal("names"), aliased = equal("aliases");
-    if (named.length) return draw(query, named);
+    if (named.length) {
+      draw(query, named);
+      return noteOtherMeanings(query, aliased.filter((page) => !named.includes(page)));
+    }
+    const selected = pages.filter((page) => page.aliases.some((alias) => `${aliasKind(page)} ${alias}`.toLowerCase() === text));
+    if (selected.length) return draw(query, selected);
     // If a block or a transaction was left out, nothing else may open in its place.
     if (/^(block |.*#)\d+$|^[1-9]\d{0,6}$/.test(text)) return drawMatches(query, aliased);
     if (aliased.length) return draw(query, aliased);
