@@ -152,7 +152,11 @@ def check(text: str, overrides: tuple[str, ...] = ()) -> None:
         return
     reached("refused")
     assert errors
-    assert all(error.message and str(error).isprintable() for error in errors)
+    for error in errors:
+        # Only an error that shows TOML to copy, such as a matrix of cities, has several lines.
+        lines = str(error).split("\n") if error.has_lines else [str(error)]
+        assert error.message
+        assert all(line.isprintable() for line in lines)
 
 
 @must_reach(loaded=2, refused=10)
