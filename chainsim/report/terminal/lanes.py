@@ -17,6 +17,7 @@ from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.quantities import long_duration
+from scenarios.client_ids import party_of
 
 NAME_CELLS: Final = 18
 ABSENCES: Final = {"crash": "down", "pause": "paused", "isolate": "cut off", "partition": "cut off"}
@@ -41,8 +42,9 @@ def timeline(summary: RunSummary, console: Console, max_lanes: int) -> Iterator[
     if not lanes and all(period.state == "serving" for period in service.periods):
         return
     names = ["service", *(name for name, _, _ in lanes)]
-    uptime = summary.measured.get("uptime_ppm") or "unknown"
-    remarks = [f"uptime {uptime}", *(_remark(summary, nodes, hits) for _, nodes, hits in lanes)]
+    uptime = f"uptime {summary.measured.get('uptime_ppm') or 'unknown'}"
+    scope = " of open hours" if service.hours and service.outages() else ""
+    remarks = [uptime + scope, *(_remark(summary, nodes, hits) for _, nodes, hits in lanes)]
     indent = max(map(cell_len, names)) + 4
     cells = max(10, console.width - indent - max(map(cell_len, remarks)) - 2)
     strips = [service.strip(cells), *(_strip(hits, end_us, cells) for _, _, hits in lanes)]
@@ -60,19 +62,23 @@ def timeline(summary: RunSummary, console: Console, max_lanes: int) -> Iterator[
 def _lanes(summary: RunSummary, limit: int) -> list[tuple[str, list[str], tuple[Hit, ...]]]:
     """The name, nodes and hits of each lane. The last takes all that exceed the ``limit``."""
     end_us = summary.service.length_us
+    removed = {node.id for node in summary.nodes if node.removed}
     by_node = defaultdict(list)
     for fault in summary.effective_faults:
         until_us = end_us if fault.until_us is None else min(fault.until_us, end_us)
+        # A validator that was removed is Byzantine only until its last act.
+        ends = {deeds.node: deeds.last_us for deeds in fault.deeds or () if deeds.node in removed}
         if fault.began and fault.from_us < end_us:
             for node in _targets(fault):
-                by_node[node].append((fault.kind, fault.from_us, until_us))
+                by_node[node].append((fault.kind, fault.from_us, ends.get(node) or until_us))
     alike = defaultdict(list)
     for node, hits in by_node.items():
         alike[tuple(hits)].append(node)
-    lanes = [
-        (fit_names([*map(shown_node, nodes)], NAME_CELLS), nodes, hits)
-        for hits, nodes in alike.items()
-    ]
+    lanes = []
+    for hits, nodes in alike.items():
+        # A validator's name also stands for its party's client, if both are in the lane.
+        named = [node for node in nodes if node == party_of(node) or party_of(node) not in nodes]
+        lanes.append((fit_names([*map(shown_node, named)], NAME_CELLS), nodes, hits))
     if len(lanes) > limit:
         nodes = [node for _, group, _ in lanes[limit - 1 :] for node in group]
         folded = tuple(hit for node in nodes for hit in by_node[node])
@@ -95,14 +101,18 @@ def _remark(summary: RunSummary, nodes: Sequence[str], hits: Sequence[Hit]) -> s
         remark += f" {long_duration(until_us - from_us)}"
     # A node that moved to its other site may have worked while the fault went on.
     moves = (summary.highlights and summary.highlights.moves) or ()
-    return f"site {remark}" if any(move.node in nodes for move in moves) else remark
+    if any(move.node in nodes for move in moves):
+        return f"site {remark}"
+    # A party can go on with its business while only its validator is away.
+    is_away = {*words} <= {*ABSENCES.values()} and {*nodes} <= {node.id for node in summary.nodes}
+    return f"{'validators' if nodes[1:] else 'validator'} {remark}" if is_away else remark
 
 
 def _strip(hits: Sequence[Hit], length_us: int, cells: int) -> list[str]:
     """The state of each cell. However short a hit is, it takes a cell; an absence is on top."""
     states = ["serving"] * cells
     for kind, from_us, until_us in sorted(hits, key=lambda hit: hit[0] in ABSENCES):
-        last_us = max(from_us, until_us - 1)
+        last_us = max(from_us, min(until_us, length_us) - 1)
         for cell in range(from_us * cells // length_us, last_us * cells // length_us + 1):
             states[cell] = "absent" if kind in ABSENCES else "impaired"
     return states

@@ -7,6 +7,8 @@ from msgspec.structs import replace
 
 import chainsim
 from chainsim.results.summary import FaultLine
+from chainsim.results.summary_parts.node_values import Term
+from nodes.touched import Deeds
 from scenarios import loader
 from tests.cases import sized
 from tests.properties.site_relations import load
@@ -49,7 +51,7 @@ def test_summary_keeps_the_height_when_all_validators_are_down():
     assert re.search(r"validators +all 4 down", text)
     assert text.isascii()
     (service, uptime), (nodes, remark) = lanes(text).values()
-    assert (uptime, remark) == ("uptime 50.00 %", "down 10 s")
+    assert (uptime, remark) == ("uptime 50.00 %", "validators down 10 s")
     half = len(service) // 2
     assert service == nodes == "=" * half + "X" * (len(service) - half)
 
@@ -72,6 +74,31 @@ def test_many_different_faults_are_folded_without_losing_a_period(calm):
     _, *drawn = lanes(brief(replace(calm, faults=crashes), encoding="ascii")).items()
     assert drawn[-1][0] == f"any of {len(crashes) - len(drawn) + 1} nodes"
     assert sum(strip.count("X") for _, (strip, _) in drawn) == len(crashes)
+
+
+@pytest.mark.parametrize(
+    ("nodes", "name", "remark"),
+    [
+        (("v0",), "v0", "validator down 20 s"),
+        (("v0", "v0.desk"), "v0", "down 20 s"),
+        (("v0.desk",), "v0's client", "down 20 s"),
+    ],
+)
+def test_lane_tells_a_validator_from_its_whole_party(calm, nodes, name, remark):
+    crash = FaultLine(kind="crash", nodes=nodes, from_us=0)
+    assert lanes(brief(replace(calm, faults=(crash,)), encoding="ascii"))[name][1] == remark
+
+
+@pytest.mark.parametrize("is_removed", [True, False])
+def test_removed_validator_is_byzantine_only_until_its_last_act(calm, is_removed):
+    deeds = Deeds(node="v0", counts={"added": 1}, first_us=0, last_us=5 * SECOND)
+    attack = FaultLine(
+        kind="byzantine", behaviour="conflicting-votes", nodes=("v0",), from_us=0, deeds=(deeds,)
+    )
+    term = Term(from_height=1, until_height=2 if is_removed else None)
+    nodes = (replace(calm.nodes[0], terms=(term,)), *calm.nodes[1:])
+    strip, _ = lanes(brief(replace(calm, faults=(attack,), nodes=nodes), encoding="ascii"))["v0"]
+    assert (strip[0], strip[-1]) == ("~", "=" if is_removed else "~")
 
 
 def test_verdict_counts_the_expectations_that_an_added_fault_set_aside(tmp_path):
