@@ -112,7 +112,7 @@ class Causes:
             delays = [self._overload]
         else:
             rules = [self._no_quorum, self._cut_off, self._needs_laggard, self._grown_timer]
-            rules += [self._short_timeout]
+            rules += [self._short_timeout, self._build_limit]
             delays = [self._leader, self._overload, self._full_blocks, self._impaired]
         # The progress bound allows for delays, so they can't explain a wait that exceeds it.
         if not wait.is_overdue:
@@ -293,12 +293,16 @@ class Causes:
         blocks don't explain why a chain has stopped."""
         return 2 * self._cluster.filled_us > wait.since_us + wait.now_us
 
+    def _build_limit(self, wait: Wait) -> Cause | None:
+        """The cause of a wait if no block can hold a transaction, which no bound allows for."""
+        if self._context.conduct.block_txs(1, self._context.cpu_us):
+            return None
+        clause = "one transaction takes longer than a proposer may spend on a block"
+        return Cause("block-limit", clause, "consensus.qbft.max_build_percent")
+
     def _full_blocks(self, wait: Wait) -> Cause | None:
-        context, last = self._context, self._cluster.last_batch
-        if not context.conduct.block_txs(1, context.cpu_us):
-            clause = "one transaction takes longer than a proposer may spend on a block"
-            return Cause("block-limit", clause, "consensus.qbft.max_build_percent")
-        limit = context.block_limit(last) if last else ""
+        last = self._cluster.last_batch
+        limit = self._context.block_limit(last) if last else ""
         if limit and self._still_fills_blocks(wait):
             clause = "blocks were full, because requests arrived faster than they were decided"
             return Cause("block-limit", clause, f"consensus.{limit}")
