@@ -18,7 +18,15 @@ from consensus.protocol import is_withheld
 from consensus.types import Bound, max_faulty
 from nodes.ledger.genesis import Genesis
 from scenarios.calendar.opening_hours import OpeningHours
-from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, typing_hint, unknown
+from scenarios.errors import (
+    ScenarioError,
+    did_you_mean,
+    nearest,
+    printable,
+    quoted,
+    typing_hint,
+    unknown,
+)
 from scenarios.faults import Fault
 from scenarios.faults.membership import ProactiveRecovery
 from scenarios.keys import Keys
@@ -193,6 +201,8 @@ def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
     for field, nodes in (("validators", scenario.validators), ("observers", scenario.observers)):
         unplaced = []
         for path, node in entries(field, nodes, Validator):
+            if field == "validators" and node.city in cities:
+                continue  # it may have come from ``cities``, which gets the error
             if node.city == DEFAULT_NODE_CITY and node.city not in (*matrix.cities, *cities):
                 unplaced.append(path)
             else:
@@ -222,7 +232,8 @@ def _unknown_cities(placed: dict[str, str], matrix: CityMatrix) -> Iterator[Scen
             hint = hint or f"; known: {listed(matrix.cities, MAX_CITIES)}"
             hint += remedy + lines
             lines = ""
-        yield ScenarioError(path, f"unknown city {quoted(city)}{hint}", has_lines="\n" in hint)
+        message = f"unknown city {printable(quoted(city))}{hint}"
+        yield ScenarioError(path, message, has_lines="\n" in hint)
 
 
 def _unplaced(field: str, matrix: CityMatrix) -> str:

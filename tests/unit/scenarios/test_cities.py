@@ -86,3 +86,11 @@ def test_the_lines_in_the_error_of_an_unknown_city_define_it(cities: str) -> Non
         load_text(text)
     lines = [line for error in refused.value.errors for line in str(error).splitlines()[1:]]
     assert load_text(text + "\n".join(lines)).network.latency.pairs
+
+
+@pytest.mark.parametrize("city", ["amman", r"two\nlines"])
+def test_an_unknown_city_of_several_validators_gets_one_error(city: str) -> None:
+    with pytest.raises(ScenarioErrors) as refused:
+        load_text(f'name = "a"\nduration = "9s"\nvalidators = 4\ncities = ["{city}", "dubai"]\n')
+    [error] = refused.value.errors
+    assert f'unknown city "{city}"' in str(error).splitlines()[0]
