@@ -10,7 +10,7 @@ import msgspec
 from chainsim.checks.base import CheckResult
 from chainsim.checks.context import RunEnd
 from chainsim.checks.results import all_receipts
-from chainsim.results.changes.held_back import is_expected, waits_for_orders
+from chainsim.results.changes.held_back import is_expected, overtaker, waits_for_orders
 from chainsim.results.changes.values import Changes
 from chainsim.results.fork.values import Fork
 from chainsim.results.measuring.measures import Measures
@@ -93,12 +93,13 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @property
     def has_untested_order(self) -> bool:
-        """Whether the plan made a step wait for the delayed order that unexpectedly blocked it."""
+        """Whether a step overtook a delayed order, or was made to wait for it and then blocked."""
         if not (self.scenario and self.scenario.faults):
             return False
         tables = self.measures.tables
         waits = waits_for_orders(self.scenario, tables.requests, tables.settlements)
-        return not all(is_expected(step, row) for step, _, row in waits)
+        is_blocked = not all(is_expected(step, row) for step, _, row in waits)
+        return is_blocked or overtaker(tables.requests, tables.settlements) is not None
 
     @property
     def ok(self) -> bool:

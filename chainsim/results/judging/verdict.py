@@ -79,7 +79,9 @@ def result_line(summary: RunSummary) -> str:
     """The closing line below a run's story: the result, the counts of checks, any default, any
     money that an order blocked or missed, any request that was kept out, and any proof."""
     result = f"{_result(summary)}: {_counts(summary, is_short=True)}"
-    stopped = (it.long for it in _money(summary) if it.topic in ("default", "blocked"))
+    # Beside other failures, the blocked money would pass for the whole loss.
+    topics = ("default",) if wording.failed(summary.money) else ("default", "blocked")
+    stopped = (it.long for it in _money(summary) if it.topic in topics)
     harms = (*stopped, *_escapes(summary), *_kept_out(summary))
     return "; ".join((result, *quorum_verdict(summary), *harms, *proof(summary)))
 
@@ -309,7 +311,7 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
         elif concern == "censored":
             yield _censorship(run.faults)
         elif concern == "untested-order":
-            yield Phrase(concern, "a step was made to wait for an order that it might have escaped")
+            yield Phrase(concern, "the run can't show what might have escaped a delayed order")
         elif concern == "resisted":
             yield Phrase(concern, "a coalition blocked the removal of a member")
         elif concern == "unserved":

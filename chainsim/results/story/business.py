@@ -45,7 +45,7 @@ _VERBS: Final = {
     "issue": "issue",
     "pay": "payment",
     "sell": "sale",
-    "redeem": "redemption",
+    "redeem": "withdrawal",
     "freeze": "freeze",
     "unfreeze": "unfreezing",
     "onboard": "onboarding",

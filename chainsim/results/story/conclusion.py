@@ -38,13 +38,10 @@ def _worst_concern(story: Story, service: Passage) -> list[Passage]:
     concern = next(iter(story.outcome.concerns), None)
     if story.money.escapes:
         return [cost.escapes(story), story.reversals, *cost.worst_setbacks(story)]
+    if setbacks := cost.worst_setbacks(story):
+        return [*setbacks, story.reversals, cost.held_back(story)]
     # Among several faults, the story doesn't know which one to blame.
     fault = story.faults if len(story.faults) == 1 else ()
-    # Without a comparison, a setback names no cause, even if its deadline passed in an outage.
-    hides_outage = story.recovery.completed is False and not story.money.is_compared
-    context = [fault, service] if hides_outage else []
-    if setbacks := cost.worst_setbacks(story, *context):
-        return [*setbacks, story.reversals]
     effect = [story.faults, service]
     if len(story.faults) > MAX_OPENING_FAULTS:
         effect.reverse()

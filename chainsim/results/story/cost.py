@@ -22,11 +22,8 @@ from chainsim.results.story.facts import Story
 from chainsim.results.story.grounds import ledger_reason
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
-from nodes.ledger.values.codes import E_DEADLINE, E_FREE_BAL, E_FUNDS
+from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
 from scenarios.units import CLOCK_DAY_US
-
-_OF_PAYERS: Final = (E_DEADLINE, E_FREE_BAL, E_FUNDS)
-"""The refusals whose explanation names the payers."""
 
 _RESULTS: Final = {"unpaid": ("unpaid",), "failed": ("failed", "unsold"), "late": ("late", "later")}
 """The results of setbacks that make up each concern."""
@@ -54,29 +51,52 @@ def own_setbacks(story: Story) -> Iterator[str]:
         yield wording.missed_bids(money)
 
 
-def worst_setbacks(story: Story, *context: Iterable[str]) -> list[Iterable[str]]:
-    """The passages on every default, on any order that stopped a failing run's business, and on
-    the worst other concern, in which the faults' harm goes first. Empty without any of these.
-    The passages of ``context`` follow that harm."""
-    own = _grouped(_of_origin(story.money, "anyway", "unknown"))
-    sections = _grouped(_of_origin(story.money, "faults")), own
-    groups = [group for section in sections for group in section[:MAX_SETBACKS]]
-    chosen = list(filter(_is_default, groups))
-    if story.outcome.tone == "bad":
-        chosen += [group for group in groups if group[0].is_rightly_blocked][:1]
-    harms = [
+def worst_setbacks(story: Story) -> list[Iterable[str]]:
+    """The passages on the leading setbacks, and on the rest of their totals."""
+    groups = [group for section in _sections(story) for group in section[:MAX_SETBACKS]]
+    chosen = _leading(story)
+    totals = _totals(*chosen)
+    chosen += [group for group in groups if group not in chosen and _totals(group) & totals]
+    passages = [(_caused if it[0].origin == "faults" else _own)(story, it) for it in chosen]
+    rests = [[_rest(each)] for each in _sections(story) if _totals(*each[MAX_SETBACKS:]) & totals]
+    return [*passages, *rests]
+
+
+def _sections(story: Story) -> list[list[list[Setback]]]:
+    money = story.money
+    return [_grouped(_of_origin(money, "faults")), _grouped(_of_origin(money, "anyway", "unknown"))]
+
+
+def _leading(story: Story) -> list[list[Setback]]:
+    """Every default, any business of a failing run that an order stopped, and the worst other
+    concern, in which the faults' harm goes first."""
+    groups = [group for section in _sections(story) for group in section[:MAX_SETBACKS]]
+    chosen = [
         group
         for concern in story.outcome.concerns
         for group in groups
         if group[0].result in _RESULTS.get(concern, ()) and not group[0].is_rightly_blocked
-    ]
-    chosen += [group for group in harms[:1] if group not in chosen]
-    # The first amount in an asset would pass for its total, so the other parts must follow it.
-    totals = _totals(*chosen)
-    chosen += [group for group in groups if group not in chosen and _totals(group) & totals]
-    passages = [(_caused if it[0].origin == "faults" else _own)(story, it) for it in chosen]
-    rests = [[_rest(each)] for each in sections if _totals(*each[MAX_SETBACKS:]) & totals]
-    return [*passages, *rests, *context] if harms else [*passages, *rests]
+    ][:1]
+    blocked = next((group for group in groups if group[0].is_rightly_blocked), None)
+    if blocked and story.outcome.tone == "bad":
+        asset = blocked[0].asset
+        failed = (it for group in chosen for it in group if it.result in FAILURES)
+        is_smaller = sum(it.value for it in blocked) < sum(
+            it.value for it in failed if it.asset == asset
+        )
+        chosen.insert(1 if is_smaller else 0, blocked)
+    return [*filter(_is_default, groups), *(group for group in chosen if not _is_default(group))]
+
+
+def _in_all(story: Story, group: Sequence[Setback]) -> str:
+    """The total to add to the first setback, which a reader would otherwise take for the whole."""
+    is_failure = group[0].result in FAILURES
+    results = FAILURES if is_failure else _RESULTS["late"]
+    verb = "stayed unsettled" if is_failure else "settled late"
+    alike = [it for it in story.money.setbacks or () if it.result in results]
+    if len(alike) == len(group) or [group] != _leading(story)[:1]:
+        return ""
+    return f"; in all, {wording.in_assets(story.money, wording.by_asset(alike))} {verb}"
 
 
 def _totals(*groups: Sequence[Setback]) -> set[tuple[str, bool]]:
@@ -97,15 +117,19 @@ def _own(story: Story, group: Sequence[Setback]) -> Iterator[str]:
         words = f"with or without the faults, {words}"
     if "safety" in story.outcome.violated:  # the recorded reason can't be relied on
         yield words
+        return
+    if group[0].cause:
+        words += f", {_because(story, group)}"
     elif group[0].ground == "not-sent" and story.cause_of_steps:
-        yield f"{words}, because {story.cause_of_steps}"
-    else:
-        yield ": ".join(filter(None, (words, ledger_reason(story.money, *group))))
+        words += f", because {story.cause_of_steps}"
+    elif reason := ledger_reason(story.money, *group):
+        words += f": {reason}"
+    yield words + _in_all(story, group)
 
 
 def _caused(story: Story, group: Sequence[Setback]) -> Iterator[str]:
     money = story.money
-    yield f"{_what(story, group)}, {_because(story, group)}"
+    yield f"{_what(story, group)}, {_because(story, group)}{_in_all(story, group)}"
     is_refused = len(group) == 1 and group[0].result == "failed" and group[0].code.startswith("E_")
     if group[0].order or is_refused:
         yield ledger_reason(money, group[0])
@@ -169,6 +193,10 @@ def held_back(story: Story) -> Iterator[str]:
     """State the cooperation on which the result rests, and how to run without it."""
     if not (step := story.held_back) or step.is_expected:
         return
+    if step.blocked == "overtook":
+        order = f"the {ORDER_NOUNS[step.censored_type]} by {step.censored_party}"
+        yield f"{step.party} still paid when {order} was {long_duration(step.wait_us)} overdue"
+        return
     if step.blocked:
         yield (
             f"the {noun_of([step.type])} of {step.party} was made to wait for the "
@@ -206,9 +234,9 @@ def _grouped(setbacks: Iterable[Setback]) -> list[list[Setback]]:
         why: object = setback.ground
         if setback.code.startswith("E_"):
             why = setback.code, setback.limit
-        if setback.origin == "faults":
+        if setback.origin == "faults" or setback.cause:
             why = setback.cause and setback.cause.family
-        elif setback.ground in ("queued", "not-received") or setback.code in _OF_PAYERS:
+        elif setback.ground == "queued" or setback.code in (E_FREE_BAL, E_FUNDS):
             why = why, setback.asset  # the reason names the payers, who differ by asset
         key = setback.result, setback.order, setback.is_extra, setback.is_foreseen, why
         groups.setdefault(key, []).append(setback)
@@ -263,6 +291,8 @@ def _up_to(group: Sequence[Setback]) -> str:
 
 def _lateness(money: Settlements, late_us: int, group: Sequence[Setback]) -> str:
     day_us = money.details.day_us or CLOCK_DAY_US
+    if day_us == CLOCK_DAY_US and late_us < MIN_DELAY_US:  # rounding up would overstate it
+        return f"{_up_to(group)}{long_duration(late_us)} late"
     words = f"{_up_to(group)}{hours(business_minutes(late_us, day_us))} late"
     if day_us == CLOCK_DAY_US:
         return words

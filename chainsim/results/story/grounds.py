@@ -10,12 +10,11 @@ from chainsim.results.money.summary.values import Settlements
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal
-from nodes.ledger.values.codes import E_CAP, E_DEADLINE, E_FREE_BAL, E_FROZEN, E_FUNDS, E_NOT_DUE
+from nodes.ledger.values.codes import E_CAP, E_FREE_BAL, E_FROZEN, E_FUNDS, E_NOT_DUE
 
 GROUNDS: Final[dict[Ground, str]] = {
     "no-step": "the scenario has no step that pays this",
     "planned-late": "the scenario plans this only after the deadline",
-    "not-received": "the ledger had not executed the instructions by the deadline",
     "not-sent": "it was never sent, because an earlier step had failed",
     "given-up": "the sender gave up the request",
     "expired": "the deadline passed before settlement",
@@ -39,8 +38,6 @@ def ledger_reason(money: Settlements, *group: Setback) -> str:
     kinds = {business.kind for each in group for business in each.business}
     if setback.ground == "no-step" and kinds & {"coupon", "redemption"}:
         return f'{GROUNDS["no-step"]}, which is the job of a "coupons" workload'
-    if setback.ground == "not-received" and payers and kinds <= {"payment", "transfer"}:
-        return f"the ledger had not executed the instructions of {payers} by the deadline"
     if (setback.ground, setback.code) == ("overruled", "REDEEM"):
         return "the series was redeemed before the trade could settle"
     if not setback.code.startswith("E_"):
@@ -48,8 +45,6 @@ def ledger_reason(money: Settlements, *group: Setback) -> str:
     why = refusal(setback.code)
     if setback.limit:
         why = f"{LIMITS[setback.limit]} would have been exceeded"
-    elif setback.code == E_DEADLINE and payers and kinds == {"payment"}:
-        why = f"the instructions of {payers} arrived after the deadline"
     elif setback.code == E_FROZEN and payers and kinds <= {"coupon", "redemption"}:
         why = f"the issuer, {payers}, was frozen"  # A frozen holder is paid in frozen cash.
     elif setback.code == E_CAP and kinds == {"allotment"}:

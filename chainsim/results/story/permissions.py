@@ -121,6 +121,10 @@ def are_seats_business(summary: RunSummary) -> bool:
     highlights = summary.highlights or Highlights()
     key = "VALIDATOR_UPDATE", OK
     asked = sum(tally.count for tally in highlights.steps or () if (tally.type, tally.code) == key)
+    # A revocation takes the firm's seat without a further step.
+    if not any(fault.kind == "revoke-licence" for fault in summary.effective_faults):
+        revoked = set(highlights.licences.get("REVOKED", ()))
+        asked += sum(not revoked.isdisjoint(it.left) for it in highlights.reconfigurations)
     return asked >= len(highlights.reconfigurations)
 
 

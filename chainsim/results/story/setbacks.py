@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from chainsim.results.changes.values import Cause
 from chainsim.results.legacy import recorded_setbacks
 from chainsim.results.money.summary.setback_values import Parties, Setback
 from chainsim.results.story.names import Names
@@ -19,12 +20,17 @@ def named_setbacks(summary: RunSummary, names: Names) -> Iterator[Setback]:
     def named(parties: Parties) -> Parties:
         return replace(parties, largest=tuple(map(names.party, parties.largest)))
 
-    stored = summary.money.setbacks
+    stored, outages = summary.money.setbacks, summary.service.outages()
     for setback in recorded_setbacks(summary) if stored is UNSET else stored:
+        cause = setback.cause and names.in_cause(setback.cause)
+        # No comparison is needed if the network was out whenever the rows could have been on time.
+        window = setback.window_us
+        if window and any(it.from_us <= window[0] and window[1] <= it.until_us for it in outages):
+            cause = Cause("outage")
         yield replace(
             setback,
             order=setback.order and names.in_order(setback.order),
             payers=named(setback.payers),
             payees=named(setback.payees),
-            cause=setback.cause and names.in_cause(setback.cause),
+            cause=cause,
         )

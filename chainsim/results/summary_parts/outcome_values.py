@@ -40,7 +40,7 @@ business waited for over a minute because the party had no service. ``censored``
 Byzantine validators kept a request out for ten seconds or more, or faked its result. ``escaped``
 means that money settled which an order blocks without the faults; blocked money is no concern.
 ``untested-order`` means that the plan made a step wait for the delayed order that blocked it,
-and that the scenario doesn't expect this refusal."""
+unexpectedly, or that the target of a delayed order paid in a run without a comparison."""
 Failure = Literal["safety", "liveness"]
 
 

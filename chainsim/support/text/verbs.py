@@ -69,7 +69,7 @@ def stop_reason(outcome: VerbOutcome, verb: PlannedVerb, step: Submission) -> st
         return f"{verb.spec.subject} had not caught up when its admission ended"
     if outcome.seat == "unused":
         return f"{verb.spec.subject} got a seat, but did not catch up in time"
-    return f"a request of {step.party} had not succeeded after 24 hours"
+    return "it was still incomplete after 24 hours"
 
 
 def shortfall(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:

@@ -150,6 +150,16 @@ def story_and_notices(scenario):
     return story, [text for text in notices if text != "has caught up"]
 
 
+def test_a_seat_that_a_revocation_took_is_told_after_it_and_not_with_the_faults():
+    crash = '{ kind = "crash", node = "south", at = "20s" }'
+    story, _ = story_and_notices(
+        market(
+            ONBOARD + '{ license = "east" },' + ADMIT + '{ at = "25s", revoke = "south" }', crash
+        )
+    )
+    assert story.index("revoked the licence of south") < story.index("south left the validators")
+
+
 def test_each_change_of_permission_is_told_once():
     steps = ONBOARD + '{ license = "east" },' + ADMIT
     steps += '{ suspend = "east" }, { license = "east" }, { revoke = "south" }'

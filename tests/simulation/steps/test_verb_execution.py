@@ -107,7 +107,7 @@ def test_verb_is_given_up_after_24_hours_and_leaves_nothing(verb, absent, ending
         away(absent, "50s", "25h") + f'steps = [{GOLD}, {{ at = "60s", wait = {wait}, {verb} }}]'
     )
     assert codes(run) == ["OK", "E_DEADLINE"]
-    assert f"of {absent} had not succeeded after 24 hours)" in outcomes(run)[1]
+    assert f"incomplete after 24 hours), after {absent} had become absent" in outcomes(run)[1]
     assert ending in executed(run)[2:]
     assert executed(run).count("COMMODITY_MINT") == 1
     assert "BOND" not in run.balances["asset"]

@@ -5,7 +5,7 @@ import re
 import pytest
 
 import chainsim
-from chainsim.results.judging.verdict import full_verdict
+from chainsim.results.judging.verdict import full_verdict, result_line
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import paragraphs_of, sentences_of
 from chainsim.runs.baseline import BESIDE
@@ -83,8 +83,38 @@ def test_the_conclusion_tells_an_outage_in_which_a_deadline_passed(start, is_at_
     if not is_at_deadline:
         faults += ', { kind = "crash", node = "ann", at = "15h", for = "3h" }'
     opening = conclusion(run(pay(5, "ann", "bob", "16h"), fault=faults, settings=DAYS))
-    assert "the ledger had not executed the instructions of ann by the deadline." in opening
-    assert ("service stopped for 3 h" in opening.lower()) == is_at_deadline
+    cause = ", because the network was out" if is_at_deadline else ""
+    assert opening.startswith(f"5.00 USD missed the close and settled 1 h late (a payment){cause}.")
+
+
+def test_a_lateness_of_under_a_minute_is_not_rounded_up():
+    fault = '{ kind = "crash", node = "ann", at = "15h", for = "2h" }'
+    opening = conclusion(run(pay(5, "ann", "bob", "16h"), fault=fault, settings=DAYS))
+    assert re.search(r"settled [\d.]+ m?s late", opening)
+
+
+@pytest.mark.parametrize(
+    ("blocked", "first"), [(70, "9,000.00 USD failed"), (9500, "9,500.00 USD")]
+)
+def test_the_larger_loss_opens_the_story_together_with_the_total(blocked, first):
+    result = run('{ freeze = "bob" }', pay(blocked, "bob", "ann"), pay(9000, "ann", "east"))
+    opening = paragraphs(result)[0]
+    assert opening.startswith(first)
+    assert opening.endswith(f"; in all, {9000 + blocked:,}.00 USD stayed unsettled.")
+    assert "blocked" not in result_line(result.summary)
+
+
+@pytest.mark.parametrize(
+    ("payer", "at", "is_ahead"), [("bob", "12h", True), ("bob", "9h", False), ("ann", "12h", False)]
+)
+def test_a_payment_ahead_of_a_delayed_freeze_is_told_without_a_comparison(payer, at, is_ahead):
+    steps = pay(5, payer, "east", at), '{ at = "10h", freeze = "bob" }'
+    fault = '{ kind = "crash", node = "cb", at = "590m", for = "3h" }'
+    result = run(*steps, fault=fault, settings=DAYS)
+    assert ("might have escaped" in result_line(result.summary)) == is_ahead
+    assert (
+        bool(re.search("still paid when the freeze .* was 2 h overdue", told(result))) == is_ahead
+    )
 
 
 def test_licences_and_seats_are_told_in_order_of_time():

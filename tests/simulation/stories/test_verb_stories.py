@@ -59,7 +59,7 @@ def told(summary):
 def test_verbs_keep_their_names_and_their_preliminary_steps_stay_out():
     wheat = '{ issue = "400 bushels WHEAT", to = "ann", price = 5 }'
     summary = run(ISSUE, wheat, SELL, PAY, '{ redeem = "1 bushel WHEAT", from = "ann" }')
-    assert "2 issues, a sale, a commodity redemption and a payment settled" in told(summary)
+    assert "2 issues, a sale, a commodity withdrawal and a payment settled" in told(summary)
     assert "attestation" not in told(summary)
     assert {"allotment", "mint", "burn"} < {total.kind for total in summary.money.details.totals}
     assert any(it.name.startswith("issue 400 bushels WHEAT to") for it in summary.expectations)

@@ -57,7 +57,9 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
     order: AuthorityOrder | msgspec.UnsetType = msgspec.UNSET
     """The order of an authority that blocked the rows, if any."""
     cause: Cause | None = None
-    """The root cause of a setback due to the faults; None for other origins, or if unknown."""
+    """The root cause, if a comparison shows it or, in a story, an outage covers ``window_us``."""
+    window_us: tuple[int, int] | msgspec.UnsetType = msgspec.UNSET
+    """For uncompared rows that came too late: from the first planned time to the last deadline."""
     asset: str
     count: int
     value: int

@@ -30,7 +30,7 @@ from chainsim.results.money.summary.subjects import limit_of
 from chainsim.results.money.summary.values import COLUMN_OF
 from chainsim.results.money.table import SettlementTable
 from chainsim.support.text.prose import MAX_NAMED
-from nodes.ledger.values.codes import E_DUP, E_FUNDS
+from nodes.ledger.values.codes import E_DEADLINE, E_DUP, E_FUNDS
 
 COLLECTIVE: Final = ("coupon", "redemption", "allotment", "auction", "buy-back")
 """The kinds of business that have a row for each holder or bidder."""
@@ -208,6 +208,9 @@ def _setback(
     ground, code = _ground_of_portion(first, table)
     orders = list(filter(None, (part.row.blocked_by.get(part.account) for part in group)))
     is_due_later = all((part.row.due.at_us or 0) > table.end_us for part in group)
+    is_unexplained = first.origin == "unknown" and (ground == "not-received" or code == E_DEADLINE)
+    from_us = min(part.row.plan.at_us or 0 for part in group)
+    until_us = max(part.row.due.at_us or table.until_us for part in group)
     return Setback(
         result=first.result,
         origin=first.origin,
@@ -216,6 +219,7 @@ def _setback(
         limit=limit_of(first.row),
         order=joint_order(orders) if orders else UNSET,
         cause=joint(part.cause for part in group),
+        window_us=(from_us, until_us) if is_unexplained and from_us < until_us else UNSET,
         asset=first.row.asset,
         count=len(group),
         value=sum(part.value or 0 for part in group),
