@@ -72,8 +72,8 @@ def _lanes(summary: RunSummary, limit: int) -> list[tuple[str, list[str], tuple[
             for node in _targets(fault):
                 by_node[node].append((fault.kind, fault.from_us, ends.get(node) or until_us))
     alike = defaultdict(list)
-    for node, hits in by_node.items():
-        alike[tuple(hits)].append(node)
+    for node, node_hits in by_node.items():
+        alike[tuple(node_hits)].append(node)
     lanes = []
     for hits, nodes in alike.items():
         # A validator's name also stands for its party's client, if both are in the lane.

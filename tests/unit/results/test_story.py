@@ -60,7 +60,7 @@ def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
     assert cells(summary) == {("treasury", "trillion IDR"): ("4.00", "none", "none")}
     assert [row.name for row in money_table(summary, Names(summary)).payers] == ["unsold", "a"]
     text = " ".join(brief(summary).split())
-    assert text.index("Because b and c") < text.index("checks hold") < text.index("digest")
+    assert text.index("because b and c") < text.index("checks hold") < text.index("digest")
     assert [word for word in ("000,000", "on others", "up 100") if word in text] == []
 
 
