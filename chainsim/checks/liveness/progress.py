@@ -339,9 +339,7 @@ class Liveness(ClusterCheck):
                 )
                 seen = self._diagnosis.observe(Wait("", 0, since_us, end.at_us))
                 stall = self._diagnosis.stall(stuck, since_us, seen)
-                self.fail(
-                    end.at_us, nodes[0], end.nodes[nodes[0]].executed, stall, Failure.DEADLOCK
-                )
+                self.fail(end.at_us, nodes[0], end.nodes[nodes[0]].executed, stall, Failure.MUTE)
 
     def _report_open_requests(self, end: RunEnd) -> None:
         rest = [each for each in self.cluster.servable() if each not in self._overdue]

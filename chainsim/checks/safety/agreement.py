@@ -7,6 +7,7 @@ at the index before.
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Final
 
 from msgspec.structs import replace
@@ -17,6 +18,7 @@ from chainsim.checks.safety.divergence import apart_from, difference, with_balan
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Diverged, Executed, Installed, Reached, Record
 from chainsim.trace.unsafe_quorum import unsafe_quorum
+from consensus.certificates import commit_certificate_is_valid, signed_by_member
 from consensus.external import INVALID_DECISION, PARENT, Packet, decision_text, known_term
 from consensus.types import Digest, NodeId, Sequence, View
 
@@ -28,7 +30,7 @@ class Agreement(Check):
     phrase = "honest validators recorded different histories: there are two ledgers now"
     doubts_ownership = True
     subscribes = (Executed, Installed, Reached, Diverged)
-    names = ("committed", INVALID_DECISION, PARENT, "epoch-entered")
+    names = ("committed", INVALID_DECISION, PARENT)
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
@@ -52,7 +54,6 @@ class Agreement(Check):
         """Whether the first headers belong to more than one branch."""
         self._epochs: Final = Epochs(context.committee)
         """Followed only under ``consensus.quorum``, which may be unsafe for some of the sets."""
-        self._is_reconfigured = False
 
     def on_record(self, record: Record) -> None:
         if type(record) is Diverged:
@@ -60,9 +61,7 @@ class Agreement(Check):
             return
         if record.node not in self.context.honest:
             return
-        if type(record) is Reached and record.event == "epoch-entered":
-            self._is_reconfigured = True
-        elif type(record) is Reached and self._is_external:
+        if type(record) is Reached and self._is_external:
             self._compare_decision(record)
         elif self._is_external and self.findings:
             return  # the blocks after a fork differ only as its consequence
@@ -84,6 +83,7 @@ class Agreement(Check):
         self._compare(self._headers, "header", record, record.header_hash)
         if self._headers[height][0] != record.header_hash:
             self._differed.setdefault(node, []).append(height)
+            self._cite_rules(self._headers[height][1], record)
         elif height >= self._astray.get(node, 0):
             self._astray.pop(node, None)
 
@@ -156,15 +156,32 @@ class Agreement(Check):
                 return
             fork = Text("decided {} {}{}, but {} had decided ", what, short(digest), _in(view), who)
             fork += Text("{}{}: a fork", short(first), _in(before))
-            why: Words = _HEADERS if what == "header" else _violated_rules(before, view)
-            if self._is_reconfigured and what == "batch":
-                # Each epoch counts its views from 0, and has other voters.
-                why = "; the validator set had changed before"
-            if self.context.protocol.opaque and what == "batch":
-                why = "; it contradicts its own earlier decision" if who == record.node else ""
+            why = "; it contradicts its own earlier decision" if who == record.node else ""
             if unsafe := unsafe_quorum([self._epochs.at(record.sequence)]):
                 why = f"; {unsafe.explanation}"
             self.fail_at(record, fork + why, category=what)
+
+    def _cite_rules(self, one: AtHeight, other: AtHeight) -> None:
+        """Add the broken rules to the first finding, if quorums certified both of its batches."""
+        first, views = self.findings[0], self._certified(one) | self._certified(other)
+        if len(views) < 2 or first.height != one.sequence or not first.what.endswith("a fork"):
+            return
+        rules = "; view {1} began without what view {0} decided (PBFT rules 12 to 15)"
+        if len(set(views.values())) == 1:
+            rules = "; one view had two quorums (PBFT rules 1 to 5, or 23 after a restart)"
+        why = self.say(rules, *sorted(views.values()))
+        self.findings[0] = replace(first, what=first.what + why, text=Text("{}{}", first.text, why))
+
+    def _certified(self, record: AtHeight) -> dict[Digest, View]:
+        """The executed batch with its view, or nothing unless the first committee certified it."""
+        if type(record) is not Executed or record.block is None:
+            return {}
+        proof, committee = record.block.certificate, self.context.committee
+        verify = self.context.verifier.verify
+        authentic = partial(signed_by_member, self.context.chain, committee, verify)
+        is_its = (proof.sequence, proof.digest) == (record.sequence, record.batch_digest)
+        is_valid = is_its and commit_certificate_is_valid(proof, committee, authentic)
+        return {proof.digest: proof.view} if is_valid else {}
 
     def finish(self, end: RunEnd) -> CheckResult:
         """The verdict, with its ``repair`` if the validators' last headers lie on one chain."""
@@ -197,11 +214,6 @@ class Agreement(Check):
         )
 
 
-_HEADERS: Final = Text(
-    "; unless the batches differ too, one batch was executed in two ways (PBFT rule 7)"
-)
-
-
 def _replaced(node: NodeId, first: Sequence, last: Sequence) -> str:
     what, them = (f"blocks {first} to {last}", "them") if first < last else (f"block {last}", "it")
     return f"{node} executed {what} differently, and has since replaced {them}"
@@ -222,13 +234,3 @@ def _in(view: View | None, word: str = "view") -> Words:
 
 def _in_term(record: Record) -> Words:
     return _in(known_term(_view(record)), "term")
-
-
-def _violated_rules(one: View | None, other: View | None) -> Words:
-    """Name the rules that forbid conflicting decisions in the two views."""
-    if one is None or other is None:
-        return ""
-    if one == other:
-        return Text("; one view had two quorums (PBFT rules 1 to 5, or 23 after a restart)")
-    what = "; view {1} began without what view {0} decided (PBFT rules 12 to 15)"
-    return Text(what, *sorted((one, other)))

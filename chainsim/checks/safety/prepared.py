@@ -9,16 +9,11 @@ from chainsim.checks.context import CheckContext
 from chainsim.trace.records import Reached, Record
 from consensus.types import Digest, NodeId, Sequence, View
 
-_TWICE: Final = Text("it took a second proposal, or forgot the first (PBFT rules 3 and 23)")
-_QUORUMS: Final = Text(
-    "two quorums shared no honest validator, so one was too small, or counted votes that don't "
-    "count (PBFT rules 1, 2 and 4)"
-)
+_TWICE: Final = Text(": it took a second proposal, or forgot the first (PBFT rules 3 and 23)")
 _TOO_MANY: Final = Text(
-    "more validators are faulty than the network tolerates, so two quorums need not share an "
+    ": more validators are faulty than the network tolerates, so two quorums need not share an "
     "honest one"
 )
-_FORGOTTEN: Final = Text("validators may have forgotten their votes in a restart (QBFT rule 19)")
 
 
 class OnePrepared(Check):
@@ -43,17 +38,13 @@ class OnePrepared(Check):
         first, who = self._prepared.setdefault(key, (record.digest, record.node))
         if first != record.digest:
             committee = self.context.committee
-            why = _QUORUMS
-            if who == record.node:
-                why = _TWICE
-            elif len(set(committee.ids) - self.context.honest) > committee.f:
-                why = _TOO_MANY
-            if not self.context.conduct.remembers_votes:
-                why = _FORGOTTEN
             what = Text("prepared {} in view {}, ", short(record.digest), record.view)
-            self.fail_at(
-                record, what + Text("where {} had prepared {}: {}", who, short(first), why)
-            )
+            what += Text("where {} had prepared {}", who, short(first))
+            if who == record.node:
+                what += _TWICE
+            elif len(set(committee.ids) - self.context.honest) > committee.f:
+                what += _TOO_MANY
+            self.fail_at(record, what)
 
     def forget(self, last: Sequence) -> None:
         before = len(self._prepared)

@@ -73,8 +73,7 @@ class OneSigned(Check):
             what = Text(
                 "signed {} for {} in view {}", record.type, short(record.digest), record.view
             )
-            what += f" after one for {short(first)}: the sign guard let an honest key equivocate"
-            self.fail_at(record, what)
+            self.fail_at(record, what + f" after one for {short(first)}")
 
     def _forget_votes(self, node: NodeId) -> None:
         lost = [key for key in self._signed if key[0] == node and key[1] != Checkpoint.TYPE]

@@ -464,6 +464,8 @@ def _failure(group: Group) -> Iterator[RenderableType]:
     shown = group.shrunk_failure or group
     label = "After shrinking: " if group.shrunk_failure else ""
     yield Padding(Text(label + shown.detail), (0, 0, 0, 2))
+    if group.also:
+        yield Padding(Text(f"Seed {group.seed} also fails {', '.join(group.also)}."), (0, 0, 0, 2))
     if shown.seems_diskless:
         yield Padding(Text(f"note: {SEEMS_DISKLESS}", "yellow"), (0, 0, 0, 2))
     if shown.stall:

@@ -29,7 +29,6 @@ from chainsim.trace.records import (
     NodeChanged,
     Persisted,
 )
-from consensus.effects import Broadcast, Send
 from consensus.events import Receive
 from consensus.external import Packet
 from consensus.messages import Message, Reply, Request
@@ -120,20 +119,15 @@ class Collector:
         arrival = None
         if message is not None and not isinstance(message, Request):
             arrival = _find(self._arrived[node], message)
-        sends = [
-            (to, it.message)
-            for it in record.effects
-            if isinstance(it, Send | Broadcast) and not isinstance(it.message, Request | Reply)
-            for to in ((it.to,) if isinstance(it, Send) else it.to)
-        ]
+        sends = [send for effect in record.effects for send in steps.sends_of(effect)]
         if record.exchanges is not None:
             self._on_exchanges(record, arrival, sends)
         elif event is not None:
             effects = [item for effect in record.effects for item in steps.of_effect(effect)]
-            items = [steps.of_message("send", *send) for send in sends]
-            if isinstance(message, Request) and not effects and not items:
+            items = [item for item in effects if item.peer]
+            if isinstance(message, Request) and not effects:
                 return
-            step = self._add(record.at_us, record.lane, steps.of_event(event), effects + items)
+            step = self._add(record.at_us, record.lane, steps.of_event(event), effects)
             self._last[node] = step
             if arrival is not None:
                 step.cause, step.event.peer = arrival[0].number, arrival[0].lane

@@ -62,7 +62,8 @@ def brief(
     else:
         stall, index = _stall(honest, violation)
         groups = causes.during_stall(stall, index, violation.node)
-        what = f"the last decision, and the latest events while index {index} stays undecided"
+        when = f"while index {index} stays undecided" if violation.stall else "before the violation"
+        what = f"the last decision, and the latest events {when}"
     chosen: dict[int, TimelineStep] = {}
     shown: list[TimelineStep] = []
     for group in groups:
@@ -165,7 +166,7 @@ def select(
 
 def conflict(timeline: Timeline, summary: RunSummary | None) -> list[TimelineStep]:
     """Return the step of the first violation, preceded by any honest step that it contradicts.
-    Empty for a stall. If the run failed without a summary, return its last step."""
+    Empty for a stall, or if the step is unknown. Without a summary, return the run's last step."""
     steps = timeline.steps
     if summary is None:
         return steps[-1:]
@@ -198,8 +199,11 @@ def conflict(timeline: Timeline, summary: RunSummary | None) -> list[TimelineSte
             rivals = [s for s, it in outcomes if it.term == item.term and s.lane != step.lane]
         else:
             rivals = [s for s, it in outcomes if _contradict(it, item)]
-        return [it for it in rivals[:1] if it is not step] + [step]
-    return own[-1:] or [step for step, _ in outcomes[:1]] or before[-1:]
+        if rivals or max(step.at_us, item.synced_us) >= violation.at_us:
+            return [it for it in rivals[:1] if it is not step] + [step]
+    # Effects are traced after the CPU and disk are done, so the last step may be a later one.
+    is_about = own and any(it.index == violation.height > 0 for it in own[-1].effects)
+    return own[-1:] if is_about or violation.check == "invariant" else []
 
 
 def _claiming(steps: list[TimelineStep], claim: ClaimLine, is_quorum: bool) -> list[TimelineStep]:

@@ -17,7 +17,7 @@ from consensus import effects as do
 from consensus import events
 from consensus.declaration import LEADER_ELECTED
 from consensus.external import Packet
-from consensus.messages import Batch, Message, Request
+from consensus.messages import Batch, Message, Reply, Request
 
 UNSENT: Final = "not sent"
 ALTERED: Final = "altered"
@@ -199,8 +199,17 @@ def of_event(event: events.Event) -> Item:
     return Item("link", _fields(event))
 
 
+def sends_of(effect: do.Effect) -> Iterator[tuple[str, Message]]:
+    """Yield the receiver and the message for each copy that an effect sends to a validator."""
+    match effect:
+        case do.Send() | do.Broadcast() if not isinstance(effect.message, Request | Reply):
+            for to in (effect.to,) if isinstance(effect, do.Send) else effect.to:
+                yield to, effect.message
+
+
 def of_effect(effect: do.Effect) -> Iterator[Item]:
-    """Convert an in-process protocol's effect, other than a send, to a timeline item."""
+    """Convert an in-process protocol's effect to timeline items. Only sends have a ``peer``."""
+    yield from (of_message("send", *send) for send in sends_of(effect))
     match effect:
         case do.Persist("log", record):
             text = _fields(record)

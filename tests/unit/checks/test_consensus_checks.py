@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from chainsim.checks import CheckResult
 from chainsim.trace.records import (
@@ -18,7 +19,7 @@ from chainsim.trace.records import (
     Record,
     Signed,
 )
-from consensus.messages import Prepare, signed
+from consensus.messages import Commit, Prepare, signed
 from consensus.misbehaviour import Misbehaviour
 from tests.unit.checks.story import CHAIN, NAMES, Act, Story, executed, judge, tampered, values
 
@@ -122,29 +123,40 @@ def test_a_fork_is_categorised_by_whether_batch_or_header_differs(
     assert [finding.category for finding in result.findings] == [category]
 
 
+def fork(view: int, **in_votes: Any) -> CheckResult:
+    """The verdict if v2 decides another batch than v0, with COMMITs that differ by ``in_votes``."""
+    story, branch = Story(), Story()
+    story.decide(1000, story.block(1000, [Act("alice", 1)]), ["v0"])
+    block = branch.block(2000, [Act("alice", 2)])
+    digest = block.header.batch_digest
+    votes = tuple(
+        signed(replace(Commit(CHAIN, 0, it, view, 1, digest), **in_votes), story.signers[it])
+        for it in NAMES[1:]
+    )
+    block = replace(block, certificate=replace(block.certificate, view=view, commits=votes))
+    story.add(Reached(2000, "v2", "committed", view, 1, digest), executed(2000, "v2", block))
+    return judge("agreement", story.context(), story.records, story.end(10_000))
+
+
 @pytest.mark.parametrize(
     ("view", "rules"),
     [
-        (0, "one view had two quorums (PBFT rules 1 to 5"),
-        (3, "view 3 began without what view 0 decided"),
+        (0, "one view had two quorums (PBFT rules 1 to 5, or 23 after a restart)"),
+        (3, "view 3 began without what view 0 decided (PBFT rules 12 to 15)"),
     ],
 )
 def test_a_fork_finding_names_the_violated_rules(view: int, rules: str) -> None:
-    story = three_blocks()
-    which = _is(Reached, "v2", sequence=2, event="committed")
-    records = tampered(story.records, which, digest=OTHER, view=view)
-    result = judge("agreement", story.context(), records, story.end(10_000))
-    assert values(result)[:4] == ["batch", "eeeeeeee", view, "v0"]
-    assert rules in result.detail
+    first = fork(view).findings[0]
+    assert f"in view {view}, but v0 had decided" in first.what
+    assert first.what.endswith(f"a fork; {rules}")
 
 
-def test_a_fork_after_a_change_of_membership_cites_no_rule_of_view_changes() -> None:
-    story = three_blocks()
-    which = _is(Reached, "v2", sequence=2, event="committed")
-    records = tampered(story.records, which, digest=OTHER, view=3)
-    entered = Reached(0, "v0", "epoch-entered", 0, 1, OTHER)
-    result = judge("agreement", story.context(), [entered, *records], story.end(10_000))
-    assert result.findings[0].what.endswith("a fork; the validator set had changed before")
+@pytest.mark.parametrize("view", [0, 3])
+@pytest.mark.parametrize("in_votes", [{"sequence": 2}, {"epoch": 1}, {"sender": "v1"}], ids=str)
+def test_a_fork_cites_no_rule_without_two_valid_certificates(view: int, in_votes: Any) -> None:
+    findings = fork(view, **in_votes).findings
+    assert {it.category for it in findings} == {"batch", "header"}
+    assert all(it.what.endswith(": a fork") for it in findings)
 
 
 def test_a_state_root_finding_names_differing_batches_or_a_state_transfer() -> None:

@@ -440,7 +440,7 @@ def test_a_view_change_long_after_the_last_fault_is_a_livelock() -> None:
     assert not verdict(story, 50 * SECOND).ok  # nor may one that ended
 
 
-def test_more_than_f_validators_stuck_between_views_is_a_deadlock() -> None:
+def test_more_than_f_validators_stuck_between_views_are_mute() -> None:
     """Rule 19: f+1 who want to leave a view take all with them."""
 
     def verdict_at(end_s: int, *waiting: str, **changes: Any) -> CheckResult:
@@ -457,6 +457,7 @@ def test_more_than_f_validators_stuck_between_views_is_a_deadlock() -> None:
     finding = verdict_at(late_s, "v1", "v2").findings[0]
     assert (finding.at_us, finding.node, finding.height) == (late_s * SECOND, "v1", 1)
     assert "From 3 s on, v1, v2 stayed between views" in finding.what
+    assert finding.category == "mute"  # no request waits, and the others may still be a quorum
     assert verdict_at(late_s, "v1", "v3", honest=frozenset(NAMES[:3])).ok
 
 

@@ -7,15 +7,23 @@ import shlex
 import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from chainsim.examples.paxos import Ask
 from chainsim.protocols.external import commands, setting
 from chainsim.protocols.external.values import Codec, source_of
-from chainsim.protocols.timeline import causes, stored, view
-from chainsim.protocols.timeline.steps import Item, TimelineStep
+from chainsim.protocols.timeline import causes, selection, stored, view
+from chainsim.protocols.timeline.collector import Collector
+from chainsim.protocols.timeline.steps import Item, Timeline, TimelineStep
+from chainsim.results.summary import FirstViolation
 from chainsim.runs.recorded import run_recorded
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Handled
+from consensus.effects import Broadcast, Persist
+from consensus.events import TimerFired
+from consensus.messages import Commit
 from scenarios.loader import load_text
 from tests.stored.releases import STORED
 from tests.unit.protocols.external import claimant
@@ -185,3 +193,25 @@ def test_decision_without_a_majority_of_equal_votes_shows_each_peers_last_reply(
     end = receipt(3, "b", 2, Item("decide", index=2))
     steps = [*others, receipt(1, "c", 1), receipt(2, "c", 3), end]
     assert [step.number for step in next(causes.behind(steps, [end], 2))] == [2, 3]
+
+
+def test_effects_keep_the_order_in_which_the_replica_returned_them() -> None:
+    vote = Commit(b"", 0, "a", 0, 1, b"digest")
+    send, write = Broadcast(("b", "c"), vote), Persist("log", vote)
+    recorder, collector = Recorder(), Collector()
+    collector.listen(recorder)
+    for effects in ([send, write], [write, send]):
+        recorder.detail(Handled(0, "a", False, TimerFired(0, ("status",)), effects, None))
+    orders = [[item.what for item in step.effects] for step in collector.timeline.steps]
+    assert orders == [["send", "send", "write"], ["write", "send", "send"]]
+
+
+@pytest.mark.parametrize(("last_index", "marked"), [(3, [2]), (4, [])])
+def test_an_earlier_correct_decision_is_not_marked(last_index: int, marked: list[int]) -> None:
+    steps = [
+        receipt(1, "b", 3, Item("decide", index=3)),
+        receipt(2, "b", 3, Item("send", index=last_index)),
+    ]
+    violation = FirstViolation(check="true-votes", at_us=9, node="a", height=3, meaning="")
+    summary = SimpleNamespace(first_violation=violation, checks=(), byzantine=(), schedule=())
+    assert [step.number for step in selection.conflict(Timeline(steps), summary)] == marked
