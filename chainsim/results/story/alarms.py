@@ -66,9 +66,9 @@ MISSED: Final[dict[Subject | None, str]] = {
     "halt_alone_never": "validators of one kind, city or owner can stop the network by themselves",
     "fork_alone_never": "validators of one kind, city or owner can split the ledger by themselves",
     "max_downtime_per_year": "too much downtime is expected in a year ({got}; wanted: {wanted})",
-    "receipts": "the ledger answered some transactions otherwise than expected",
-    "step": "the ledger answered some transactions otherwise than expected",
-    "refusals": "the ledger answered some transactions otherwise than expected",
+    "receipts": "the ledger did not accept or refuse what expect.receipts lists",
+    "step": "a step did not end as its expect_code says",
+    "refusals": "the ledger refused a step that had to succeed",
     "verb": '"{name}" ended with {got}',
     "balance": "an account does not hold what it must",
 }
