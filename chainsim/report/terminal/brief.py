@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from typing import Final
 
 from rich.table import Table
@@ -25,12 +25,14 @@ NAME_CELLS: Final = 24
 """The room for the names of the nodes in one state."""
 
 
-def overview(summary: RunSummary, dot: str, story: str) -> Table:
+def overview(summary: RunSummary, dot: str, story: str, omitted: Container[str]) -> Table:
     """A table of labelled rows, whose length doesn't grow with the size of the run. It repeats no
-    warning that is in ``story``, the text above it."""
+    warning that is in ``story``, the text above it. ``omitted`` has the labels of rows, the topics
+    of concerns that the story tells in other words, or "notes"."""
     gap, money = f" {dot} ", summary.money
     # The outcome's concerns qualify the verdict, so they are never cut. The verdict names two.
     others = (it for it in concerns(summary) if it.topic not in ("censored", "untested-order"))
+    others = (it for it in others if it.topic not in omitted)
     warnings = [it.short if it.topic == "outage" else it.long for it in others]
     warnings.append(wording.missed_bids(money))
     if money.extension and money.extension.used_us:
@@ -38,6 +40,8 @@ def overview(summary: RunSummary, dot: str, story: str) -> Table:
     if summary.changes:
         warnings.append(wording.changed(summary.changes, with_party=False))
     notes = [it for it in dict.fromkeys(_notes(summary)) if it not in warnings]
+    if "notes" in omitted:
+        notes.clear()
     auctions = [
         f"{it.series}: {it.compared - it.differing} of {it.compared} figures as published"
         for it in sorted(summary.settlement.auctions, key=lambda it: -it.differing)
@@ -59,7 +63,7 @@ def overview(summary: RunSummary, dot: str, story: str) -> Table:
     table.columns[0].style, table.columns[0].no_wrap = "dim", True
     table.columns[1].overflow = "fold"
     for label, lines in rows.items():
-        if text := "\n".join(filter(None, lines)):
+        if label not in omitted and (text := "\n".join(filter(None, lines))):
             table.add_row(label, Text(text, "yellow" if label == "warnings" else ""))
     return table
 

@@ -52,17 +52,19 @@ def findings_table(
     return _Findings(summary, names, console, name_lines=1).table()
 
 
-def steps_table(summary: RunSummary, names: Names) -> Iterator[RenderableType]:
-    """Yield the table of the steps that ended unexpectedly, if there are any."""
+def steps_table(summary: RunSummary, names: Names, *, is_short: bool) -> Iterator[RenderableType]:
+    """Yield a table of the first steps that ended unexpectedly; it prefers root causes."""
     if steps := failed_steps(summary, names):
-        table = grid("", "step", "outcome")
+        limit = 1 if is_short else MAX_STEPS
+        shown = sorted(steps, key=lambda step: step.is_dependent)[:limit]
+        table = grid("", "step", "outcome", header=not is_short)
         table.columns[0].no_wrap = True
-        for step in steps[:MAX_STEPS]:
+        for step in sorted(shown, key=steps.index):
             table.add_row(
                 step.place, Text("  " * step.is_dependent + step.text), Text(step.outcome)
             )
-        if steps[MAX_STEPS:]:
-            table.add_row("", f"and {len(steps) - MAX_STEPS:,} more")
+        if steps[limit:]:
+            table.add_row("", f"and {len(steps) - limit:,} more")
         yield Padding(table, (1, 0, 0, 2))
 
 

@@ -42,7 +42,7 @@ from chainsim.results.judging.verdict import RESOURCES, counted, notes, result_l
 from chainsim.results.measuring.measures import REASONS
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.names import Names, party_names
-from chainsim.results.story.wording import paragraphs_of, sentences_of
+from chainsim.results.story.wording import key_passages, paragraphs_of, sentences_of
 from chainsim.results.summary import (
     CheckLine,
     ExpectationLine,
@@ -55,6 +55,7 @@ from chainsim.results.summary_parts.schedule_values import ScheduleRun
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.parties import with_labels
+from chainsim.support.text.prose import sentences
 from chainsim.support.text.quantities import long_duration, plural, ppm_percent, seconds
 from consensus.protocol import PROTOCOLS, known
 from scenarios.schema import Scenario
@@ -88,8 +89,8 @@ def print_summary(
     if summary.schedule:
         console.print(Group(*_schedule_sections(summary, summary.schedule, console.options)))
     elif brief:
-        height = SCREEN_LINES - sum(ceil(line.cell_len / console.width) for line in offers)
-        console.print(_short(summary, scenario, console, height))
+        body, offers = _short(summary, scenario, console, offers)
+        console.print(body)
     else:
         console.print(Group(*_opening(summary, scenario, console)))
         console.print(Group(*_sections(with_labels(summary, summary.party_names), console.options)))
@@ -158,8 +159,10 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
     yield from _first_violation(summary)
 
 
-def _short(summary: RunSummary, scenario: Scenario | None, console: Console, height: int) -> Group:
-    """The short summary. It fits ``height`` lines if it can, and after a violation its end does."""
+def _short(
+    summary: RunSummary, scenario: Scenario | None, console: Console, offers: list[Text]
+) -> tuple[Group, list[Text]]:
+    """The short summary and its commands. It fits one screen if it can, or else its end does."""
     marks = ASCII if console.options.ascii_only else UNICODE
     labelled, story = with_labels(summary, summary.party_names), story_of(summary, scenario)
     top: list[RenderableType] = [_heading(summary), Text()]
@@ -178,23 +181,48 @@ def _short(summary: RunSummary, scenario: Scenario | None, console: Console, hei
         Text(f"  {digest}--verbose prints everything", style="dim"),
     )
     names = Names(summary, party_names(summary, scenario) if scenario else None)
-    room = height - len(console.render_lines(closing))
-    ending += (findings_table(summary, names, console, room), closing)
+    heights = [ceil(line.cell_len / console.width) for line in offers]
+    room = SCREEN_LINES - sum(heights) - len(console.render_lines(closing))
+    ending.append(findings_table(summary, names, console, room))
+    opening, conclusion, *later = paragraphs = paragraphs_of(story)
+    faults, *acts = key_passages(story)
+    # The row "settled" and the timeline show these.
+    routine = {*story.business, story.recovery.after_fault}
+    # The story tells the longest outage, which may not be the worst of several.
+    retold = {"outage": faults if story.recovery.outages == 1 else (), "unserved": story.unserved}
 
-    # To make room, the story loses its later paragraphs, and then the timeline is folded.
-    # The rest of the conclusion stays if it may have a default, or a missed expectation.
-    paragraphs = paragraphs_of(story)
-    kept = 2 if story.alarms or story.money.details.count("unpaid") else 1
-    choices = [(count, MAX_LANES) for count in range(len(paragraphs), kept, -1)]
-    choices += ((kept, lanes) for lanes in range(MAX_LANES, 0, -1))
-    steps, body = list(steps_table(summary, names)), Group()
-    for count, lanes in choices:
-        told = "\n\n".join(filter(None, paragraphs[:count]))
-        rows = Padding(overview(labelled, marks.dot, told), (1, 0, 0, 2))
-        body = Group(*top, Text(told), *steps, *timeline(summary, console, lanes), rows, *ending)
-        if has_failed or len(console.render_lines(body)) <= height:
-            break
-    return body
+    def draw(parts: set[str], lanes: int) -> tuple[Group, list[Text]]:
+        """The summary with these ``parts``: clauses of the story, and names of other elements."""
+        texts = (sentences([it for it in clauses if it in parts]) for clauses in paragraphs)
+        told = ("\n\n" if "spacing" in parts else "\n").join(filter(None, texts))
+        omitted = {"notes", "finality", "blocks", "refused"} - parts
+        omitted |= {topic for topic, it in retold.items() if it and {*it} - routine <= parts}
+        steps = steps_table(summary, names, is_short="steps" not in parts)
+        rows = Padding(overview(labelled, marks.dot, told, omitted), (1, 0, 0, 2))
+        body = (Text(told), *steps, *timeline(summary, console, lanes), rows)
+        return Group(*top, *body, *ending, closing), offers if "commands" in parts else offers[:1]
+
+    def fits(parts: set[str], lanes: int) -> bool:
+        body, commands = draw(parts, lanes)
+        return len(console.render_lines(body)) + sum(heights[: len(commands)]) <= SCREEN_LINES
+
+    # The rest of the conclusion is never cut if it may have a default, or a missed expectation.
+    parts = set(opening)
+    if story.alarms or story.money.details.count("unpaid"):
+        parts.update(conclusion)
+    main = [conclusion, faults, *acts, ["spacing"], ["steps"], ["notes"], ["commands"]]
+    lanes = next((count for count in range(MAX_LANES, 0, -1) if fits(parts, count)), 0)
+    if has_failed or not lanes:  # it will scroll, so only routine matters are worth cutting
+        lanes = MAX_LANES
+        parts.update(*main, ["blocks"])
+        if not has_failed:  # or else the findings give the outcome
+            ending.append(Padding(Text(sentences(opening)), (0, 0, 1, 0)))
+    # Each further part is added if it fits, the most important first. A note may qualify finality.
+    for part in (*main, ["blocks"], ["notes", "finality"], ["refused"], *later):
+        more = parts | (set(part) - routine)
+        if more != parts and fits(more, lanes):
+            parts = more
+    return draw(parts, lanes)
 
 
 def _heading(summary: RunSummary) -> Text:

@@ -32,12 +32,19 @@ def sentences_of(
     fork = ""
     if (told := story.fork) and not draws_fork:
         fork = " ".join((told.heading, sentences(told.branches), *told.findings, told.remarks))
-    return tuple(filter(None, (fork, *paragraphs_of(story, has_objectives=has_objectives))))
+    paragraphs = map(sentences, paragraphs_of(story, has_objectives=has_objectives))
+    return tuple(filter(None, (fork, *paragraphs)))
 
 
-def paragraphs_of(story: Story, *, has_objectives: bool = False) -> list[str]:
-    """The opening, the rest of the conclusion, and then less and less important paragraphs, which
-    a small screen may cut. Any of them can be empty."""
+def key_passages(story: Story) -> list[tuple[str, ...]]:
+    """What a small screen tells first after the conclusion. Each passage stands by itself."""
+    faults = (*story.faults, *story.moves, *_service(story)) if story.faults else ()
+    missed = tuple(_objectives(story))[:1] if story.recovery.resumed_in_time is False else ()
+    return [faults, story.defences, story.rulings, missed]
+
+
+def paragraphs_of(story: Story, *, has_objectives: bool = False) -> list[list[str]]:
+    """The clauses of the opening, of the rest of the conclusion, and of each other paragraph."""
     objectives = [] if has_objectives else _objectives(story)
     closing = [*objectives, wording.extension(story.money), *story.caveats, story.hint]
     cost = list(added_by_faults(story))
@@ -57,7 +64,7 @@ def paragraphs_of(story: Story, *, has_objectives: bool = False) -> list[str]:
     first, *rest = moved_first(opening, paragraphs)
     # The opening is one sentence, but faults open together with their effect.
     count = len(list(takewhile(story.faults.__contains__, first))) + 1
-    return list(map(sentences, (first[:count], first[count:], *rest)))
+    return [first[:count], first[count:], *rest]
 
 
 def _faults(story: Story) -> Iterator[str]:

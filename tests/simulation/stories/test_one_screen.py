@@ -119,6 +119,44 @@ def test_concern_stays_when_the_story_is_cut(calm):
     assert "a check is in doubt" in " ".join(brief(summary).lower().split())
 
 
+WEEK = """
+schema = 6
+name = "week"
+duration = 2027-04-13T20:00:00
+calendar = { start = 2027-04-12, hours = "09:00-16:00" }
+validators = ["treasury", "central", "lake", "coast"]
+consensus.signatures = "fast"
+steps = [
+  { at = 2027-04-12T10:00:00, pay = "1 KES", from = "lake", to = "coast" },
+  { at = 2027-04-13T10:00:00, freeze = "lake" },
+  { at = 2027-04-13T11:00:00, pay = "2 KES", from = "lake", to = "coast" },
+  { at = 2027-04-13T12:00:00, pay = "3 KES", from = "lake", to = "coast" },
+  { at = 2027-04-13T13:00:00, pay = "4 KES", from = "lake", to = "coast" },
+]
+faults = [{ kind = "crash", nodes = ["lake", "coast"], at = 2027-04-12T11:00:00, for = "1h" }]
+
+[genesis]
+include = "none"
+currencies = ["KES"]
+parties = [
+  { id = "treasury", role = "ministry" },
+  { id = "central", role = "central-bank" },
+  { id = "lake", role = "bank", balance = ["100 KES"] },
+  { id = "coast", role = "bank" },
+]
+"""
+
+
+def test_full_screen_tells_the_outage_once_and_counts_further_failed_steps():
+    run = chainsim.run(WEEK)
+    text = " ".join(brief(run.summary, run.scenario).split())
+    assert fits_one_screen(run.summary, run.scenario)
+    assert "Service stopped for 1 h" in text
+    assert "and 2 more" in text
+    assert "uptime 92.85 % of open hours" in text
+    assert [words for words in ("no service for", "settled on time") if words in text] == []
+
+
 @pytest.mark.usefixtures("shared_runs")
 def test_nine_of_ten_generated_markets_with_one_or_two_faults_fit():
     markets = [market for market in map(site_market, range(60)) if len(market["faults"]) <= 2]

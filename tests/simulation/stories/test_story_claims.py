@@ -9,6 +9,7 @@ from chainsim.results.judging.verdict import full_verdict, result_line
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import paragraphs_of, sentences_of
 from chainsim.runs.baseline import BESIDE
+from chainsim.support.text.prose import sentences
 
 MARKET = """
 schema = 6
@@ -48,7 +49,7 @@ def paragraphs(result):
 
 
 def conclusion(result):
-    return " ".join(paragraphs_of(story_of(result.summary, result.scenario))[:2])
+    return " ".join(map(sentences, paragraphs_of(story_of(result.summary, result.scenario))[:2]))
 
 
 def told(result):

@@ -164,14 +164,14 @@ def test_limit_on_a_share_is_refused_if_an_added_fault_would_move_the_end(
     assert 'dilute "uptime"' in done.stderr
 
 
-def test_summary_warns_of_a_long_outage_and_names_who_is_down(
+def test_summary_tells_a_long_outage_and_names_who_is_down(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("chainsim.cli.options.is_brief", lambda: True)
     done = chainsim("run", "--fault", "crash v2,v3", "--set", "duration=21s")
     assert "exchange-a, exchange-b down" in done.stdout
     done = chainsim("run", "--fault", "partition for=10s", "--set", "duration=30s")
-    assert "warnings no service for 10." in " ".join(done.stdout.split())
+    assert "Service stopped for 10." in " ".join(done.stdout.split())
 
 
 def test_programme_trades_past_a_late_fault_and_pauses_before_it(chainsim: Chainsim) -> None:
