@@ -114,7 +114,8 @@ def test_unfunded_payment_uses_the_whole_extension_and_stays_unpaid() -> None:
     money = run([log(), log("14:30", amount=5_000_000)], [crash()], 5 * HOUR).money
     assert (money.count("on_time"), money.count("failed")) == (3, 1)
     assert (money.extension.used_us, money.extension.needed_us) == (5 * HOUR, None)
-    assert "1 of the 2 settlements" in describe(money.extension)
+    assert (money.extension.settled, money.extension.outstanding) == (1, 2)
+    assert "saved 1 settlement, but none saves the rest" in describe(money.extension)
 
 
 def test_no_extension_is_enough_for_an_outage_past_midnight() -> None:
