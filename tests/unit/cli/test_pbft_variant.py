@@ -44,7 +44,7 @@ def failure_after_restart(protocol):
 
 def test_certificate_that_the_boot_drops_is_not_blamed_on_the_disk():
     failure = failure_after_restart(SkipsCertificates)
-    assert "restored at the start" in failure
+    assert "says that nothing was prepared there (PBFT rule 13)" in failure
     assert "disk" not in failure
 
 
