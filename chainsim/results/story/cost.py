@@ -41,8 +41,11 @@ def own_setbacks(story: Story) -> Iterator[str]:
     for group in groups[:MAX_SETBACKS]:
         yield from _own(story, group)
     yield _rest(groups)
-    # A reason on record, such as a lack of cash, may itself be an effect of the faults.
-    if groups and story.faults and not (money.is_compared or story.changed or story.fork):
+    # A reason on record, such as a lack of cash, may itself be an effect of the faults. But no
+    # fault changes the plan.
+    grounds = {setback.ground for group in groups for setback in group}
+    may_be_caused = story.faults and grounds - {"no-step", "planned-late"}
+    if may_be_caused and not (money.is_compared or story.changed or story.fork):
         yield "a complete run with --set expect.beside=undisturbed shows what the faults added"
     is_routine = money.count("on_time") and "open" not in story.outcome.concerns
     if not is_routine or story.is_cut_short or money.waits_only_for_orders:

@@ -232,7 +232,8 @@ def test_a_payer_whose_instruction_a_halt_made_late_is_not_blamed(stress):
     _, day = log(("11:00:00", "alder", "birch", 300, "11:45:00"))
     _, sheet = stress(day, targets=["city:north"])
     assert (
-        "deadline had passed; it does not fail without the outage, so the cause is the halt" in sheet
+        "deadline had passed; it does not fail without the outage, so the cause is the halt"
+        in sheet
     )
 
 
