@@ -45,7 +45,8 @@ def own_setbacks(story: Story) -> Iterator[str]:
     # fault changes the plan.
     grounds = {setback.ground for group in groups for setback in group}
     may_be_caused = story.faults and grounds - {"no-step", "planned-late"}
-    if may_be_caused and not (money.is_compared or story.changed or story.fork):
+    is_unreliable = story.fork or "safety" in story.outcome.violated
+    if may_be_caused and not (money.is_compared or story.changed or is_unreliable):
         yield "a complete run with --set expect.beside=undisturbed shows what the faults added"
     is_routine = money.count("on_time") and "open" not in story.outcome.concerns
     if not is_routine or story.is_cut_short or money.waits_only_for_orders:
