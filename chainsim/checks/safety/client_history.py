@@ -244,11 +244,13 @@ class ClientHistory(BlockProperty):
             return Text("the confirmed result can't be read")
         place = (outcome.height, outcome.index)
         if self._block_with(record, outcome) is None:
-            found = _result(self._in_chain(place))
+            found = self._in_chain(place)
             if found is None:
                 return Text("confirmed at index {}, where the chain holds nothing of it", place[1])
-            wanted = self.context.clients[record.node], record.number, outcome.code, outcome.detail
-            return Text("confirmed {}, but the chain says {}", wanted, found)
+            if (found.client, found.number) != (self.context.clients[record.node], record.number):
+                what = "confirmed at index {}, where the chain holds request {} of {}"
+                return Text(what, outcome.index, found.number, found.client)
+            return Text("confirmed as {}, but the chain says {}", _said(outcome), _said(found))
         if place <= (bound := self._lower_bound[key]):
             return Text("submitted after {} was confirmed, yet ordered before it", bound)
         return ""
@@ -262,6 +264,10 @@ class ClientHistory(BlockProperty):
         confirmed = sum(map(len, self._confirmed.values())) - len(list(self._deceptions()))
         confirmed -= len(self._misled)
         return f"{confirmed:,} confirmed results are the chain's, in real-time order"
+
+
+def _said(result: Outcome | Receipt) -> str:
+    return f"{result.code} ({result.detail})" if result.detail else result.code
 
 
 def _result(receipt: Receipt | None) -> tuple[str, int, str, str] | None:

@@ -19,7 +19,8 @@ from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.results import Numbers, Outcome, miscalculated, outcome_of
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Diverged, Executed, FaultChanged, Final, Installed, Record
-from consensus.types import NodeId, Sequence
+from consensus.types import Digest, NodeId, Sequence
+from nodes.ledger.values.receipts import Receipt
 from scenarios.faults import traits_of
 
 NEVER_EXECUTED = "never-executed"
@@ -40,6 +41,8 @@ class Durability(Check):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._acknowledged: dict[Sequence, dict[int, _Acknowledged]] = {}
+        self._receipts: dict[Sequence, dict[Digest, tuple[Receipt, ...]]] = {}
+        """Height -> the receipts of each block that any validator has executed there."""
         self._count = 0
         self._miscalculated: set[Outcome] = set()
         self._top: Sequence = 0
@@ -69,6 +72,9 @@ class Durability(Check):
     def on_record(self, record: Record) -> None:
         if type(record) is Executed:
             self._heights[record.node] = record.sequence
+            if record.block is not None:
+                blocks = self._receipts.setdefault(record.sequence, {})
+                blocks[record.header_hash] = record.block.receipts
             # Until a validator turns, all others repeat the first execution of a height.
             if record.block is not None and (record.sequence > self._top or self._byzantine):
                 self._top = max(self._top, record.sequence)
@@ -104,8 +110,10 @@ class Durability(Check):
             what = "request {} of {} was acknowledged, but no validator had executed it"
             self.fail(record.at_us, "", 0, Text(what, record.number, party), NEVER_EXECUTED)
             return
-        self._count += 1
         answer = (party, record.number, outcome.code)
+        if record.number in self._executed[party] and self._is_false(outcome, answer):
+            return  # the request ran, and only the reply is wrong: client history reports it
+        self._count += 1
         self._acknowledged.setdefault(outcome.height, {})[outcome.index] = answer
         if isinstance(record.via, str):
             self._entry_nodes.setdefault(outcome.height, set()).add(record.via)
@@ -114,16 +122,26 @@ class Durability(Check):
                 node for node, height in self._heights.items() if height >= outcome.height
             )
 
+    def _is_false(self, outcome: Outcome, answer: _Acknowledged) -> bool:
+        """Whether no validator has given this receipt. A forgotten height doesn't show that."""
+        blocks = self._receipts.get(outcome.height)
+        if blocks is None:
+            return outcome.height > self._top
+        return not any(_holds(receipts, outcome.index, answer) for receipts in blocks.values())
+
     def _compare(self, record: Executed) -> None:
         receipts = record.block.receipts if record.block is not None else ()
         for index, answer in self._acknowledged[record.sequence].items():
-            held = receipts[index] if index < len(receipts) else None
-            if held is None or (held.client, held.number, held.code) != answer:
-                what = Text("executed a block without the acknowledged request {1} of {0}", *answer)
-                self.fail_at(record, what, "replaced")
+            if _holds(receipts, index, answer):
+                continue
+            what = "executed a block without the acknowledged request {1} of {0}"
+            if any((it.client, it.number) == answer[:2] for it in receipts):
+                what = "gave request {1} of {0} another position or result than was acknowledged"
+            self.fail_at(record, Text(what, *answer), "replaced")
 
     def forget(self, last: Sequence) -> None:
         """Drop heights up to ``last``, but keep the latest acknowledged one for the final check."""
+        self._receipts = {height: it for height, it in self._receipts.items() if height > last}
         latest = max(self._acknowledged, default=0)
         for height in [known for known in self._acknowledged if known <= last and known < latest]:
             del self._acknowledged[height]
@@ -174,6 +192,10 @@ _TOO_FEW = Text(
     "too few: the client took less than f+1 answers, or they left before the block was executed "
     "(PBFT rules 23 and 31)"
 )
+
+
+def _holds(receipts: tuple[Receipt, ...], index: int, answer: _Acknowledged) -> bool:
+    return any((it.client, it.number, it.code) == answer for it in receipts[index : index + 1])
 
 
 def _lost(holders: Collection[NodeId], keeping: Collection[NodeId]) -> Text:

@@ -18,6 +18,7 @@ from typing import Final, cast
 from chainsim.checks.base import Check, Text, Words, one
 from chainsim.checks.context import CheckContext
 from chainsim.checks.safety.profiles import profile_of
+from chainsim.checks.safety.rules import one_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import CertificatesShown, NodeChanged, Reached, Record, Sent, Signed
 from consensus.declaration import Place
@@ -33,7 +34,7 @@ class RememberedCommits(Check):
     COMMIT that its sender sent above the stable checkpoint."""
 
     name = "remembered-commits"
-    phrase = "an honest validator forgot a promise that it had signed"
+    phrase = "an honest validator sent or accepted a message that the protocol forbids"
     needs = "votes or certificates"
     subscribes = (Signed, CertificatesShown, NodeChanged)
 
@@ -133,8 +134,8 @@ class Justifications:
     def __init__(self, context: CheckContext, fail: Fail) -> None:
         self._context: Final = context
         self._fail: Final = fail
-        self._flaws: dict[Place, Words] = {}
-        """The defect in each proposal's justification; "" once any copy was valid."""
+        self._flaws: dict[Place, list[Words]] = {}
+        """The defects in the justifications of each proposal's copies; "" for a valid copy."""
         self._first: dict[Place, NodeId] = {}
         """The first validator to accept each proposal; possibly its proposer, before sending it."""
 
@@ -145,21 +146,24 @@ class Justifications:
             recorder.subscribe(Reached, self._on_accepted, ("pre-prepare-accepted",))
 
     def forget(self, last: Sequence) -> None:
-        self._flaws = {place: flaw for place, flaw in self._flaws.items() if place[1] > last}
+        self._flaws = {place: flaws for place, flaws in self._flaws.items() if place[1] > last}
         self._first = {place: node for place, node in self._first.items() if place[1] > last}
 
     def _on_sent(self, record: Sent) -> None:
         proposal = cast("Proposal", record.message)
         place = (proposal.view, proposal.sequence, proposal.digest)
-        if proposal.view and proposal.batch is not None and self._flaws.get(place) != "":
-            self._flaws[place] = self._flaw(proposal)
+        if proposal.view and proposal.batch is not None:
+            flaws = self._flaws.setdefault(place, [])
+            if all(flaws) and (flaw := self._flaw(proposal)) not in flaws:
+                flaws.append(flaw)
 
     def _on_accepted(self, record: Reached) -> None:
         if not record.view or record.node not in self._context.honest:
             return
         place = (record.view, record.sequence, record.digest)
-        flaw = self._flaws.get(place)
-        if self._first.setdefault(place, record.node) != record.node and flaw:
+        flaws = self._flaws.get(place)
+        if self._first.setdefault(place, record.node) != record.node and flaws and all(flaws):
+            flaw = one_of(flaws)
             what = Text("accepted a proposal in view {} whose justification {}", record.view, flaw)
             self._fail(record.at_us, record.node, record.sequence, what, "unjustified-proposal")
 

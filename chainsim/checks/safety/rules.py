@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final
 
-from chainsim.checks.base import Check
+from chainsim.checks.base import Check, Text, Words
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed
@@ -29,3 +30,12 @@ class Rules:
     def _on_executed(self, record: Executed) -> None:
         if record.block and record.block.system_receipts and record.node in self._context.honest:
             self._epochs.learn(record.block)
+
+
+def one_of(flaws: Iterable[Words]) -> Words:
+    """The flaw of an accepted proposal, given that of each copy. Copies with one digest can differ
+    in their unsigned parts, and the trace doesn't show which of them a validator accepted."""
+    words, *others = dict.fromkeys(flaws)
+    for flaw in others:
+        words = Text("{}, or {}", words, flaw)
+    return Text("{} (several copies were sent, none of them valid)", words) if others else words

@@ -34,8 +34,8 @@ def is_final(height: int) -> Any:
 @pytest.mark.parametrize(
     ("result", "message"),
     [
-        (encode(("E_ROLE", 2, 0, "")), "but the chain says"),
-        (encode(("OK", 2, 0, "changed")), "but the chain says"),
+        (encode(("E_ROLE", 2, 0, "")), "confirmed as E_ROLE, but the chain says OK"),
+        (encode(("OK", 2, 0, "changed")), "confirmed as OK (changed), but the chain says OK"),
         (encode(("OK", 1, 0, "")), "the chain holds nothing of it"),  # another client's receipt
         (encode(("OK", 9, 0, "")), "the chain holds nothing"),
         (b"\xc1", "can't be read"),
@@ -101,6 +101,42 @@ def test_a_later_chain_without_the_acknowledged_request_is_caught() -> None:
     assert (finding.category, values(verdict)[:2]) == ("replaced", ["alice", 1])
 
 
+@pytest.mark.parametrize(
+    ("height", "index", "words"),
+    [
+        (1, 1, "request 1: confirmed at index 1, where the chain holds request 2 of alice"),
+        (2, 0, "request 1: confirmed at index 0, where the chain holds request 3 of alice"),
+        (9, 0, "request 1: confirmed at index 0, where the chain holds nothing of it"),
+    ],
+)
+def test_a_wrong_reply_to_an_executed_request_is_a_false_result_and_no_loss(height, index, words):
+    story = Story()
+    story.submit(50, Act("alice", 1))
+    blocks = [
+        story.block(100, [Act("alice", 1), Act("alice", 2)]),
+        story.block(200, [Act("alice", 3)]),
+    ]
+    for block in blocks:
+        story.decide(block.header.time_us, block, NAMES[:3])
+    story.add(Final(300, "alice", 1, "OK", 1, encode(("OK", height, index, ""))))
+    story.add(*(executed(400, "v3", block) for block in blocks))
+    context, end = story.context(), story.end(9000)
+    assert judge("client-history", context, story.records, end).findings[0].what == words
+    assert judge("durability", context, story.records, end).ok
+
+
+@pytest.mark.parametrize(
+    "acts", [[Act("bob", 7), Act("alice", 1)], [Act("alice", 1, code="E_ROLE")]]
+)
+def test_a_later_block_that_changes_a_receipt_is_not_said_to_lack_the_request(acts):
+    story = confirmed()
+    story.add(executed(5001, "v3", Story().block(1100, acts), True))
+    verdict = judge("durability", story.context(), story.records, story.end(9000))
+    assert verdict.findings[0].what == (
+        "gave request 1 of alice another position or result than was acknowledged"
+    )
+
+
 def _fallen(height: int) -> NodeStatus:
     return NodeStatus(up=True, view=0, active=True, executed=height)
 
@@ -152,7 +188,7 @@ def test_durability_counts_the_blocks_of_crashed_validators() -> None:
 def test_an_acknowledged_block_that_was_never_executed_violates_durability() -> None:
     story = confirmed()
     record: Record = msgspec.structs.replace(
-        story.records[-1], result=encode(("OK", 4, 0, "")), at_us=4000
+        story.records[-1], number=3, result=encode(("OK", 4, 0, "")), at_us=4000
     )
     verdict = judge("durability", story.context(), [*story.records, record], story.end(9000))
     assert "no honest validator held its block" in verdict.detail
