@@ -40,8 +40,11 @@ from chainsim.results.fork.wording import scope, side
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.judging.verdict import RESOURCES, counted, notes, result_line, verdict
 from chainsim.results.measuring.measures import REASONS
+from chainsim.results.story.business import refusals
+from chainsim.results.story.cost import held_back, worst_setbacks
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.names import Names, party_names
+from chainsim.results.story.permissions import custody, permissions
 from chainsim.results.story.wording import key_passages, paragraphs_of, sentences_of
 from chainsim.results.summary import (
     CheckLine,
@@ -188,6 +191,8 @@ def _short(
     faults, *acts = key_passages(story)
     # The row "settled" and the timeline show these.
     routine = {*story.business, story.recovery.after_fault}
+    if worst_setbacks(story):  # the refusal of another step would read as their cause
+        routine.update(refusals(summary))
     # The story tells the longest outage, which may not be the worst of several.
     retold = {"outage": faults if story.recovery.outages == 1 else (), "unserved": story.unserved}
 
@@ -206,17 +211,24 @@ def _short(
         body, commands = draw(parts, lanes)
         return len(console.render_lines(body)) + sum(heights[: len(commands)]) <= SCREEN_LINES
 
+    # Only the story explains the verdict's warning about a delayed order.
+    warning = held_back(story) if "untested-order" in story.outcome.concerns else ()
+    essential = list(dict.fromkeys((*opening, *warning)))
     # The rest of the conclusion is never cut if it may have a default, or a missed expectation.
-    parts = set(opening)
+    parts = set(essential)
     if story.alarms or story.money.details.count("unpaid"):
         parts.update(conclusion)
-    main = [conclusion, faults, *acts, ["spacing"], ["steps"], ["notes"], ["commands"]]
+    # The timeline shows the faults too, so they give way to the changes of licences and seats.
+    main: list[Sequence[str]] = [[it for it in conclusion if it not in story.faults]]
+    main.append(permissions(summary, names))
+    main += ([it] for firms in custody(summary, names) for it in firms if it in story.rulings)
+    main += (conclusion, faults, *acts, ["spacing"], ["steps"], ["notes"], ["commands"])
     lanes = next((count for count in range(MAX_LANES, 0, -1) if fits(parts, count)), 0)
     if has_failed or not lanes:  # it will scroll, so only routine matters are worth cutting
         lanes = MAX_LANES
         parts.update(*main, ["blocks"])
         if not has_failed:  # or else the findings give the outcome
-            ending.append(Padding(Text(sentences(opening)), (0, 0, 1, 0)))
+            ending.append(Padding(Text(sentences(essential)), (0, 0, 1, 0)))
     # Each further part is added if it fits, the most important first. A note may qualify finality.
     for part in (*main, ["blocks"], ["notes", "finality"], ["refused"], *later):
         more = parts | (set(part) - routine)

@@ -365,7 +365,7 @@ def business_wait(parties: Sequence[Unserved]) -> str:
     """A clause on the longest wait of some parties that have just been named."""
     business = "their business" if parties[1:] else "its business"
     length = long_duration(max(party.longest_wait_us for party in parties))
-    if any(party.still_waits for party in parties):
+    if all(party.still_waits for party in parties):
         return f"{business} had waited up to {length} when the run ended"
     return f"{business} waited up to {length}"
 

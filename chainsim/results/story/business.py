@@ -220,7 +220,7 @@ def rulings(summary: RunSummary) -> Iterator[str]:
     if acts := [counted(done[type_], noun) for type_, noun in _ACTS.items() if type_ in done]:
         yield f"the ledger recorded {listed(acts)}"
     yield from _effects(summary.money, highlights)
-    yield from _refusals(summary.money, highlights)
+    yield from refusals(summary)
 
 
 def _effects(money: Settlements, highlights: Highlights) -> Iterator[str]:
@@ -266,7 +266,9 @@ def reversals(summary: RunSummary) -> Iterator[str]:
         yield f"without the faults, the ledger refused {them} because {refusal(code)}"
 
 
-def _refusals(money: Settlements, highlights: Highlights) -> Iterator[str]:
+def refusals(summary: RunSummary) -> Iterator[str]:
+    """Yield clauses on the most frequent refusals. They name neither a time nor a party."""
+    money, highlights = summary.money, summary.highlights or Highlights()
     # Workloads repeat steps to be safe, and a failed settlement has a sentence of its own.
     told = {E_DUP, E_NONCE, *(setback.code for setback in money.setbacks or ())}
     by_reason = defaultdict[tuple[str, str], Counter[str]](Counter)

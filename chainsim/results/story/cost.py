@@ -200,6 +200,7 @@ def held_back(story: Story) -> Iterator[str]:
     if step.blocked == "overtook":
         order = f"the {ORDER_NOUNS[step.censored_type]} by {step.censored_party}"
         yield f"{step.party} still paid when {order} was {long_duration(step.wait_us)} overdue"
+        yield "a run with --set expect.beside=undisturbed measures what escaped"
         return
     if step.blocked:
         yield (

@@ -18,7 +18,7 @@ GROUNDS: Final[dict[Ground, str]] = {
     "not-sent": "it was never sent, because an earlier step had failed",
     "given-up": "the sender gave up the request",
     "expired": "the deadline passed before settlement",
-    "expired-unagreed": "the deadline passed before both sides had agreed",
+    "expired-unagreed": "the deadline passed before the ledger had both sides' instructions",
     "overruled": "an order of an authority cancelled this",
     "missed-offer": "the offer had closed",
     "no-bid-accepted": "no bid was accepted",

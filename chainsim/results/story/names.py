@@ -122,8 +122,14 @@ class Names:
             if not fault.nodes or not (fault.places or self._members & {*map(party_of, side)}):
                 return "connections failed between parts of the network"
 
+        is_absence = with_leader and fault.kind in ("crash", "isolate", "pause")
+
         def target(party: str) -> str:
             name = self.party(party)
+            # An institution can go on with its business while only its validator is away.
+            own = {node for node in fault.nodes if party_of(node) == party}
+            if is_absence and name != party and own == {party} and party in self._members:
+                name += "'s validator"
             if with_leader and party == fault.leader:
                 return f"{name} (the leader)"
             return name if party in fault.nodes else own_system(name)

@@ -6,6 +6,8 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import FaultLine
 from chainsim.results.summary_parts.node_values import Term
 from nodes.touched import Deeds
@@ -163,3 +165,18 @@ def test_nine_of_ten_generated_markets_with_one_or_two_faults_fit():
     scenarios = [load(market) for market in markets[: sized(1, 30)]]
     fits = [fits_one_screen(chainsim.run(it).summary, it) for it in scenarios]
     assert 10 * sum(fits) >= 9 * len(fits)
+
+
+def test_refusal_of_another_step_does_not_follow_an_unpaid_payment():
+    steps = """steps = [
+  { at = 2027-04-12T10:00:00, pay = "500 KES", from = "lake", to = "coast", \
+expect_code = "E_FREE_BAL" },
+  { at = 2027-04-12T12:00:00, pay = "1 KES", from = "lake", to = "coast" },
+]
+faults = [{ kind = "crash", node = "owner:lake", at = 2027-04-12T11:00:00 }]
+"""
+    run = chainsim.run(re.sub(r"steps = .*(?=\[genesis)", steps, WEEK, flags=re.DOTALL))
+    text = " ".join(brief(run.summary, run.scenario).split())
+    assert "1.00 KES missed its deadline" in text
+    assert "ledger refused" not in text
+    assert "ledger refused a payment" in " ".join(sentences_of(story_of(run.summary)))

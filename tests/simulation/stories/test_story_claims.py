@@ -116,6 +116,7 @@ def test_a_payment_ahead_of_a_delayed_freeze_is_told_without_a_comparison(payer,
     assert (
         bool(re.search("still paid when the freeze .* was 2 h overdue", told(result))) == is_ahead
     )
+    assert ("undisturbed measures what escaped" in told(result)) == is_ahead
 
 
 def test_licences_and_seats_are_told_in_order_of_time():

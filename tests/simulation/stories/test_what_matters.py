@@ -64,6 +64,12 @@ def test_a_wait_without_an_end_is_told_as_such():
     assert "its business had waited up to 7 min when the run ended" in banner(summary)
 
 
+def test_a_wait_that_ended_is_not_merged_into_one_that_did_not():
+    payments = script(pay("3m", "a", "b"), pay("6m", "c", "b"))
+    summary, _ = run(payments, down("a", "2m", "8m"), down("c", "5m"))
+    assert "a and c had no service, and their business waited up to 5 min" in verdict(summary)
+
+
 def test_an_extended_auction_is_told():
     auction = """{ kind = "auction", id = "x", series = "B", target = "100.00 EUR", cash = "main", \
 securities = "main", opens = "1m", first_bid = "90s", closes = "2m", allots = "6m", \

@@ -51,7 +51,7 @@ def test_narrative_mentions_message_loss_without_injected_faults() -> None:
 
 def test_narrative_of_a_stall_names_the_cause_and_the_waiting_users() -> None:
     story = narrative(STUCK)
-    assert "the finance ministry and the central bank were down" in banner(STUCK)
+    assert "ministry's validator and the central bank's validator were down" in banner(STUCK)
     assert "stood still, as too few validators could work together" in banner(STUCK)
     assert story.answered == "12 of 40 transactions got a final answer; 28 still waited at the end."
 
@@ -155,7 +155,7 @@ def test_narrative_does_not_present_ineffective_faults_as_survived() -> None:
     assert "down" not in story
     acted = replace(fault, index=2, nothing="", until_us=10_000_001)
     story = banner(replace(QUIET, faults=(fault, acted)))
-    assert "the finance ministry was down" in story
+    assert "the finance ministry's validator was down" in story
     assert "1 planned fault had no effect" in story
 
 

@@ -35,8 +35,9 @@ class AuthorityOrder(msgspec.Struct, frozen=True):
         return replace(self, reference="")
 
     def __str__(self) -> str:
-        words = f"a {ORDER_NOUNS[self.type]} that {self.authority} ordered"
-        return f"{words} ({self.reference})" if self.reference else words
+        noun = ORDER_NOUNS[self.type]
+        words = f"a {noun} that {self.authority} ordered"
+        return words if self.reference in ("", noun) else f"{words} ({self.reference})"
 
 
 class Escape(msgspec.Struct, frozen=True):
