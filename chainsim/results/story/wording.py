@@ -121,12 +121,12 @@ def _stops(story: Story) -> Iterator[str]:
         yield f"{plural(recovery.unopened_days, 'business day')} passed without being opened"
         return
     if recovery.outages > 1:
-        yield f"service stopped {_times(recovery.outages)}"
+        stopped = f"service stopped {_times(recovery.outages)}"
         if recovery.is_only_failover:
-            yield f"each time, a new leader took over within {length}"
+            yield f"{stopped}, and each time a new leader took over within {length}"
         else:
             began = f"began at {story.stopped_at} and " if story.stopped_at else ""
-            yield f"the longest stop {began}lasted {length}{why}"
+            yield f"{stopped}; the longest stop {began}lasted {length}{why}"
     elif recovery.is_only_failover:
         yield f"{when}service stopped for {length}, until a new leader took over"
     else:
