@@ -7,15 +7,12 @@ from math import ceil
 
 from tests.docs import saved_figures
 from tests.docs.pages import ROOT
-from tools.acceptance import unseen, worst_starts
+from tools.acceptance import unseen
 
 VALIDATION = "docs/reference/validation.md"
 SENTENCES = """\
 - `chainsim explore` found {found} planted consensus bugs that were not used to develop it
   (version {bugs_version}, [method](docs/internals/testing.md#the-default-search)).
-- `chainsim stress` seeks an outage's worst start. In {searches} searches in small generated
-  markets, its choice delayed at least {percent} % as much money as the worst found by trying every
-  minute (version {starts_version}, [method](chainsim/studies/stress/README.md#the-search)).
 - Simulated median confirmation times were {latency} of those of etcd and BFT-SMaRt on a lightly
   loaded testbed (version {testbed_version}, [method]({testbed})).
 """
@@ -31,16 +28,13 @@ def _largest_error(page: str, *beginnings: str) -> str:
 
 def section() -> str:
     """Each figure as a sentence that stands alone, with its version and a link to its method."""
-    bugs, starts = saved_figures.figures("unseen"), saved_figures.figures("worst-starts")
+    bugs = saved_figures.figures("unseen")
     missed, planted = map(int, bugs[unseen.NEVER_FOUND].split(" of "))
     validation = (ROOT / VALIDATION).read_text(encoding="utf-8")
     [testbed_version] = re.findall(r"The predictions are those of version ([0-9.]+),", validation)
     return SENTENCES.format(
         found=f"{planted - missed} of {planted}",
         bugs_version=saved_figures.version("unseen"),
-        searches=starts[f"targets {worst_starts.NEAR_HOLD_UP}"],
-        percent=worst_starts.NEAR_PERCENT,
-        starts_version=saved_figures.version("worst-starts"),
         latency=_largest_error(validation, "etcd |", "BFT-SMaRt |"),
         testbed=f"{VALIDATION}#etcd-and-bft-smart-on-a-testbed",
         testbed_version=testbed_version,
