@@ -34,7 +34,7 @@ BUGS = (
         "Minimizing Faulty Executions of Distributed Systems (2016)",
         mistake="A candidate counts a vote that was granted in an earlier term.",
         breaks="one-leader-per-term",
-        raft=((Replica, "_on_rpc", "VoteReply() if rpc.view == core.log.term:", "VoteReply():"),),
+        raft=((Replica, "_on_rpc", "VoteReply() if self.counts_vote(rpc):", "VoteReply():"),),
     ),
     Bug(
         name="round-skip-counts-messages",
