@@ -124,6 +124,7 @@ NEARLY_VALID = {
     "percent": NUMBER + "%?",
     "price": NUMBER + "%?",
     "money": NUMBER + " (PKR|EUR|JPY)",
+    "quantity": NUMBER + " oz",
 }
 """A pattern for each unit, because a unit refuses nearly all of ``ANYTHING``."""
 
@@ -136,6 +137,8 @@ def test_any_input_parses_or_raises_unit_error(unit: str, data: st.DataObject) -
     nearly_valid = st.from_regex(NEARLY_VALID[unit], fullmatch=True)
     if unit in NUMERIC_UNITS:
         nearly_valid |= st.decimals(0, 2, places=6)
+    if unit == "quantity":  # The loader converts its texts, so the unit itself takes integers.
+        nearly_valid |= st.integers(0, 10**9)
     for value in (data.draw(ANYTHING), data.draw(nearly_valid)):
         try:
             kept = UNITS[unit].parse(value)
