@@ -54,6 +54,8 @@ class Agreement(Check):
         """Whether the first headers belong to more than one branch."""
         self._epochs: Final = Epochs(context.committee)
         """Followed only under ``consensus.quorum``, which may be unsafe for some of the sets."""
+        self._unexplained: Sequence | None = None
+        """The height of the first finding, while that is a fork without an explanation."""
 
     def on_record(self, record: Record) -> None:
         if type(record) is Diverged:
@@ -159,13 +161,18 @@ class Agreement(Check):
             why = "; it contradicts its own earlier decision" if who == record.node else ""
             if unsafe := unsafe_quorum([self._epochs.at(record.sequence)]):
                 why = f"; {unsafe.explanation}"
+            if not why and not self.findings:
+                self._unexplained = record.sequence
             self.fail_at(record, fork + why, category=what)
 
     def _cite_rules(self, one: AtHeight, other: AtHeight) -> None:
         """Add the broken rules to the first finding, if quorums certified both of its batches."""
-        first, views = self.findings[0], self._certified(one) | self._certified(other)
-        if len(views) < 2 or first.height != one.sequence or not first.what.endswith("a fork"):
+        if self._unexplained != one.sequence:
             return
+        views = self._certified(one) | self._certified(other)
+        if len(views) < 2:
+            return
+        first, self._unexplained = self.findings[0], None
         rules = "; view {1} began without what view {0} decided (PBFT rules 12 to 15)"
         if len(set(views.values())) == 1:
             rules = "; one view had two quorums (PBFT rules 1 to 5, or 23 after a restart)"
