@@ -226,7 +226,7 @@ class Lane(NamedTuple):
 
 
 class Leftover(msgspec.Struct, frozen=True):
-    """What a ``move`` has left in an old account."""
+    """A holding that a ``move`` has left in an old account."""
 
     account: str
     asset: str

@@ -95,7 +95,7 @@ def programme_of(state: LedgerState, notes: tuple[str, ...] = ()) -> Programme:
 
 
 def custody_in(state: LedgerState) -> tuple[Custody[Amount], ...]:
-    """What the exchanges and banks keep for investors."""
+    """The holdings that each exchange and bank keeps for investors."""
     parties = {party.id: party for party in state.entries(kinds.PARTY).values()}
     accounts = {account.id: account for account in state.entries(kinds.ACCOUNT).values()}
     balances = ((key[1], key[2], held.total) for key, held in state.entries(kinds.BALANCE).items())

@@ -272,7 +272,7 @@ def censorship(scene: Scene) -> str:
 
 
 def _deed_of(scene: Scene, id_: NodeId) -> str:
-    """What a validator did, in the words of the run's story; empty if its acts say more."""
+    """A validator's deed, in the words of the run's story; empty if its acts say more."""
     for line in scene.model.history.faults:
         deeds = scene.probe.deeds.get(line.index, ()) if line.until_us is None else ()
         for own in (it for it in deeds if it.node == id_ and it.counts):

@@ -10,7 +10,7 @@ from chainsim.support import wall_clock
 MAX_EVENTS: Final = 1_000_000
 """The events of all candidates of one failure; one to two minutes of a core."""
 SETUP_EVENTS: Final = 50
-"""What a candidate counts besides its events, for validating and building it."""
+"""The cost of validating and building a candidate, counted as this many events."""
 
 
 class Budget:

@@ -93,7 +93,7 @@ def _targets(fault: FaultLine) -> Sequence[str]:
 
 
 def _remark(summary: RunSummary, nodes: Sequence[str], hits: Sequence[Hit]) -> str:
-    """What happened in a lane. Only a single absence has a length that is true of each node."""
+    """The remark beside a lane. Only a single absence has a length that is true of each node."""
     words = list(dict.fromkeys(ABSENCES.get(kind, kind) for kind, _, _ in hits))
     remark = fit_names(words, NAME_CELLS)
     (kind, from_us, until_us), *others = set(hits)

@@ -37,7 +37,7 @@ def sentences_of(
 
 
 def key_passages(story: Story) -> list[tuple[str, ...]]:
-    """What a small screen tells first after the conclusion. Each passage stands by itself."""
+    """The passages that a small screen tells first after the conclusion. Each stands by itself."""
     faults = (*story.faults, *story.moves, *_service(story)) if story.faults else ()
     missed = tuple(_objectives(story))[:1] if story.recovery.resumed_in_time is False else ()
     return [faults, story.defences, story.rulings, missed]

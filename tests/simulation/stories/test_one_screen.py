@@ -160,6 +160,7 @@ def test_full_screen_tells_the_outage_once_and_counts_further_failed_steps():
 
 
 @pytest.mark.usefixtures("shared_runs")
+@pytest.mark.filterwarnings("ignore:idle time on unreliable links")
 def test_nine_of_ten_generated_markets_with_one_or_two_faults_fit():
     markets = [market for market in map(site_market, range(60)) if len(market["faults"]) <= 2]
     scenarios = [load(market) for market in markets[: sized(1, 30)]]
