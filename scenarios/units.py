@@ -35,6 +35,7 @@ import re
 from collections.abc import Callable, Mapping
 from decimal import Context, Decimal, Inexact, InvalidOperation, Overflow
 from itertools import pairwise
+from string import ascii_letters
 from typing import Annotated, Any, Final
 
 import msgspec
@@ -131,6 +132,11 @@ def _whole(number: Decimal, scale: int, finest: str) -> int:
         raise UnitError(f"the value can't be more precise than {finest}") from error
 
 
+def _require_readable(shown: str) -> None:
+    """Refuse a value whose text in a saved scenario, in a finer unit, has too large a number."""
+    _whole(Decimal(shown.rstrip(ascii_letters)), 1, "one")
+
+
 def _match(pattern: re.Pattern[str], value: Any, wanted: str) -> tuple[Decimal, str]:
     if not isinstance(value, str):
         raise UnitError(f"expected {wanted}, as a string")
@@ -157,6 +163,7 @@ def parse_signed_duration(value: Any, wanted: str = _DURATION_WANTED) -> int:
     if any(left <= right for (_, left), (_, right) in pairwise(parts)):
         raise UnitError('expected each unit once and the largest first, like "1h30m"')
     total_us = sum(_whole(number, size_us, "a microsecond") for number, size_us in parts)
+    _require_readable(show_duration(total_us))
     return -total_us if "-" in value else total_us
 
 
@@ -302,6 +309,7 @@ def parse_bandwidth(value: Any) -> int:
     result = _whole(number, _BITS[prefix.replace("K", "k") + "bit"], "a bit per second")
     if result <= 0:
         raise UnitError(f"expected {_BANDWIDTH_WANTED}, above zero")
+    _require_readable(show_bandwidth(result))
     return result
 
 

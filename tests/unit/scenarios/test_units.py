@@ -160,3 +160,10 @@ def test_the_fast_path_for_amounts_agrees_with_decimal_arithmetic(text: str) -> 
 def test_rate_below_the_lowest_says_how_to_write_a_few_payments_a_day(rate: str) -> None:
     with pytest.raises(UnitError, match=r'at least "1/h" .* a workload for each day'):
         parse_rate(rate)
+
+
+@pytest.mark.parametrize(("parse", "unit"), [(parse_duration, "s"), (parse_bandwidth, "kbit")])
+def test_a_value_that_could_not_be_read_again_after_saving_is_refused(parse, unit):
+    assert parse(f"1000000000000000{unit}") > 0
+    with pytest.raises(UnitError, match="too large"):
+        parse(f"1000000000000000.1{unit}")
