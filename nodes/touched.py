@@ -42,7 +42,7 @@ the same key has signed another content for that step. ``ignored``: a request th
 
 
 class Deeds(msgspec.Struct):
-    """What one validator did during one period of a Byzantine fault. An act counts once the
+    """The acts of one validator in one period of a Byzantine fault. An act counts once the
     behaviour emits its message, even if a crash or a later fault keeps that from leaving."""
 
     node: str

@@ -22,7 +22,7 @@ class Metric(NamedTuple):
     unit: Unit
     meaning: str
     label: str = ""
-    """What all screens call the figure, and no other; by default the words of its name."""
+    """The figure's unique name on all screens; by default the words of its name."""
     is_listed: bool = True
     """Whether the lists of the report, ``compare``, Python and ``--vary --csv`` include it."""
     row: str = ""

@@ -62,7 +62,7 @@ def chain_of(scenario, *, plain):
 
 
 def taken_and_chain(scenario):
-    """What the shipped validators take from their queues, all of it through ``handle``."""
+    """The messages that the shipped validators take from their queues, through ``handle``."""
     taken, handle = defaultdict(list), Validator.handle
 
     def noting(validator, event):

@@ -90,7 +90,7 @@ class Search:
         self._holdings: Final = Holdings(entries)
 
     def find(self, name: str, kind: str = "") -> tuple[Found, list[str]]:
-        """What a name stands for, and a name for each of its other meanings. Raises ``NotFound``
+        """The item that a name means, and a name for each other meaning. Raises ``NotFound``
         with the nearest names."""
         found, others = self._resolved(name, kind)
         if isinstance(found, Transactions):

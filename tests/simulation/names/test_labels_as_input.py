@@ -1,4 +1,4 @@
-"""What the summary and the dashboard call a figure or a check is accepted as input."""
+"""The names of figures and checks in the summary and the dashboard are accepted as input."""
 
 import json
 import re

@@ -46,7 +46,7 @@ genesis.parties = [
 class Spelling(NamedTuple):
     text: str
     result: object
-    """What every interface returns for the text."""
+    """The result that every interface returns for the text."""
     refusals: dict[str, str] = {}  # noqa: RUF012 - never changed
     """The interfaces that refuse the text, each with the right spelling that it must name."""
 

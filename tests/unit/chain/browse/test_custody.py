@@ -1,4 +1,4 @@
-"""What custodians keep for investors, on the screens, in the report and in the story."""
+"""The investors' holdings at each custodian, on the screens, in the report and in the story."""
 
 import msgspec
 import pytest
