@@ -134,7 +134,7 @@ def _whole(number: Decimal, scale: int, finest: str) -> int:
 
 def _require_readable(shown: str) -> None:
     """Refuse a value whose text in a saved scenario, in a finer unit, has too large a number."""
-    _whole(Decimal(shown.rstrip(ascii_letters)), 1, "one")
+    _whole(Decimal(shown.rstrip(ascii_letters + "/")), 1, "one")
 
 
 def _match(pattern: re.Pattern[str], value: Any, wanted: str) -> tuple[Decimal, str]:
@@ -289,6 +289,7 @@ def parse_rate(value: Any) -> int:
     result = _whole(number, _PER_HOUR[unit], "one an hour")
     if result <= 0:
         raise UnitError(f"expected {_RATE_WANTED}, above zero")
+    _require_readable(show_rate(result))
     return result
 
 

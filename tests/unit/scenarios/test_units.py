@@ -162,8 +162,16 @@ def test_rate_below_the_lowest_says_how_to_write_a_few_payments_a_day(rate: str)
         parse_rate(rate)
 
 
-@pytest.mark.parametrize(("parse", "unit"), [(parse_duration, "s"), (parse_bandwidth, "kbit")])
-def test_a_value_that_could_not_be_read_again_after_saving_is_refused(parse, unit):
-    assert parse(f"1000000000000000{unit}") > 0
+@pytest.mark.parametrize(
+    ("parse", "whole", "unit"),
+    [
+        (parse_duration, 10**15, "s"),
+        (parse_bandwidth, 10**15, "kbit"),
+        (parse_rate, 10**17, "/s"),
+        (parse_rate, 10**17, "/m"),
+    ],
+)
+def test_a_value_that_could_not_be_read_again_after_saving_is_refused(parse, whole, unit):
+    assert parse(f"{whole}{unit}") > 0
     with pytest.raises(UnitError, match="too large"):
-        parse(f"1000000000000000.1{unit}")
+        parse(f"{whole}.1{unit}")
