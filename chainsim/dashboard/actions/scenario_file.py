@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
@@ -18,16 +19,13 @@ def save(run: LiveRun, folder: Path) -> Path:
     if run.saved_end_us is not None:  # the scenario's expectations are about its whole run
         scenario = changed_by_hand(run.recording.up_to(run.saved_end_us))
     text = _header(run) + resolved_toml(scenario)
-    count = 1
+    path, number = folder / f"{run.scenario.name}-live.toml", 1
     while True:
-        suffix = "" if count == 1 else f"-{count}"
-        path = folder / f"{run.scenario.name}-live{suffix}.toml"
-        try:
+        with suppress(FileExistsError):
             write_new(path, text)
-        except FileExistsError:
-            count += 1
-            continue
-        return path
+            return path
+        number += 1
+        path = folder / f"{run.scenario.name}-live-{number}.toml"
 
 
 def promise(run: LiveRun) -> str:

@@ -11,7 +11,6 @@ from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.results.fork.values import Fork
 from nodes.ledger.execution import Ledger
 from nodes.ledger.store import kinds
-from nodes.validator import Validator
 
 MAX_SERIES: Final = 5
 """A programme with more series is shown by class."""
@@ -56,15 +55,6 @@ class Register:
         return [own[token.id] for token in tokens if token.id in own]
 
 
-def _on_measured_branch(run: LiveRun, fork: Fork) -> Ledger | None:
-    if run.REAL:  # it keeps a single ledger of its own
-        return run.ledger()
-    ids = sorted(set(run.simulation.context.honest).difference(fork.left_out))
-    nodes = map(run.simulation.world.node, ids)
-    ledgers = [node.ledger for node in nodes if isinstance(node, Validator)]
-    return max(ledgers, key=lambda ledger: ledger.height, default=None)
-
-
 class RegisterReader:
     """Follows the ledger of a most advanced honest validator on the run's own branch."""
 
@@ -76,7 +66,7 @@ class RegisterReader:
     def for_frame(self, run: LiveRun, fork: Fork | None, *, is_idle: bool) -> Register:
         """Unless the run ``is_idle``, the result may be a few frames old."""
         self._frames_left -= 1
-        ledger = _on_measured_branch(run, fork) if fork else run.ledger()
+        ledger = run.ledger(without=fork.left_out if fork else ())
         source = run.executions, fork.measured if fork else ()
         if self._register and self._source == source:
             # A crash of the validators that are ahead takes back nothing that was final.

@@ -8,7 +8,7 @@ the start, with all that was added. ``scenario`` therefore always reproduces the
 from __future__ import annotations
 
 import gc
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import ClassVar, Final
 
 import msgspec
@@ -26,6 +26,7 @@ from chainsim.support import wall_clock
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Record, Sent
 from chainsim.trace.voting import Voting
+from consensus.types import NodeId
 from nodes.ledger.execution import Ledger
 from nodes.ledger.memo import ExecutionMemo
 from nodes.validator import Validator
@@ -152,9 +153,11 @@ class LiveRun:
         tracker = self.simulation.measurement.service
         return self.result.service if self.result else tracker.read(self.now_us)
 
-    def ledger(self) -> Ledger | None:
-        """The ledger of the most advanced honest validator; None if all are down."""
-        nodes = map(self.simulation.world.node, sorted(self.simulation.context.honest))
+    def ledger(self, without: Collection[NodeId] = ()) -> Ledger | None:
+        """The ledger of the most advanced honest validator, except those in ``without``; None if
+        all are down."""
+        ids = sorted(set(self.simulation.context.honest).difference(without))
+        nodes = map(self.simulation.world.node, ids)
         ledgers = [node.ledger for node in nodes if isinstance(node, Validator)]
         return max(ledgers, key=lambda ledger: ledger.height, default=None)
 

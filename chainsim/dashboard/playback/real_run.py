@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import Final, Protocol
 
 from chainsim.dashboard.playback.live_run import LiveRun
@@ -9,6 +10,7 @@ from chainsim.results.run_result import RunResult
 from chainsim.runs.build import Simulation
 from chainsim.support.exit_codes import Refused
 from chainsim.trace.records import Executed
+from consensus.types import NodeId
 from nodes.ledger.execution import Ledger
 from scenarios.faults import Fault
 
@@ -53,8 +55,8 @@ class RealLiveRun(LiveRun):
             self._ledger.execute_block(record.sequence, self._time_us, record.block.batch)
             self._time_us = record.block.header.time_us
 
-    def ledger(self) -> Ledger:
-        return self._ledger
+    def ledger(self, without: Collection[NodeId] = ()) -> Ledger:
+        return self._ledger  # It keeps a single ledger of its own.
 
     def advance(self, until_us: int, deadline_ns: int) -> None:
         self._network.step()

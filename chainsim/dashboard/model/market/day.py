@@ -47,11 +47,10 @@ class Days:
             row, value = item.rows[0], sign * item.value.value
             times_us = (item.planned_us, item.ended_us, row.due.at_us)
             interval = min(us for us in times_us if us is not None) // self.interval_us
-            self._due[interval // self._intervals][interval] += value
+            day = interval // self._intervals
+            self._due[day][interval] += value
             if row.settled_us is not None:
-                self._settled[interval // self._intervals][row.settled_us // self.interval_us] += (
-                    value
-                )
+                self._settled[day][row.settled_us // self.interval_us] += value
 
     def clear(self) -> None:
         self._due.clear()
