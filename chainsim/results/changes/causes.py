@@ -66,7 +66,7 @@ class Causes:
         self._books: Final = Books(context.genesis)
         self._revocations: Final[dict[tuple[str, str], Cause]] = {}
         """The faults that ended a licence, by its holder and its new state."""
-        for request, receipt, _ in reversed(disturbed.foreign):
+        for request, receipt in reversed(disturbed.foreign):
             step = Submission(0, request.sender, receipt.type, request.operation)
             keys = [("account", it.account) for it in receipt.postings]
             keys += (*relations.provided(step, None), *relations.funds(receipt.postings))
@@ -135,7 +135,7 @@ class Causes:
         causes of one kind in one outage, the first stands for all."""
         in_outage: dict[object, Cause] = {}
         effects: dict[tuple[str, str], Counter[Cause]] = defaultdict(Counter)
-        for request, receipt, _ in self._run.foreign:
+        for request, receipt in self._run.foreign:
             cause = Cause("fault", request.sender, receipt.type)
             for it in receipt.postings:
                 effects[it.account, it.asset][cause] += it.delta

@@ -64,8 +64,8 @@ class Outcomes:
         self.requests: Final = requests
         self.moved: Final = Counter[BalanceKey]()
         """The sum of all postings, by account, asset and partition."""
-        self.foreign: Final[list[tuple[Request, Receipt, int]]] = []
-        """The successful requests that no workload plans, each with its position."""
+        self.foreign: Final[list[tuple[Request, Receipt]]] = []
+        """The successful requests that no workload plans, each with its receipt."""
         self._steps: Final[dict[bytes, Outcome]] = {}
         self._deals: Final[dict[bytes, Deal]] = {}
         """The trades and queued payments, keyed by the digest of the request that opened each."""
@@ -109,7 +109,7 @@ class Outcomes:
             if request.digest in rows:
                 self._note_step(request, receipt, outcome)
             elif receipt.code == OK and request.digest not in self.requests.probes:
-                self.foreign.append((request, receipt, self._position))
+                self.foreign.append((request, receipt))
 
     def _note_step(self, request: Request, receipt: Receipt, outcome: Outcome) -> None:
         """Records a step's outcome; a repeated request replaces it only if it succeeds."""

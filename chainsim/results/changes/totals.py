@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import TypeVar
 
 from chainsim.checks.context import CheckContext
@@ -94,9 +94,8 @@ def _largest(rows: Sequence[Row], size: Callable[[Row], tuple[int, int]]) -> tup
     """Selects up to ``MAX_ROWS`` rows, taking the largest of each asset in turn."""
     counts = Counter[str]()
 
-    def ranked() -> Iterator[tuple[int, Row]]:
-        for row in sorted(rows, key=size, reverse=True):
-            counts[row.asset] += 1
-            yield counts[row.asset], row
-
-    return tuple(row for _, row in sorted(ranked(), key=lambda it: it[0])[:MAX_ROWS])
+    ranked = []
+    for row in sorted(rows, key=size, reverse=True):
+        counts[row.asset] += 1
+        ranked.append((counts[row.asset], row))
+    return tuple(row for _, row in sorted(ranked, key=lambda it: it[0])[:MAX_ROWS])

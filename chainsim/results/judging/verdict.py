@@ -159,12 +159,6 @@ def _fits(phrases: Iterable[str]) -> bool:
     return len(wrap("ok " + "; ".join(phrases), LINE_WIDTH, break_on_hyphens=False)) <= MAX_LINES
 
 
-def _omitted(summary: RunSummary) -> list[Phrase]:
-    """The serious phrases whose long form the closing line has no room for."""
-    shown = headline(summary)
-    return [phrase for phrase in _serious(summary) if phrase.long not in shown]
-
-
 def notes(summary: RunSummary) -> list[str]:
     """All that a reader should know beyond the closing line, the most serious first."""
     return _with_notes(summary)[1]
@@ -173,7 +167,7 @@ def notes(summary: RunSummary) -> list[str]:
 def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
     """The phrases of the closing line, and the notes that it has no room for."""
     found = (
-        *(phrase.long for phrase in _omitted(summary)),
+        *(phrase.long for phrase in _serious(summary)),
         _on_branch(summary, wording.blocked(summary.money)),
         _on_branch(summary, wording.late(summary.money)),
         _on_branch(summary, still_due(summary.obligations)),
@@ -349,8 +343,8 @@ def _censorship(faults: Sequence[FaultLine]) -> Phrase:
     entries = [entry for fault in faults for entry in gravely_censored(fault)]
     entries.sort(key=lambda entry: -entry.waited_us)  # only the first few are named
     faked = [entry for entry in entries if entry.faked]
-    types = listed(first_few(dict.fromkeys(entry.type for entry in faked or entries)))
-    parties = listed(first_few(dict.fromkeys(entry.party for entry in faked or entries)))
+    types = listed(first_few(entry.type for entry in faked or entries))
+    parties = listed(first_few(entry.party for entry in faked or entries))
     if faked:
         return Phrase("censored", f"validators faked the success of {types} of {parties}")
     length = long_duration(max(entry.waited_us for entry in entries))

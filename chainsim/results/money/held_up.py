@@ -261,12 +261,10 @@ def _peak_us(waits: Sequence[Wait], valuation: Valuation, rule: HoldUpRule) -> i
 
 def _mean_wait_us(waits: Sequence[Wait], valuation: Valuation) -> int:
     """The mean length of these waits, weighted by value; 0 if there are none."""
-    amounts = Counter[str]()
     weighted = Counter[str]()
     for wait in waits:
-        amounts[wait.asset] += wait.minor
         weighted[wait.asset] += wait.minor * wait.length_us
-    return round(valuation.total(weighted) / valuation.total(amounts)) if waits else 0
+    return round(valuation.total(weighted) / valuation.total(_amounts(waits))) if waits else 0
 
 
 def _value(waits: Iterable[Wait], valuation: Valuation) -> int:

@@ -312,16 +312,14 @@ def _shift(shift: Shift, show: ShowAmount, *, names_asset: bool) -> str:
         before = show(shift.before, shift.asset)
         after = show(shift.after, shift.asset)
     verb = "fell" if shift.after < shift.before else "rose"
-    before = _bounded(before, shift.before_at_least)
-    return f"the {noun} {verb} from {before} to {_bounded(after, shift.after_at_least)}"
+    before = bounded(before, shift.before_at_least)
+    return f"the {noun} {verb} from {before} to {bounded(after, shift.after_at_least)}"
 
 
 def _delay(us: int) -> str:
     """Like ``long_duration``, but a fall from 5 min to 181 s would look like a rise."""
-    minutes, rest = divmod((us + 500_000) // 1_000_000, 60)
-    if not 1 <= minutes < 5:
-        return long_duration(us)
-    return f"{minutes} min {rest} s" if rest else f"{minutes} min"
+    minutes = (us + 500_000) // 60_000_000
+    return exact_delay(us) if minutes < 5 else long_duration(us)
 
 
 def exact_delay(us: int) -> str:
@@ -333,7 +331,8 @@ def exact_delay(us: int) -> str:
     return " ".join(f"{count} {unit}" for count, unit in parts if count)
 
 
-def _bounded(text: str, at_least: bool) -> str:
+def bounded(text: str, at_least: bool) -> str:
+    """A quantity, marked if it is only a lower bound."""
     return f"at least {text}" if at_least else text
 
 
@@ -347,14 +346,14 @@ def losses(harm: Harm, show: ShowAmount, show_delay: Callable[[int], str] = _del
             (part.value_settled_late, "late"),
         ):
             if value:
-                words.append(f"{_bounded(show(value, part.asset), part.at_least)} {state}")
+                words.append(f"{bounded(show(value, part.asset), part.at_least)} {state}")
         if part.value_escaped:
             words.append(f"{show(part.value_escaped, part.asset)} escaped")
         if part.overnight_credit:
-            debt = _bounded(show(part.overnight_credit, part.asset), bool(part.credit_at_least))
+            debt = bounded(show(part.overnight_credit, part.asset), bool(part.credit_at_least))
             words.append(f"{debt} of overnight credit")
         if part.mean_delay_us and part.mean_delay_us > DELAY_TOLERANCE_US:
-            delay = _bounded(show_delay(part.mean_delay_us), part.delay_at_least)
+            delay = bounded(show_delay(part.mean_delay_us), part.delay_at_least)
             asset = f" in {part.asset}" if len(harm) > 1 else ""
             words.append(f"a mean delay of {delay}{asset}")
     return listed(words)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import date
+from itertools import chain
 from typing import Final
 
 import msgspec
@@ -152,12 +153,9 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def moved(self) -> dict[tuple[str, str], int]:
         """The net amounts that the settled rows, credit and moves took to each (account, asset)."""
         net = defaultdict[tuple[str, str], int](int, self.lent)
-        for row in self.rows:
-            for account in row.amounts if row.settled_us is not None else ():
-                for source, target, asset, amount in row.legs(account):
-                    net[source, asset] -= amount
-                    net[target, asset] += amount
-        for source, target, asset, amount in self.moves:
+        settled = (row for row in self.rows if row.settled_us is not None)
+        legs = (leg for row in settled for account in row.amounts for leg in row.legs(account))
+        for source, target, asset, amount in chain(legs, self.moves):
             net[source, asset] -= amount
             net[target, asset] += amount
         return {key: amount for key, amount in net.items() if key[0]}

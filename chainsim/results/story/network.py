@@ -169,8 +169,7 @@ def _agreement(summary: RunSummary, names: Names) -> str:
     is_checked = any(check.judged for check in checks) and all(check.ok for check in checks)
     if len(members) < 2 or not is_checked or summary.ended == "interrupted":
         return ""
-    divergences = (summary.highlights or Highlights()).divergences or ()
-    if any(line.replaced_us is None for line in divergences):
+    if any(line.replaced_us is None for line in summary.divergences):
         return ""
     # The checks don't compare the ledgers of validators that can't be relied on.
     faulty = {node for fault in summary.faults if fault.hostile for node in fault.nodes}

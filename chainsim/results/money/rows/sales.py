@@ -223,11 +223,8 @@ class Sales:
 
     def _order(self, step: RequestRow, order: Order, face: int, ending: Ending | None) -> Movement:
         """The row of ``face`` of an order. It is owed if a timely offer would have taken it."""
-        series, opening, cash = (
-            self._series[order.amount.asset],
-            self._offers.get(order.offer),
-            None,
-        )
+        series, opening = self._series[order.amount.asset], self._offers.get(order.offer)
+        cash = None
         if opening and opening.settlement_date < series.maturity_date:
             with suppress(Unknown):  # the ledger never defined the series
                 price = offers.unit_price(self._books, opening, opening.settlement_date)

@@ -269,17 +269,13 @@ def delayed(summary: Settlements) -> str:
 
 
 def _delayed_by_faults(summary: Settlements) -> str:
-    sums: dict[str, Sum] = {}
     delay = ""
     if summary.setbacks is UNSET:  # older summaries don't have the length that the faults added
         sums = {line.asset: line.caused("delayed") for line in summary.totals}
-    longest_us = 0
-    for setback in summary.setbacks or ():
-        if (setback.result, setback.origin) == ("delayed", "faults"):
-            part = Sum(setback.count, setback.value, setback.unknown)
-            sums[setback.asset] = sums.get(setback.asset, Sum()) + part
-            longest_us = max(longest_us, setback.longest_us)
-            delay = f"up to {long_duration(longest_us)} "
+    else:
+        caused = [it for it in summary.setbacks if (it.result, it.origin) == ("delayed", "faults")]
+        sums = by_asset(caused)
+        delay = f"up to {long_duration(max((it.longest_us for it in caused), default=0))} "
     worth = in_assets(summary, sums)
     return worth and f"{worth} settled on time, but {delay}later than without the faults"
 
