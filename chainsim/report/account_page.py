@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from importlib.resources import files
 from typing import Final, NamedTuple
 
 from markupsafe import Markup
 
-from chainsim.report.templates import environment
+from chainsim.report.templates import asset, environment
 from chainsim.results.events import schedule_wording as wording
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.judging.verdict import full_verdict
@@ -50,7 +49,6 @@ def account_page(summary: RunSummary, run: ScheduleRun) -> str:
         name for id_ in summary.views for name in (id_, id_ + TWIN) if name == id_ or name in named
     ]
     places = {name: LANE_PX * place + LANE_PX // 2 for place, name in enumerate(lanes)}
-    style = (files("chainsim.report") / "assets" / "page.css").read_text(encoding="utf-8")
     return (
         environment()
         .get_template("account.html")
@@ -68,7 +66,7 @@ def account_page(summary: RunSummary, run: ScheduleRun) -> str:
                 _row(label, line, text, places) for label, line, text in wording.rows(run.account)
             ],
             chains=wording.chains(run.account),
-            style=Markup(style),
+            style=Markup(asset("page.css")),
         )
     )
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 import msgspec
 
-from chainsim.results.money.remedy import DELAY_TOLERANCE_US, TOLERANCE
+from chainsim.results.money.remedy import DELAY_TOLERANCE_US, TOLERANCE, bounded
 from chainsim.results.service.periods import Outage
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.prose import first_few, listed
@@ -62,8 +62,8 @@ def halt_sentences(halts: Sequence[Halt], clock: Clock) -> Iterator[str]:
     by_verb: dict[str, list[str]] = {}
     for halt in halts:
         start = clock.at(halt.from_us)
-        before = _length(halt.before_us, halt.before_at_least)
-        after = _length(halt.after_us, halt.after_at_least)
+        before = bounded(long_duration(halt.before_us), halt.before_at_least)
+        after = bounded(long_duration(halt.after_us), halt.after_at_least)
         if not halt.after_us:
             by_verb.setdefault("removed", []).append(f"the halt of {before} at {start}")
         elif not halt.before_us:
@@ -73,7 +73,3 @@ def halt_sentences(halts: Sequence[Halt], clock: Clock) -> Iterator[str]:
             by_verb.setdefault(verb, []).append(f"the halt at {start} from {before} to {after}")
     for verb, phrases in by_verb.items():
         yield f"The change {verb} {listed(first_few(phrases))}"
-
-
-def _length(us: int, at_least: bool) -> str:
-    return f"at least {long_duration(us)}" if at_least else long_duration(us)

@@ -70,8 +70,7 @@ def like_harms(runs: Sequence[Settlements]) -> list[Harm]:
 def _is_sound(run: RunSummary) -> bool:
     """Whether a run reached its end on a ledger that can be trusted. A halt for good violates
     liveness, but that is the very harm which a remedy is to remove."""
-    is_complete = run.ended not in ("interrupted", "failed")
-    return is_complete and "safety" not in outcome_of(run).violated
+    return not run.is_cut_short and "safety" not in outcome_of(run).violated
 
 
 def _knows_halts(run: RunSummary) -> bool:

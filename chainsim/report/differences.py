@@ -138,13 +138,6 @@ def names_of(folders: Sequence[Path]) -> tuple[str, ...]:
     )
 
 
-def _row(
-    section: str, name: str, values: Sequence[Any], show: Callable[[Any], str] = str
-) -> ComparedRow:
-    shown = tuple(ABSENT if value is None else show(value) for value in values)
-    return ComparedRow(section, name, shown, _change(values, show))
-
-
 def _change(values: Sequence[Any], show: Callable[[Any], str]) -> str:
     if len(values) != 2 or values[0] == values[1]:
         return ""
@@ -231,12 +224,6 @@ def _settlement(summary: RunSummary, *, is_readable: bool = False) -> dict[str, 
 
 
 def _figures(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
-    def counts(name: str, values: Sequence[int | None]) -> ComparedRow:
-        return _row("figures", name, values, "{:,}".format)
-
-    def times(name: str, values: Sequence[int | None]) -> ComparedRow:
-        return _row("figures", name, values, seconds)
-
     measured = [summary.measured for summary in summaries]
     for name, metric in METRICS.items():
         figures = [found.get(name) for found in measured]
@@ -244,12 +231,19 @@ def _figures(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
             texts = tuple(ABSENT if it is None else str(it) for it in figures)
             exact = [None if it is None or it.at_least else it.value for it in figures]
             yield ComparedRow("figures", metric.label, texts, _change(exact, FORMATS[metric.unit]))
-    for name in _keys(s.finality_stages_us for s in summaries):
-        yield times(f"of which {name}", [s.finality_stages_us.get(name) for s in summaries])
-    for name in _keys(s.transactions.by_code for s in summaries):
-        yield counts(f"code {name}", [s.transactions.by_code.get(name) for s in summaries])
-    for name in _keys(s.messages.by_type for s in summaries):
-        yield counts(f"sent {name}", [s.messages.by_type.get(name) for s in summaries])
+    yield from _numbers("of which", [run.finality_stages_us for run in summaries], seconds)
+    yield from _numbers("code", [run.transactions.by_code for run in summaries], "{:,}".format)
+    yield from _numbers("sent", [run.messages.by_type for run in summaries], "{:,}".format)
+
+
+def _numbers(
+    label: str, runs: Sequence[dict[str, int]], show: Callable[[int], str]
+) -> Iterator[ComparedRow]:
+    """A row of figures for each name that any run has."""
+    for name in _keys(runs):
+        values = [run.get(name) for run in runs]
+        shown = tuple(ABSENT if value is None else show(value) for value in values)
+        yield ComparedRow("figures", f"{label} {name}", shown, _change(values, show))
 
 
 def _checks(summary: RunSummary) -> dict[str, str]:
@@ -351,9 +345,8 @@ def _divergence(name: str, first: Path, second: Path) -> Divergence:
     compared = 0
     for mine, other in zip_longest(milestones(first), milestones(second)):
         if mine != other:
-            return Divergence(
-                name, Difference(compared, record_text(mine), record_text(other)), compared
-            )
+            difference = Difference(compared, record_text(mine), record_text(other))
+            return Divergence(name, difference, compared)
         compared += 1
     return Divergence(name, None, compared)
 

@@ -32,16 +32,12 @@ def days_with_outages(summary: RunSummary) -> Iterator[Day]:
         return
     days = summary.clock.timetable
     touched = {day for it in interruptions(summary) for day in days.dates(it.from_us, it.until_us)}
-    down = [it for it in service.periods if it.state in OUTAGE_STATES]
+    down = service.spans(*OUTAGE_STATES)
     for date, from_us, length_us in sorted(touched):
         day_us = service.counted_us(from_us, from_us + length_us)
         until_us = min(from_us + length_us, service.length_us)
         if (covered_us := service.counted_us(from_us, until_us)) > 0:
-            down_us = sum(
-                service.counted_us(max(it.from_us, from_us), min(it.until_us, until_us))
-                for it in down
-                if it.from_us < until_us and from_us < it.until_us
-            )
+            down_us = sum(service.counted_us(*span) for span in down.between(from_us, until_us))
             uptime_ppm = PPM * (covered_us - down_us) // covered_us
             yield Day(uptime_ppm, date, 100 * covered_us >= 99 * day_us)
 

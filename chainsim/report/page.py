@@ -9,8 +9,8 @@ from __future__ import annotations
 import gzip
 from base64 import b64encode
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
-from importlib.resources import files
 from itertools import groupby
 from operator import attrgetter
 from typing import Any, Final
@@ -34,7 +34,7 @@ from chainsim.report.narrative import narrative, seats
 from chainsim.report.observed import Observed
 from chainsim.report.outages import absences
 from chainsim.report.style import DASHES, STATES, Strokes
-from chainsim.report.templates import environment
+from chainsim.report.templates import asset, environment
 from chainsim.results.changes import wording as changes_wording
 from chainsim.results.fork.wording import scope, side
 from chainsim.results.judging.outcome import Tone
@@ -248,11 +248,6 @@ def comparison(
     )
 
 
-def asset(name: str) -> str:
-    """Reads a file of ``chainsim/report/assets``."""
-    return (files("chainsim.report") / "assets" / name).read_text(encoding="utf-8")
-
-
 def embedded(value: Any) -> Markup:
     """Encodes JSON for a ``<script>`` element, escaping "<" so that it can't close the element."""
     # Bokeh passes NumPy's scalars on, since they are subclasses of float.
@@ -340,10 +335,8 @@ def _evidence(observed: Observed) -> list[dict[str, str]]:
     for number, line in enumerate((*(fork.proofs if fork else ()), *observed.summary.misbehaviour)):
         text = ""
         if line.evidence and number < MAX_PROOFS:
-            try:
+            with suppress(OSError, UnicodeDecodeError):
                 text = (observed.folder / line.evidence).read_text(encoding="utf-8")
-            except (OSError, UnicodeDecodeError):
-                text = ""
         if len(text) > EVIDENCE_BYTES:
             text = f"{text[:EVIDENCE_BYTES]}\n… (the file {line.evidence} is complete)"
         found.append({"node": line.node, "kind": line.kind, "file": line.evidence, "text": text})

@@ -175,14 +175,8 @@ def settlement(summary: RunSummary) -> dict[str, list[tuple[str, ...]]]:
     decimals = summary.obligations.decimals
     queued: list[tuple[str, ...]] = [*queue_rows(queues, ", ", decimals)] if queues else []
     queued += [("urgent payments", words) for words in urgent(summary.money)]
-    return {
-        "Queues": queued,
-        "Replayed log": [
-            (line,) for line in delay_lines(with_labels(log, summary.party_names), MAX_LOG_ROWS)
-        ]
-        if log
-        else [],
-    }
+    lines = delay_lines(with_labels(log, summary.party_names), MAX_LOG_ROWS) if log else []
+    return {"Queues": queued, "Replayed log": [(line,) for line in lines]}
 
 
 def figure_names(auction: Auction) -> dict[str, str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import cache
+from importlib.resources import files
 
 from jinja2 import ChoiceLoader, Environment, PackageLoader, StrictUndefined
 
@@ -25,3 +26,8 @@ def environment(*packages: str) -> Environment:
     )
     templates.filters["listed"] = listed
     return templates
+
+
+def asset(name: str) -> str:
+    """Reads a file of ``chainsim/report/assets``."""
+    return (files("chainsim.report") / "assets" / name).read_text(encoding="utf-8")

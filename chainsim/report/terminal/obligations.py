@@ -7,7 +7,7 @@ from itertools import groupby
 from operator import attrgetter
 from typing import Final
 
-from rich.console import Group, RenderableType
+from rich.console import RenderableType, group
 from rich.text import Text
 
 from chainsim.report.terminal.layout import grid
@@ -21,12 +21,9 @@ WORST_SHOWN: Final = 12
 STYLES: Final = {"unpaid": "bold red", "failed": "red", "unsold": "red", "late": "yellow"}
 
 
-def obligations_view(owed: Obligations, clock: Clock) -> RenderableType:
+@group()
+def obligations_view(owed: Obligations, clock: Clock) -> Iterator[RenderableType]:
     """Renders the totals of each subject and outcome, then the worst rows."""
-    return Group(*_parts(owed, clock))
-
-
-def _parts(owed: Obligations, clock: Clock) -> Iterator[RenderableType]:
     totals = grid("for", ">count", ">amount", "due", "outcome")
     for total in owed.totals:
         outcome = Text(wording.result(total), STYLES.get(total.outcome, ""))

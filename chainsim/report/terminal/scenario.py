@@ -70,9 +70,7 @@ class ScenarioView:
 
 def _participants(scenario: Scenario) -> RenderableType:
     if len(scenario.validators) > MAX_LISTED_VALIDATORS:
-        rows = [
-            (ids, "", role, city) for ids, role, city in _grouped_validators(scenario.validators)
-        ]
+        rows = list(_grouped_validators(scenario.validators))
     else:
         rows = [(node.id, node.name, node.role, node.city) for node in scenario.validators]
     for observer in scenario.observers:
@@ -107,13 +105,13 @@ def _access(scenario: Scenario) -> Iterator[str]:
         yield f"clients {how}: {listed(ids, MAX_LISTED_PARTIES)}"
 
 
-def _grouped_validators(validators: Iterable[Validator]) -> Iterator[tuple[str, str, str]]:
-    """One row per role and city: the validator count, and the first and last id."""
+def _grouped_validators(validators: Iterable[Validator]) -> Iterator[tuple[str, str, str, str]]:
+    """One row without a name per role and city: the validator count, and the first and last id."""
     groups: dict[tuple[str, str], list[str]] = {}
     for validator in validators:
         groups.setdefault((validator.role, validator.city), []).append(validator.id)
     for (role, city), ids in groups.items():
-        yield f"{len(ids)}: {ids[0]} to {ids[-1]}" if len(ids) > 1 else ids[0], role, city
+        yield f"{len(ids)}: {ids[0]} to {ids[-1]}" if len(ids) > 1 else ids[0], "", role, city
 
 
 def _parties(scenario: Scenario) -> str:

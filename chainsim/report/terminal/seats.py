@@ -22,6 +22,7 @@ from chainsim.results.validators.coalitions import (
 from consensus.types import Bound, max_faulty, quorum_size, safe_quorum_size
 from scenarios.plan.owners import named_owners, owner_of
 from scenarios.schema import Scenario, Validator, configured_bound
+from scenarios.short_lists import capped
 from scenarios.units import show_duration
 
 MAX_ALTERNATIVES: Final = 6
@@ -122,11 +123,9 @@ def _owners(owners: Sequence[str], needed: int) -> str:
 
 
 def _alternatives(groups: Sequence[str], needed: int) -> str:
-    coalitions = smallest(groups, needed)
-    shown = [_words(coalition, needed) for coalition in coalitions[:MAX_ALTERNATIVES]]
-    if len(coalitions) > MAX_ALTERNATIVES:
-        shown.append(f"and {len(coalitions) - MAX_ALTERNATIVES} more")
-    return "; ".join(shown) if shown else "only more than four together"
+    words = (_words(coalition, needed) for coalition in smallest(groups, needed))
+    shown = capped(words, MAX_ALTERNATIVES, "and {} more")
+    return "; ".join(shown) or "only more than four together"
 
 
 def _words(coalition: Coalition, needed: int) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from rich.console import Group, RenderableType
+from rich.console import Group, RenderableType, group
 from rich.table import Table
 from rich.text import Text
 
@@ -19,16 +19,11 @@ MAX_SHOWN: Final = 8
 """The number of parties that each list shows."""
 
 
+@group()
 def settlements_view(
-    found: Settlements, clock: Clock, dot: str, is_cut_short: bool = False
-) -> RenderableType:
-    """Renders the summary's section on settlements."""
-    return Group(*_parts(found, clock, dot, is_cut_short))
-
-
-def _parts(
     found: Settlements, clock: Clock, dot: str, is_cut_short: bool
 ) -> Iterator[RenderableType]:
+    """Renders the summary's section on settlements."""
     totals = grid("", ">", ">", header=False)
     for line in found.totals:
         for column in (it for it in COLUMNS if line.part(it)):

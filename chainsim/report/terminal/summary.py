@@ -392,10 +392,8 @@ def _traffic(summary: RunSummary, marks: Marks) -> Table:
         table.add_row("", f"{executed:,} of these executed: the requests table has the codes")
     if work.failed or work.repeats:
         table.add_row("by code", _counts(work.by_code, first=("OK",)))
-    if summary.settlement.dvp:
-        table.add_row(
-            "DvP trades", _counts(summary.settlement.dvp, first=tuple(summary.settlement.dvp))
-        )
+    if trades := summary.settlement.dvp:
+        table.add_row("DvP trades", _counts(trades, first=tuple(trades)))
     if summary.settlement.queues:
         for row in queue_rows(summary.settlement.queues, gap, summary.obligations.decimals):
             table.add_row(*row)
@@ -521,7 +519,7 @@ def _expectations(lines: Iterable[ExpectationLine], marks: Marks) -> Table:
             words.append(f" ({line.covered})", style="dim")
         table.add_row(_mark(line.ok, marks), words)
     if smooth:
-        steps = "1 scripted step" if smooth == 1 else f"{smooth:,} scripted steps"
+        steps = plural(smooth, "scripted step")
         table.add_row(_mark(True, marks), f"{steps} got the code that the script expects")
     return table
 
