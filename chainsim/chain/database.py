@@ -72,13 +72,32 @@ def opened(
         reason = ended_in_error(path.parent) or "the run was cut short or its file was removed"
         raise Unreadable(f"{path} is missing: {reason}")
     errors: tuple[type[Exception], ...] = (sqlite3.Error, UnicodeDecodeError, *damage)
+    uri = _read_only_uri(path.absolute())
+    if _is_final(path):
+        # SQLite then takes no lock. Another program may hold one, and Windows gets none on the
+        # files of WSL.
+        uri += "&immutable=1"
     try:
-        with closing(sqlite3.connect(_read_only_uri(path.absolute()), uri=True)) as connection:
+        with closing(sqlite3.connect(uri, uri=True)) as connection:
             _check_intact(connection, path, check)
             with closing(Database(connection)) as database:
                 yield database
     except errors as error:
+        if getattr(error, "sqlite_errorname", "").startswith("SQLITE_BUSY"):
+            raise Unreadable(
+                f"{path} is locked; close the program that uses it, or copy its folder to a "
+                "local disk"
+            ) from None
         raise Unreadable(f"{path} is not a run's chain database: {error}") from None
+
+
+def _is_final(path: Path) -> bool:
+    """Whether the file has all rows of a finished run. A journal means that some program is editing
+    it; a reader that ignored the journal would judge other rows than that program shows."""
+    file = path.resolve()  # SQLite keeps the journal beside the target of a link
+    has_journal = any(Path(f"{file}-{kind}").exists() for kind in ("journal", "wal"))
+    is_finished = path.with_name("summary.json").is_file()  # a run writes it after its chain
+    return is_finished and not has_journal
 
 
 def _read_only_uri(path: Path) -> str:

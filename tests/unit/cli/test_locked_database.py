@@ -1,0 +1,53 @@
+"""A run's database stays readable while another program, such as a browser, has it open."""
+
+import sqlite3
+from contextlib import closing
+from functools import partial
+
+import pytest
+
+from chainsim.chain import database
+
+
+@pytest.fixture
+def chain(chainsim, small, tmp_path, monkeypatch):
+    """The database of a finished run. Its readers don't wait for a lock."""
+    assert chainsim("run", small).returncode == 0
+    monkeypatch.setattr(sqlite3, "connect", partial(sqlite3.connect, timeout=0))
+    [file] = tmp_path.glob("runs/*/chain.sqlite")
+    return file
+
+
+def browser(file):
+    return closing(sqlite3.connect(file, isolation_level=None))
+
+
+def test_a_finished_run_is_read_despite_a_lock(chainsim, chain):
+    commands = ("verify last", "show last", "export last --format csv", "replay last --verify")
+    with browser(chain) as connection:
+        connection.execute("BEGIN EXCLUSIVE")
+        for command in commands:
+            done = chainsim(*command.split())
+            assert done.returncode == 0, (command, done.stderr)
+
+
+def test_a_locked_database_of_an_unfinished_run_is_called_locked(chain):
+    chain.with_name("summary.json").unlink()
+    with browser(chain) as connection:
+        connection.execute("BEGIN EXCLUSIVE")
+        with pytest.raises(database.Unreadable, match="is locked; close"), database.opened(chain):
+            pass
+
+
+def test_a_database_that_is_being_edited_is_called_locked(chainsim, chain):
+    with browser(chain) as connection:
+        connection.executescript("BEGIN EXCLUSIVE; DELETE FROM blocks;")
+        done = chainsim("verify", "last")
+    assert done.returncode == 2
+    assert "is locked; close the program" in " ".join(done.stderr.split())
+
+
+def test_an_edit_that_is_only_in_the_write_ahead_log_is_not_overlooked(chainsim, chain):
+    with browser(chain) as connection:
+        connection.executescript("PRAGMA journal_mode = WAL; DELETE FROM blocks WHERE height = 2;")
+        assert chainsim("verify", "last").returncode == 1
