@@ -1,4 +1,4 @@
-"""Finds the encoding of a text, from its first bytes or by guessing a legacy code page."""
+"""Guesses the legacy code page of a text that is not Unicode."""
 
 from __future__ import annotations
 
@@ -6,14 +6,6 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-_MARKS: Final = (
-    (b"\xef\xbb\xbf", "utf-8-sig"),
-    (b"\xff\xfe\x00\x00", "utf-32"),
-    (b"\x00\x00\xfe\xff", "utf-32"),
-    (b"\xff\xfe", "utf-16"),
-    (b"\xfe\xff", "utf-16"),
-)
-"""Byte-order marks."""
 _MAX_OFFERS: Final = 3
 
 
@@ -66,15 +58,3 @@ def guessed_pages(data: bytes) -> list[str]:
         if best is not None:
             return sorted(pages, key=lambda it: data.decode(it, "replace") != str(best))
     return [it.encoding for it in from_bytes(data)]
-
-
-def by_mark(data: bytes) -> str:
-    """The encoding that a byte-order mark names; "" if there is none."""
-    return next((name for mark, name in _MARKS if data.startswith(mark)), "")
-
-
-def by_zeros(data: bytes) -> str:
-    """Detect UTF-16 without a byte-order mark from its zero bytes; "" for other text."""
-    if data[:1000].count(b"\x00") * 3 <= len(data[:1000]):
-        return ""
-    return "utf-16-be" if data[:1] == b"\x00" else "utf-16-le"

@@ -21,9 +21,10 @@ from typing import Final
 import msgspec
 
 from scenarios.errors import WithRemedy
-from scenarios.files.code_pages import by_mark, by_zeros, doubt_encoding, guessed_pages
+from scenarios.files.code_pages import doubt_encoding, guessed_pages
 from scenarios.files.extent import CURRENCY_SIGNS, Limits, Marks
 from scenarios.files.line_ends import with_line_feeds
+from scenarios.unicode_files import by_mark, by_zeros, unicode_encoding
 
 MAX_BYTES: Final = 32_000_000
 """The maximum file size; a workbook may unpack to ``EXPANSION`` times as much."""
@@ -175,7 +176,7 @@ def sheets(
 
 def unicode_text(data: bytes) -> str:
     """Decode UTF-8, or UTF-16 or UTF-32 if the first bytes indicate it. Raises ``FileError``."""
-    return _decoded_as(data, by_mark(data) or by_zeros(data) or "utf-8")
+    return _decoded_as(data, unicode_encoding(data))
 
 
 def decoded(

@@ -11,6 +11,7 @@ import msgspec
 
 from chainsim.support.exit_codes import Refused
 from nodes.ledger.genesis import Genesis
+from scenarios.unicode_files import read_unicode
 from scenarios.units import places_of
 
 THRESHOLDS: Final = {"PKR": 2_000_000, "USD": 10_000, "EUR": 10_000}
@@ -68,7 +69,7 @@ def decimals(currency: str, genesis: Genesis) -> int:
 def read_settings(path: Path) -> Settings:
     """Load goAML settings from a TOML file. Raises ``Refused``."""
     try:
-        document = tomllib.loads(path.read_text("utf-8-sig"), parse_float=Decimal)
+        document = tomllib.loads(read_unicode(path), parse_float=Decimal)
         settings = msgspec.convert(document, Settings)
     except OSError as error:
         raise Refused(f"can't read {path}: {error.strerror}") from None

@@ -15,11 +15,20 @@ from consensus.messages import CertifiedState, ReceiptEvidence
 from consensus.types import Digest
 from nodes import state_tree
 from nodes.ledger.store.kinds import Key
+from scenarios.unicode_files import unicode_encoding
 
 FORMAT: Final = "chainsim-proof"
 VERSION: Final = 1
 MAX_BYTES: Final = 1 << 26
-_MARK: Final = re.compile(rf'"format"\s*:\s*"{FORMAT}"'.encode())
+
+
+def _any_spelling(text: str) -> str:
+    """A pattern for a JSON string, in which each character may be escaped (RFC 8259, section 7)."""
+    characters = "".join(rf"(?:{it}|\\u(?i:{ord(it):04x}))" for it in text)
+    return f'"{characters}"'
+
+
+_MARK: Final = re.compile(rf"{_any_spelling('format')}\s*:\s*{_any_spelling(FORMAT)}")
 """Recognises a proof even if it was cut short or formatted again."""
 
 
@@ -81,23 +90,30 @@ def _content(path: Path) -> bytes:
         raise Refused(f"can't read {path}: {error.strerror}") from None
 
 
+def _calls_itself_a_proof(content: bytes) -> bool:
+    return bool(_MARK.search(content.decode(unicode_encoding(content), "replace")))
+
+
 def is_proof(path: Path) -> bool:
     """Whether a regular file calls itself a proof. Raises ``Refused`` if it can't be read."""
     # Unlike Path.is_file, this doesn't raise for a name that is too long.
-    return os.path.isfile(path) and bool(_MARK.search(_content(path)))  # noqa: PTH113
+    return os.path.isfile(path) and _calls_itself_a_proof(_content(path))  # noqa: PTH113
 
 
 def read_proof(path: Path) -> Proof | None:
     """The unverified proof in a file; None if it has something else. Raises ``Refused``."""
     content = _content(path)
-    if not _MARK.search(content):
+    if not _calls_itself_a_proof(content):
         return None
     if len(content) > MAX_BYTES:
         raise Refused(f"{path} is larger than {MAX_BYTES:,} bytes, the limit for a proof")
     try:
-        version = decode_json(content, _Head).version
-        if version != VERSION:
-            raise Refused(f"{path} is a proof of version {version}; it needs a later chainsim")
-        return decode_json(content, Proof)
-    except msgspec.DecodeError as error:
+        text = content.decode(unicode_encoding(content))
+        head = decode_json(text, _Head)
+        if head.format != FORMAT:
+            return None  # the mark was in a nested object
+        if head.version != VERSION:
+            raise Refused(f"{path} is a proof of version {head.version}; it needs a later chainsim")
+        return decode_json(text, Proof)
+    except (msgspec.DecodeError, UnicodeError) as error:
         raise Refused(f"the proof {path} is damaged ({error}); get another copy") from None

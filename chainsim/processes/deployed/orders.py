@@ -32,6 +32,7 @@ from scenarios.files.quantities.quotes import PRICE_FIELDS, price_doubt
 from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.keys import Keys
 from scenarios.syntax.minor_units import LATER_CODES, from_minor
+from scenarios.unicode_files import read_unicode
 from scenarios.units import (
     CURRENCIES,
     NO_DECIMALS,
@@ -204,7 +205,7 @@ def read_orders(folder: Folder | ChainNow, path: Path) -> list[Order]:
     """Reads a JSON array, or one JSON object per line. Only ``[]`` may have no transactions.
     Raises ``Unusable`` and ``OSError``."""
     try:
-        text = path.read_text("utf-8-sig")
+        text = read_unicode(path)
     except UnicodeError:
         raise Unusable(f"{path} can't be read: save it as UTF-8") from None
     if not (items := list(_items(path, text))) and text.strip() != "[]":

@@ -1,6 +1,7 @@
 """``show --proof`` proves a transaction or holdings, and ``verify`` trusts only a genesis."""
 
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -230,3 +231,46 @@ def test_the_templates_last_trade_has_a_proof_while_its_votes_are_in_flight(chai
     assert "to bank-a/cash had settled" in proven(chainsim, folder, "exchange-a#1")
     allotment = "allotment of 40,000,000.00 PKR of TB-91 to bank-b/cash had settled"
     assert allotment in proven(chainsim, folder, "bank-b#1")
+
+
+def fully_escaped(text):
+    """The same JSON with every character of every string as an escape."""
+
+    def escape(found):
+        units = json.loads(found[0]).encode("utf-16-be").hex(" ", 2).upper().split()
+        return '"' + "".join(f"\\u{unit}" for unit in units) + '"'
+
+    return re.sub(r'"(?:[^"\\]|\\.)*"', escape, text)
+
+
+SPELLINGS = {
+    "one escape": lambda text: text.replace("chainsim-proof", "chainsim\\u002dproof").encode(),
+    "only escapes": lambda text: fully_escaped(text).encode(),
+    "escaped slashes": lambda text: text.replace("/", "\\/").encode(),
+    "sorted": lambda text: json.dumps(json.loads(text), indent="\t", sort_keys=True).encode(),
+    "utf-8-sig": lambda text: text.encode("utf-8-sig"),
+    "utf-16": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
+}
+
+
+def test_a_proof_and_its_genesis_mean_the_same_in_every_spelling(chainsim, runs):
+    sentence = proven(chainsim, runs["gridlock"].folder, "bank-a#1")
+    proof, genesis = Path("proof.json").read_text(), Path("genesis.json").read_text()
+    for name, spelled in SPELLINGS.items():
+        Path("proof.json").write_bytes(spelled(proof))
+        if name != "sorted":  # the chain id hashes the genesis in its order
+            Path("genesis.json").write_bytes(spelled(genesis))
+        done = chainsim(*VERIFY, "--json")
+        assert done.returncode == 0, (name, words(done))
+        assert json.loads(done.stdout)["sentence"] == sentence
+        Path("proof.json").write_bytes(spelled(proof)[:-101])
+        assert "is damaged" in words(chainsim(*VERIFY)), name
+
+
+def test_a_file_of_another_format_is_no_proof_even_if_it_quotes_one(chainsim, runs):
+    proven(chainsim, runs["gridlock"].folder, "bank-a#1")
+    proof = json.loads(Path("proof.json").read_text())
+    other = {**proof, "format": "other", "note": {"format": "chainsim-proof"}}
+    Path("proof.json").write_text(json.dumps(other))
+    done = chainsim(*VERIFY)
+    assert (done.returncode, "is no proof" in words(done)) == (2, True)

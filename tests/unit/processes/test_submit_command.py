@@ -211,3 +211,17 @@ async def test_refusal_under_old_rules_names_the_upgrade(
     body = 'id = "mof/levy", owner = "mof"'
     code, text = await submit(root / "mof", "ACCOUNT_OPEN", "--body", body)
     assert (code, "E_ROLE" in text, "RULES_UPGRADE with version = 4" in text) == (1, True, True)
+
+
+async def test_a_file_of_transactions_and_a_genesis_may_be_in_utf_16(
+    network, autojump_clock, submit, tmp_path
+) -> None:
+    await network.start()
+    party, file = network.root / "dealer-a", tmp_path / "file"
+    genesis = party / "genesis.json"
+    genesis.write_text(genesis.read_text("utf-8"), "utf-16", newline="\r\n")
+    body = {"source": "dealer-a/cash", "target": "dealer-d/cash", "amount": "1.00 PKR"}
+    lines = [json.dumps({"reference": name, "type": "TRANSFER", "body": body}) for name in "ab"]
+    file.write_text("\n".join(lines) + "\n", "utf-16", newline="\r\n")
+    code, text = await submit(party, "--file", str(file))
+    assert code == 0, text
