@@ -5,11 +5,6 @@ from __future__ import annotations
 
 import os
 import time
-from pathlib import Path
-from typing import Final
-
-_TICKS_PER_S: Final = 100
-"""The unit of times in ``/proc``, which is fixed as USER_HZ in the interface of Linux."""
 
 
 def now_ns() -> int:
@@ -46,20 +41,6 @@ def children_cpu_ns() -> int:
     """Total CPU time of terminated child processes, in nanoseconds; 0 on Windows."""
     times = os.times()
     return int((times.children_user + times.children_system) * 1e9)
-
-
-def process_cpu_ns(pid: int) -> int:
-    """CPU time of a running process and its descendants, in nanoseconds; 0 without ``/proc``."""
-    folder = Path(f"/proc/{pid}")
-    try:
-        fields = (folder / "stat").read_bytes().rpartition(b")")[2].split()
-        children = [
-            it for file in folder.glob("task/*/children") for it in file.read_text().split()
-        ]
-    except OSError:
-        return 0
-    ticks = sum(map(int, fields[11:15]))  # utime, stime, cutime and cstime in proc(5)
-    return ticks * 10**9 // _TICKS_PER_S + sum(map(process_cpu_ns, map(int, children)))
 
 
 def seconds_since(start_ns: int) -> float:

@@ -16,7 +16,7 @@ from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Refused
 from chainsim.support.guard import TIMEOUT_VARIABLE, timeout_s
 from chainsim.support.stopping import checkpoint
-from chainsim.support.system.children import start_tied
+from chainsim.support.system.children import start_tied, tree_cpu_ns
 from chainsim.support.system.descriptors import READABLE, Poll, is_broken_pipe, make_non_blocking
 from chainsim.support.text.foreign import harmless
 from scenarios import shell
@@ -209,7 +209,7 @@ class Child:
 
     def cpu_ns(self) -> int:
         """The CPU time that the child and its descendants have used, while it runs."""
-        return wall_clock.process_cpu_ns(self._process.pid) if self._end.alive else 0
+        return tree_cpu_ns(self._process.pid) if self._end.alive else 0
 
     def close(self) -> None:
         """Kill the child and its process group."""

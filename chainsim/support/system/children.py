@@ -8,6 +8,7 @@ kills its members when its handle closes. Both also happen when this process is 
 from __future__ import annotations
 
 import os
+import shutil
 import signal
 import sys
 from collections.abc import Callable, Mapping, Sequence
@@ -25,9 +26,27 @@ def start_tied(words: Sequence[str]) -> tuple[Popen[bytes], Callable[[], None]]:
     """Start a program with three unbuffered pipes. Returns it, and a function that kills it and its
     descendants. Raises ``OSError``."""
     keep_exit_codes_of_children()
+    # Windows itself would look beside the base interpreter before it searches the PATH, and so
+    # leave a virtual environment. Nor would it find a script such as npx.cmd.
+    program = shutil.which(words[0]) or words[0]
     with ExitStack() as ending:
-        process = _start(words, ending)
+        process = _start([program, *words[1:]], ending)
         return process, ending.pop_all().close
+
+
+def tree_cpu_ns(pid: int) -> int:
+    """The CPU time of a running process and its descendants. Only Linux still counts those that
+    have ended."""
+    import psutil
+
+    seconds = 0.0
+    with suppress(psutil.Error):
+        root = psutil.Process(pid)
+        for process in (root, *root.children(recursive=True)):
+            with suppress(psutil.Error):  # it has ended since it was listed
+                times = process.cpu_times()
+                seconds += times.user + times.system + times.children_user + times.children_system
+    return round(seconds * 1e9)
 
 
 def _end(process: Popen[bytes]) -> None:
