@@ -5,9 +5,27 @@ from __future__ import annotations
 import os
 import select
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
-from typing import Any, Final
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack, contextmanager
+from typing import TYPE_CHECKING, Any, Final
+
+if TYPE_CHECKING:
+    from prompt_toolkit.key_binding.key_processor import KeyPress
+
+
+def terminal_bytes(presses: Iterable[KeyPress]) -> bytes:
+    """The bytes that a terminal would send for the key presses of a Windows console."""
+    from prompt_toolkit.keys import Keys
+
+    text = ""
+    for press in presses:
+        if press.key is Keys.BracketedPaste:
+            text += f"\x1b[200~{press.data}\x1b[201~"
+        elif press.key is not Keys.WindowsMouseEvent:
+            text += press.data
+    # A console delivers UTF-16, in which some characters take two presses.
+    return text.encode("utf-16", "surrogatepass").decode("utf-16", "replace").encode()
+
 
 if sys.platform == "win32":
     import ctypes
@@ -39,21 +57,23 @@ if sys.platform == "win32":
         """A console, whose keys are translated into the bytes that a terminal would send."""
 
         def __init__(self, source: int, target: int) -> None:
-            from prompt_toolkit.input.win32 import ConsoleInputReader
+            from prompt_toolkit.input.win32 import Win32Input
 
             self.source: Final = source
             self.target: Final = target
-            self._keyboard: Final = ConsoleInputReader(recognize_paste=False)
-            self._before: Final = {source: _mode(source), target: _mode(target)}
-            self._typed = ""
+            # It asks for virtual terminal input, without which a console doesn't mark pasted text.
+            self._keyboard: Final = Win32Input()
+            self._restoring: Final = ExitStack()
+            self._typed = b""
 
         def make_raw(self) -> None:
-            _set_mode(self.target, self._before[self.target] | _VIRTUAL_TERMINAL_OUTPUT)
-            _set_mode(self.source, 0)
+            before = _mode(self.target)
+            _set_mode(self.target, before | _VIRTUAL_TERMINAL_OUTPUT)
+            self._restoring.callback(_set_mode, self.target, before)
+            self._restoring.enter_context(self._keyboard.raw_mode())
 
         def restore(self) -> None:
-            for descriptor, mode in self._before.items():
-                _set_mode(descriptor, mode)
+            self._restoring.close()
 
         def write(self, text: str) -> None:
             # ``open`` recognises a console, and converts UTF-8 for it; ``os.write`` doesn't.
@@ -62,20 +82,16 @@ if sys.platform == "win32":
 
         async def wait_readable(self) -> None:
             import trio
-            from prompt_toolkit.input.ansi_escape_sequences import REVERSE_ANSI_SEQUENCES
-            from prompt_toolkit.keys import Keys
 
             while not self._typed:
                 await trio.sleep(_POLL_S)
-                for press in self._keyboard.read():
-                    if isinstance(press.key, Keys):
-                        self._typed += REVERSE_ANSI_SEQUENCES.get(press.key, "")
-                    else:
-                        self._typed += press.data
+                # Nothing is held back, because the caller decides when an Escape stands alone.
+                presses = self._keyboard.read_keys() + self._keyboard.flush_keys()
+                self._typed = terminal_bytes(presses)
 
         def read(self) -> bytes:
-            typed, self._typed = self._typed, ""
-            return typed.encode("utf-8", "replace")
+            typed, self._typed = self._typed, b""
+            return typed
 
 else:
     is_terminal = os.isatty
