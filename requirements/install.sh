@@ -43,6 +43,8 @@ find_python() {
         if can_make_venv "$found"; then
             rank=$version
             if is_optimised "$found"; then rank=$((version + 1000)); fi
+            # Some locked packages of the report and the tests have no wheel for later versions.
+            if [ "$version" -gt 314 ]; then rank=1; fi
             if [ "$rank" -gt "$best_rank" ]; then best=$found best_rank=$rank; fi
         elif [ "$version" -gt "$without_version" ]; then
             without=$found without_version=$version
