@@ -11,7 +11,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim import __version__
-from chainsim.explore.sweep.workers import workers
+from chainsim.explore.sweep.executors import workers
 from chainsim.report.templates import environment
 from chainsim.runs.idle_cost import long_test_warning
 from chainsim.studies.attack.demonstration import Conditions, demonstrate

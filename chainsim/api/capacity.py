@@ -9,7 +9,7 @@ from functools import partial
 from typing import Final
 
 from chainsim.api.results import Variation
-from chainsim.explore.sweep.workers import require_importable, workers
+from chainsim.explore.sweep.executors import require_importable, workers
 from chainsim.studies.planning.capacity import Capacity as OneSeed
 from chainsim.studies.planning.capacity import CapacitySearch, Steps, Trial
 from chainsim.studies.planning.steady_load import LENGTHENING, MAX_REQUESTS

@@ -16,6 +16,7 @@ from chainsim.api.loading import for_full_runs, load
 from chainsim.api.sweep_plan import Plan, job_for
 from chainsim.api.worst_attacks import worst_of
 from chainsim.explore.generate.budget import explorable
+from chainsim.explore.sweep.executors import require_importable, workers
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal, folder_of, namesakes
@@ -23,7 +24,6 @@ from chainsim.explore.sweep.report import SweepReport, report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.search import Search
 from chainsim.explore.sweep.strategies import scenario_of
-from chainsim.explore.sweep.workers import require_importable, workers
 from chainsim.protocols.external.protocol_code import UNKNOWN
 from chainsim.runs.baseline import SHARED
 from chainsim.runs.new_folder import require_room

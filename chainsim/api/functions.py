@@ -37,7 +37,7 @@ from chainsim.api.results import Run, Sweep, Variation, VariationInterrupted
 from chainsim.api.stress import Options, StressJob, StressTest
 from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan
 from chainsim.api.values import Settings, as_text, overrides, plain
-from chainsim.explore.sweep.workers import require_importable
+from chainsim.explore.sweep.executors import require_importable
 from chainsim.protocols.external import commands
 from chainsim.report.observed import read_summary
 from chainsim.results.storage import run_folder

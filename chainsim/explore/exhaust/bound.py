@@ -86,10 +86,9 @@ class Setting(msgspec.Struct, frozen=True):
     tuning: Any = None
 
 
-def bound_of(
-    scenario: Scenario, *, views: int, timeouts: int, requests: int, plain: bool, symmetry: bool
-) -> Bound:
-    """Build the bound from a scenario's validators and faults. Raises ``NotExplorable``."""
+def bound_of(scenario: Scenario, *, requests: int, **limits: Any) -> Bound:
+    """Build the bound from a scenario's validators and faults, and the other fields of ``Bound``.
+    Raises ``NotExplorable``."""
     names = tuple(validator.id for validator in scenario.validators)
     name = scenario.consensus.protocol
     factory = find_protocol(name)
@@ -116,15 +115,7 @@ def bound_of(
         raise NotExplorable(f"name Byzantine nodes by their ids, not {', '.join(strangers)}")
     if requests > scenario.consensus.block_max_txs:
         raise NotExplorable("the requests exceed one batch: use fewer, or raise block_max_txs")
-    return Bound(
-        names=names,
-        hostile=tuple(hostile),
-        views=views,
-        timeouts=timeouts,
-        requests=requests,
-        plain=plain,
-        symmetry=symmetry,
-    )
+    return Bound(names=names, hostile=tuple(hostile), requests=requests, **limits)
 
 
 def setting_of(scenario: Scenario, bound: Bound) -> Setting:

@@ -88,36 +88,26 @@ class Search:
         """Search until completion, a violation or a limit. ``tell`` receives periodic progress. A
         ``KeyboardInterrupt`` stops the search and returns the coverage so far."""
         try:
-            return self._run(limit_s, memory_bytes, tell)
+            self._add(self.actors.start, min(_forms(self.actors.start)), -1)
+            found = self._violation(self.actors.start, 0, 0)
+            level_ends = 1
+            while found is None and self._explored < len(self._states):
+                if self._explored == level_ends:
+                    self._depth += 1
+                    level_ends = len(self._states)
+                found = self._expand(self._explored)
+                self._explored += 1
+                if found is None and self._explored % LOOK_EVERY == 0:
+                    if tell is not None:
+                        tell(self._coverage(None))
+                    if memory_bytes is not None and peak_memory() > memory_bytes:
+                        return self._coverage(Stop.MEMORY)
+                    if limit_s is not None and wall_clock.seconds_since(self._wall_ns) > limit_s:
+                        return self._coverage(Stop.TIME)
         except KeyboardInterrupt:
             return self._coverage(Stop.INTERRUPTED)
-
-    def _run(
-        self,
-        limit_s: float | None,
-        memory_bytes: int | None,
-        tell: Callable[[Coverage], None] | None,
-    ) -> Coverage:
-        self._add(self.actors.start, min(_forms(self.actors.start)), -1)
-        if found := self._violation(self.actors.start, 0, 0):
+        if found is not None:
             return self._coverage(Stop.VIOLATION, found)
-        level_ends = 1
-        while self._explored < len(self._states):
-            at = self._explored
-            if at == level_ends:
-                self._depth += 1
-                level_ends = len(self._states)
-            found = self._expand(at)
-            self._explored += 1
-            if found is not None:
-                return self._coverage(Stop.VIOLATION, found)
-            if self._explored % LOOK_EVERY == 0:
-                if tell is not None:
-                    tell(self._coverage(None))
-                if memory_bytes is not None and peak_memory() > memory_bytes:
-                    return self._coverage(Stop.MEMORY)
-                if limit_s is not None and wall_clock.seconds_since(self._wall_ns) > limit_s:
-                    return self._coverage(Stop.TIME)
         self._depth += 1
         return self._coverage(Stop.COMPLETE)
 

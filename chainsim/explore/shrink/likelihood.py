@@ -14,7 +14,6 @@ from typing import Final
 
 import msgspec
 
-from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.shrink.redraw import Beginning
 from chainsim.explore.statistics import wilson
 from chainsim.explore.sweep.outcome import Found, Outcome, judges_of, outcome_of_steps, run_scenario
@@ -90,7 +89,6 @@ class Task(msgspec.Struct, frozen=True, kw_only=True):
     """Runs that fail in the same way are counted."""
     tries: int
     """Runs for each point."""
-    mutant: Planted | None = None
 
 
 OnProgress = Callable[[int, int], None]
@@ -104,7 +102,6 @@ def likelihood(
     *,
     points: int,
     tries: int,
-    mutant: Planted | None = None,
     tell: OnProgress | None = None,
 ) -> Likelihood:
     """Measure the probability of failing ``check`` (default: the worst violated) after reseeding.
@@ -112,9 +109,8 @@ def likelihood(
     Uses ``points`` evenly spaced times, and half as many more within the steepest rise. Raises
     ``NothingFails``.
     """
-    with planted(mutant):
-        original = _OriginalRun(scenario, check)
-    task = Task(scenario=scenario, failure=original.failure, tries=tries, mutant=mutant)
+    original = _OriginalRun(scenario, check)
+    task = Task(scenario=scenario, failure=original.failure, tries=tries)
     coarse = [original.failed_us * k // (points - 1) for k in range(points)]
     more = max(1, points // 2)
     found: dict[int, Point] = {}
@@ -170,8 +166,7 @@ def _measured(task: Task, moments: list[int], executor: Executor) -> Iterator[Po
 
 def measure(task: Task, at_us: int) -> Point:
     """Count how many reruns still fail if their random choices are redrawn from ``at_us`` on."""
-    with planted(task.mutant):
-        fails = sum(outcome.fails_like(task.failure) for outcome in _reruns(task, at_us))
+    fails = sum(outcome.fails_like(task.failure) for outcome in _reruns(task, at_us))
     return Point(at_us=at_us, runs=task.tries, fails=fails)
 
 

@@ -6,10 +6,11 @@ in the same way, and asks the pass again. To add one, write it and its line in `
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final, TypeVar
 
 import msgspec
+from msgspec.structs import replace
 
 from chainsim.explore.generate.faults.fault_changes import changed_fault, with_changed_fault
 from chainsim.explore.generate.faults.rare_faults import without_idle_intruder
@@ -20,9 +21,10 @@ from scenarios.faults import Fault
 from scenarios.keys import Keys
 from scenarios.market.genesis import has_assets, make_genesis
 from scenarios.market.implied import with_workloads
-from scenarios.plan.submissions import of_workload, submissions
+from scenarios.plan.submissions import of_workload, plan_of
 from scenarios.schema import Consensus, ConsensusLimits, Disk, Scenario, declared
 from scenarios.units import HOUR_US
+from scenarios.workload.base import Workload
 from scenarios.workload.log import Log
 from scenarios.workload.market import Market
 from scenarios.workload.requests import Requests
@@ -70,29 +72,24 @@ def without_parts(items: Sequence[T]) -> Iterator[tuple[T, ...]]:
 def drop_faults(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of the scenario with fewer faults."""
     for faults in without_parts(scenario.faults):
-        yield msgspec.structs.replace(scenario, faults=faults)
+        yield replace(scenario, faults=faults)
 
 
 def drop_workload(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of the scenario with fewer workloads, then with shorter scripts and logs."""
     for workload in without_parts(scenario.workload):
-        yield msgspec.structs.replace(scenario, workload=workload)
+        yield replace(scenario, workload=workload)
     for index, script in enumerate(scenario.workload):
+        versions: Iterable[Workload] = ()
         if isinstance(script, Script | Verbs):
-            for steps in without_parts(script.steps):
-                changed = list(scenario.workload)
-                changed[index] = msgspec.structs.replace(script, steps=steps)
-                yield msgspec.structs.replace(scenario, workload=tuple(changed))
+            versions = (replace(script, steps=steps) for steps in without_parts(script.steps))
         elif isinstance(script, Log):
-            for rows in without_parts(script.rows):
-                changed = list(scenario.workload)
-                changed[index] = msgspec.structs.replace(script, rows=rows)
-                yield msgspec.structs.replace(scenario, workload=tuple(changed))
+            versions = (replace(script, rows=rows) for rows in without_parts(script.rows))
         elif isinstance(script, Requests):
-            for shorter in _shorter_periods(script):
-                changed = list(scenario.workload)
-                changed[index] = shorter
-                yield msgspec.structs.replace(scenario, workload=tuple(changed))
+            versions = _shorter_periods(script)
+        for shorter in versions:
+            changed = (*scenario.workload[:index], shorter, *scenario.workload[index + 1 :])
+            yield replace(scenario, workload=changed)
 
 
 def _shorter_periods(requests: Requests) -> Iterator[Requests]:
@@ -101,10 +98,8 @@ def _shorter_periods(requests: Requests) -> Iterator[Requests]:
     cut = count // 2
     while cut:
         stop = requests.start + (count - cut) * HOUR_US // requests.rate
-        yield msgspec.structs.replace(requests, stop=stop)
-        yield msgspec.structs.replace(
-            requests, start=requests.start + cut * HOUR_US // requests.rate
-        )
+        yield replace(requests, stop=stop)
+        yield replace(requests, start=requests.start + cut * HOUR_US // requests.rate)
         cut //= 2
 
 
@@ -119,13 +114,13 @@ def fewer_validators(scenario: Scenario) -> Iterator[Scenario]:
         faults = tuple(
             kept for fault in scenario.faults if (kept := _without_node(fault, gone.id)) is not None
         )
-        yield msgspec.structs.replace(scenario, validators=validators, faults=faults)
+        yield replace(scenario, validators=validators, faults=faults)
 
 
 def shorten(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of the scenario with a shorter duration."""
     for share in (8, 4, 2):
-        yield msgspec.structs.replace(scenario, duration=max(1, scenario.duration // share))
+        yield replace(scenario, duration=max(1, scenario.duration // share))
 
 
 def narrow_windows(scenario: Scenario) -> Iterator[Scenario]:
@@ -182,14 +177,14 @@ def simpler_faults(scenario: Scenario) -> Iterator[Scenario]:
                 continue
             yield with_changed_fault(scenario, index, {field.name: default})
         if fault.when is not None and fault.when.count > 1:
-            when = msgspec.structs.replace(fault.when, count=1)
+            when = replace(fault.when, count=1)
             yield with_changed_fault(scenario, index, {"when": when})
 
 
 def default_limits(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of the scenario that set fewer of ``[consensus.limits]``, or not the size of
     blocks, the request window or the compaction threshold."""
-    replace, consensus = msgspec.structs.replace, scenario.consensus
+    consensus = scenario.consensus
     if consensus.limits is not None:
         yield replace(scenario, consensus=replace(consensus, limits=None))
         given = [it for it in msgspec.structs.asdict(consensus.limits).items() if it[1] is not None]
@@ -209,7 +204,7 @@ def default_limits(scenario: Scenario) -> Iterator[Scenario]:
 def default_settings(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of a scenario without assets in which one group of settings is reset: the tags
     and ``[explore]``, the disk, or the consensus parameters."""
-    replace, own = msgspec.structs.replace, scenario.consensus
+    own = scenario.consensus
     if has_assets(scenario):
         return
     yield replace(scenario, tags=(), explore=None)
@@ -236,9 +231,6 @@ PASSES: Final[dict[str, Pass]] = {
 
 def size_of(scenario: Scenario) -> int:
     """Return a scenario's size: faults + validators + transactions + non-default fault options."""
-    keys = Keys(scenario.seed, scenario.consensus.signatures)
-    genesis = make_genesis(scenario, keys)
-    transactions = sum(1 for _ in submissions(scenario, genesis, keys))
     options = sum(
         1
         for fault in scenario.faults
@@ -247,7 +239,7 @@ def size_of(scenario: Scenario) -> int:
         and field.name not in TIMES
         and getattr(fault, field.name) != field.default
     )
-    return len(scenario.faults) + len(scenario.validators) + transactions + options
+    return len(scenario.faults) + len(scenario.validators) + len(plan_of(scenario)) + options
 
 
 def _rounded(time_us: int) -> int:
@@ -268,7 +260,7 @@ def _without_node(fault: Fault, gone: str) -> Fault | None:
             return None
         changes[name] = left
     if fault.when is not None and fault.when.node == gone:
-        changes["when"] = msgspec.structs.replace(fault.when, node=None)
+        changes["when"] = replace(fault.when, node=None)
     return changed_fault(fault, changes) if changes else fault
 
 

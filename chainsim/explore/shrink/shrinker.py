@@ -82,10 +82,6 @@ class ShrinkStep(msgspec.Struct, frozen=True):
 OnProgress = Callable[[ShrinkStep], None]
 
 
-class _OutOfTime(Exception):
-    pass
-
-
 def shrink(
     scenario: Scenario,
     check: str = "",
@@ -224,7 +220,7 @@ class Shrinker:
             while self.simplify(PASSES):
                 if not self._with_other_seeds():
                     return True
-        except _OutOfTime:
+        except Abandoned:
             pass
         return False
 
@@ -233,7 +229,7 @@ class Shrinker:
         try:
             while sum(self._pass(name, each) for name, each in passes.items()):
                 pass
-        except _OutOfTime:
+        except Abandoned:
             return False
         return True
 
@@ -275,7 +271,7 @@ class Shrinker:
         return self.scenario is candidate
 
     def _outcome_of(self, candidate: Scenario) -> Outcome | None:
-        """Run a candidate; None if it was abandoned for its messages. Raises ``_OutOfTime``."""
+        """Run a candidate; None if it sent too many messages. Raises ``Abandoned`` at a limit."""
         with time_limit(self._budget.left_s):
             try:
                 checkpoint()
@@ -283,7 +279,7 @@ class Shrinker:
                 outcome = self._run(candidate)
             except Abandoned:
                 if left_s() <= 0:
-                    raise _OutOfTime from None
+                    raise
                 self._budget.count_run(MAX_GROWTH * MIN_MESSAGES)  # it has sent at least these
                 return None
         self._budget.count_run(outcome.events)

@@ -6,14 +6,19 @@ A sweep takes any ``concurrent.futures.Executor``; these are those that the comm
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from concurrent.futures import Executor, Future
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from typing import Any, Final
 
 from chainsim.explore.sweep.cluster import PREFIX, NoCluster, dask_executor
 from chainsim.explore.sweep.determinism import Twice
-from chainsim.explore.sweep.pools import Workers, executor_for
+from chainsim.explore.sweep.pools import WithoutMain, Workers, executor_for
+from chainsim.protocols.external import hash_seed
+from chainsim.support.exit_codes import Refused
+from consensus.external import command_of
+from scenarios.schema import Scenario
+from scenarios.users_code import UsersCode, code_in
 
 LOCAL: Final = "local"
 HASH_SEEDS: Final = ("1", "2")
@@ -41,32 +46,63 @@ class Processes(Workers):
 
 
 @contextmanager
-def opened(
-    where: str,
+def workers(
     jobs: int,
+    where: str = LOCAL,
     *,
     twice: bool = False,
     say: Callable[[str], None] = print,
-    protocols: tuple[str, ...] = (),
-    hash_seed: int | None = None,
+    scenarios: Iterable[Scenario] = (),
+    drawn: Collection[str] = (),
 ) -> Iterator[tuple[Executor, int]]:
-    """Open the executor ``local`` or ``dask:ADDRESS``, and yield it with its worker count.
+    """Open the executor ``local`` or ``dask:ADDRESS``, and yield it with its number of workers.
 
-    ``twice`` repeats each chunk and compares digests, under two hash seeds unless ``hash_seed`` is
-    given. ``say`` reports rejected workers, such as those with another version of the user's
-    ``protocols``. Raises ``NoCluster``.
+    ``twice`` repeats each chunk and compares digests, under two hash seeds unless the protocol may
+    rely on a fixed one. A cluster's workers must have the user's code in ``scenarios`` and among
+    the ``drawn`` behaviours; ``say`` reports those that are rejected. Raises ``Refused``.
     """
-    with ExitStack() as stack:
-        if where.startswith(PREFIX):
-            cluster = dask_executor(where[len(PREFIX) :], say, protocols)
-            executor, workers = stack.enter_context(cluster)
-            yield (Twice(executor, executor) if twice else executor), workers
-            return
-        if where != LOCAL:
-            raise NoCluster(f'expected {LOCAL} or {PREFIX}ADDRESS, got "{where}"')
-        if not twice:
-            yield stack.enter_context(executor_for(jobs)), jobs
-            return
-        seeds = HASH_SEEDS if hash_seed is None else (str(hash_seed),) * 2
-        first, second = (stack.enter_context(Processes(jobs, seed)) for seed in seeds)
-        yield Twice(first, second), jobs
+    scenarios = tuple(scenarios)
+    seed = hash_seed.of(*(scenario.consensus.protocol for scenario in scenarios))
+    # Scripts and notebooks have no ``__main__`` guard, so local processes must not execute them.
+    if where == LOCAL and twice:
+        one, other = HASH_SEEDS if seed is None else (str(seed), str(seed))
+        with Processes(jobs, one) as first, Processes(jobs, other) as second:
+            yield WithoutMain(Twice(first, second)), jobs
+    elif where == LOCAL:
+        with executor_for(jobs) as pool:
+            yield (WithoutMain(pool) if jobs > 1 else pool), jobs
+    else:
+        if jobs > 1:
+            raise Refused("--jobs applies only to local workers; leave it out on a cluster")
+        if seed is not None:
+            say(f"If the protocol loops over sets, the workers also need PYTHONHASHSEED={seed}.")
+        protocols = _for_cluster(code_in(scenarios, drawn))
+        if not where.startswith(PREFIX):
+            raise Refused(f'--executor: expected {LOCAL} or {PREFIX}ADDRESS, got "{where}"')
+        try:
+            with dask_executor(where.removeprefix(PREFIX), say, protocols) as (cluster, count):
+                yield (Twice(cluster, cluster) if twice else cluster), count
+        except NoCluster as error:
+            raise Refused(f"--executor: {error}") from None
+
+
+def _for_cluster(code: UsersCode) -> tuple[str, ...]:
+    """The names in ``code``. Raises ``Refused`` if a cluster can't run one."""
+    for name, kind in code.items():
+        if command_of(name) is not None:
+            raise Refused("--executor doesn't work with an external protocol; use --jobs")
+        if name.startswith("__main__:"):
+            raise Refused(f"a cluster can't import {name}: move the {kind} into a module")
+    return tuple(sorted(code))
+
+
+def require_importable(
+    scenarios: Iterable[Scenario], jobs: int, drawn: Collection[str] = ()
+) -> None:
+    """Raises ``Refused`` if workers would need a class from the user's script or notebook."""
+    for name, kind in code_in(scenarios, drawn).items():
+        if jobs > 1 and name.startswith("__main__:"):
+            raise Refused(
+                f"worker processes can't import {name}: move the {kind} into a module, or use "
+                "jobs=1"
+            )

@@ -5,8 +5,9 @@ from __future__ import annotations
 import sys
 import traceback
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
+from hashlib import sha256
 from typing import Final
 
 import msgspec
@@ -319,6 +320,18 @@ def in_sweep(outcome: Outcome, seed: int, scenario: Scenario) -> Outcome:
     """Return the run's outcome with ``seed`` set and, unless it passed, its scenario as TOML."""
     toml = resolved_toml(scenario) if outcome.found or outcome.undecided else ""
     return msgspec.structs.replace(outcome, seed=seed, scenario=toml)
+
+
+def of_series(outcomes: Sequence[Outcome], seed: int) -> Outcome:
+    """The outcome of the last of a seed's runs, with the digest and coverage of them all."""
+    unjudged = (kind for kind in PROPERTY_KINDS if all(kind in it.unjudged for it in outcomes))
+    return msgspec.structs.replace(
+        outcomes[-1],
+        seed=seed,
+        digest=sha256("".join(it.digest for it in outcomes).encode()).hexdigest(),
+        coverage=tuple(sorted({name for it in outcomes for name in it.coverage})),
+        unjudged=tuple(unjudged),
+    )
 
 
 def broken(error: Exception, scenario: Scenario) -> Found:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from hashlib import sha256
 from typing import Final
 
 from msgspec.structs import replace
@@ -15,9 +14,9 @@ from chainsim.explore.sweep.coverage import MUTABLE
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import (
     CHILD_FAILURE,
-    PROPERTY_KINDS,
     Found,
     Outcome,
+    of_series,
     outcome_of_steps,
 )
 from chainsim.explore.sweep.reach import Reach, reach_of
@@ -51,34 +50,21 @@ def protocol_base(base: Scenario, model: FaultModel, seed: int) -> Scenario:
 def run_schedules(job: Job, seed: int, base: Scenario) -> Outcome:
     """Make a seed's runs until one fails, and return their joint outcome."""
     budget = EVENTS if command_of(base.consensus.protocol) is None else PIPE_EVENTS
-    digest, coverage = sha256(), set[str]()
-    unjudged: tuple[str, ...] = PROPERTY_KINDS
-    events = deliveries = number = 0
-    reach = Reach()
-    last: Outcome | None = None
+    outcomes: list[Outcome] = []
+    events, reach = 0, Reach()
     for finished in Runs(base, job.model, seed).within(budget):
-        number += 1
         checkpoint()
+        events += finished.kernel.events
         reach += reach_of(finished.kernel)
         outcome = outcome_of_steps(finished)
-        digest.update(outcome.digest.encode())
-        coverage.update(outcome.coverage, _faults_seen(finished.kernel))
-        events += finished.kernel.events
-        unjudged = tuple(kind for kind in unjudged if kind in outcome.unjudged)
-        deliveries += outcome.deliveries
-        last = outcome
+        outcome = replace(outcome, coverage=(*outcome.coverage, *_faults_seen(finished.kernel)))
+        outcomes.append(_confirmed(finished, outcome) if outcome.found else outcome)
         if outcome.found:
-            last = _confirmed(finished, outcome)
             break
-    assert last is not None
     return replace(
-        last,
-        seed=seed,
-        digest=digest.hexdigest(),
-        coverage=tuple(sorted(coverage)),
-        deliveries=deliveries,
-        unjudged=unjudged,
-        schedules=number,
+        of_series(outcomes, seed),
+        deliveries=sum(outcome.deliveries for outcome in outcomes),
+        schedules=len(outcomes),
         schedule_events=events,
         reach=reach,
     )

@@ -12,19 +12,16 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from hashlib import sha256
 from typing import Any, Final, NamedTuple
 
 import msgspec
 
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.strategies.schedules import STAGE, continued, schedule
-from chainsim.explore.sweep.feedback import Feedback
-from chainsim.explore.sweep.outcome import PROPERTY_KINDS, Outcome, run_scenario
+from chainsim.explore.sweep.outcome import Outcome, in_sweep, of_series, run_scenario
 from chainsim.simulation.faults.stages import Cues
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Persisted, Reached, Signed
-from scenarios.loader import resolved_toml
 from scenarios.rng import Stream
 from scenarios.schema import Scenario, declared
 
@@ -110,82 +107,43 @@ def _ranks(values: Sequence[Any]) -> list[int]:
     return [min(MAX_LAG, order.index(value)) for value in values]
 
 
-class StageSearch:
-    """Proposes the schedules of one seed's search, one at a time. Implements ``Feedback``."""
-
-    def __init__(self, base: Scenario, model: FaultModel, seed: int) -> None:
-        self._base: Final = base
-        self._model: Final = model
-        self._stream: Final = Stream(seed, "explore/stages")
-        self._visits: Final[Counter[State]] = Counter()
-        self._ways: Final[dict[State, tuple[Scenario, int]]] = {}
-        """For each state, the schedule that reaches it in the fewest stages, and their number."""
-        self._running: tuple[Scenario, int] | None = None
-        """The schedule in progress, and the number of stages that it repeats of an earlier one."""
-
-    def may_begin(self, _run: int) -> bool:
-        return self._running is None
-
-    def propose(self, run: int) -> Scenario:
-        """Continue from the riskiest of the least visited states, or else draw a new schedule."""
-        visits, ways = self._visits, self._ways
-        if run % FRESH_EVERY and ways:
-            state = min(ways, key=lambda it: (visits[it], -it.risk, ways[it][1]))
-            visits[state] += 1
-            parent, kept = ways[state]
-            self._running = continued(parent, kept, self._model, self._stream), kept
-        else:
-            self._running = schedule(self._base, self._model, self._stream.bits(31)), 0
-        return self._running[0]
-
-    def learn(self, _run: int, reached: Sequence[State]) -> None:
-        """Add the abstract state after each stage of the schedule in progress."""
-        assert self._running is not None
-        (scenario, kept), self._running = self._running, None
-        for stages, state in enumerate(reached[kept:], kept + 1):
-            self._visits[state] += 1
-            if state not in self._ways or stages < self._ways[state][1]:
-                self._ways[state] = scenario, stages
-
-
 def search_stages(
     base: Scenario, model: FaultModel, seed: int, further: tuple[str, ...]
 ) -> Outcome:
     """Run one seed's search, and return the outcome of its first run that doesn't pass, or else of
     its last. Digest and coverage are those of all its runs. Raises ``CantDraw``."""
-    digest, coverage, toml = sha256(), set[str](), ""
-    runs = deliveries = 0
-    unjudged: tuple[str, ...] = PROPERTY_KINDS
+    outcomes: list[Outcome] = []
+    max_deliveries = MAX_DELIVERIES[declared(base).fault_model]
     for scenario, outcome in searched(base, model, seed, further):
-        runs, deliveries = runs + 1, deliveries + outcome.deliveries
-        digest.update(outcome.digest.encode())
-        coverage.update(outcome.coverage)
-        unjudged = tuple(kind for kind in unjudged if kind in outcome.unjudged)
-        if outcome.found or outcome.undecided:
-            toml = resolved_toml(scenario)
-        if toml or deliveries > MAX_DELIVERIES[declared(base).fault_model]:
+        outcomes.append(in_sweep(outcome, seed, scenario))
+        is_long = sum(each.deliveries for each in outcomes) > max_deliveries
+        if outcome.found or outcome.undecided or is_long:
             break
-    return msgspec.structs.replace(
-        outcome,
-        seed=seed,
-        scenario=toml,
-        digest=digest.hexdigest(),
-        coverage=tuple(sorted(coverage)),
-        unjudged=unjudged,
-        stage_runs=runs,
-    )
+    return msgspec.structs.replace(of_series(outcomes, seed), stage_runs=len(outcomes))
 
 
 def searched(
     base: Scenario, model: FaultModel, seed: int, further: tuple[str, ...]
 ) -> Iterator[tuple[Scenario, Outcome]]:
     """Run the schedules of one seed's search, and yield each with its outcome."""
-    search: Feedback[Sequence[State]] = StageSearch(base, model, seed)
+    stream, visits = Stream(seed, "explore/stages"), Counter[State]()
+    # For each state, the schedule that reaches it in the fewest stages, and their number.
+    ways: dict[State, tuple[Scenario, int]] = {}
     for run in range(RUNS):
-        scenario = search.propose(run)
+        if run % FRESH_EVERY and ways:  # continue from the riskiest of the least visited states
+            state = min(ways, key=lambda it: (visits[it], -it.risk, ways[it][1]))
+            visits[state] += 1
+            parent, kept = ways[state]
+            scenario = continued(parent, kept, model, stream)
+        else:
+            scenario, kept = schedule(base, model, stream.bits(31)), 0
         states = AbstractStates([validator.id for validator in scenario.validators])
         outcome = run_scenario(
             scenario, memoise=True, listen=states.listen, further=further, gives_up=True
         )
         yield scenario, outcome
-        search.learn(run, states.reached)
+        # The stages that repeat an earlier schedule have been counted already.
+        for stages, state in enumerate(states.reached[kept:], kept + 1):
+            visits[state] += 1
+            if state not in ways or stages < ways[state][1]:
+                ways[state] = scenario, stages

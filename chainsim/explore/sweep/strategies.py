@@ -206,17 +206,3 @@ def drawn(base: Scenario, strategy: str, model: FaultModel, seed: int) -> Scenar
 def scenario_of(job: Job, seed: int, toml: str = "") -> Scenario:
     """The scenario of a seed: parsed from its stored ``toml``, or else generated again."""
     return load_text(toml) if toml else drawn(job.base, job.strategy, job.model, seed)
-
-
-def run_seed(
-    base: Scenario,
-    strategy: str,
-    model: FaultModel,
-    seed: int,
-    *,
-    memoise: bool = False,
-    further: tuple[str, ...] = (),
-) -> Outcome:
-    """Generate and run a seed's scenario, without a strategy's additional runs. Deterministic."""
-    scenario = STRATEGIES[strategy].draw(base, model, seed)
-    return run_scenario(scenario, memoise=memoise, further=further)

@@ -9,8 +9,7 @@ from itertools import chain
 from math import ceil
 from typing import Final
 
-from chainsim.explore.sweep.executors import LOCAL
-from chainsim.explore.sweep.workers import workers
+from chainsim.explore.sweep.executors import LOCAL, workers
 from chainsim.runs.baseline import SHARED, undisturbed
 from chainsim.runs.branching import start_us
 from chainsim.runs.build import run_undisturbed

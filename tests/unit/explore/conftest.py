@@ -6,9 +6,9 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.explore.sweep.outcome import Outcome
-from chainsim.explore.sweep.strategies import STRATEGIES, run_seed
+from chainsim.explore.sweep.strategies import STRATEGIES
 from tests.unit.cli.conftest import chainsim, process
-from tests.unit.explore.support import a_job
+from tests.unit.explore.support import a_job, run_seed
 
 __all__ = ["chainsim", "process"]
 

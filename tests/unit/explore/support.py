@@ -9,6 +9,7 @@ from typing import Any
 from chainsim.explore.generate.model import FaultModel, model_of
 from chainsim.explore.mutants import Planted
 from chainsim.explore.sweep.job import Job
+from chainsim.explore.sweep.outcome import Outcome, run_scenario
 from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import STRATEGIES
@@ -98,3 +99,17 @@ class Backwards(Here):
                 each.set_result(call(*given))
             self.waiting.clear()
         return future
+
+
+def run_seed(
+    base: Scenario,
+    strategy: str,
+    model: FaultModel,
+    seed: int,
+    *,
+    memoise: bool = False,
+    further: tuple[str, ...] = (),
+) -> Outcome:
+    """Generate and run a seed's scenario, without a strategy's additional runs. Deterministic."""
+    scenario = STRATEGIES[strategy].draw(base, model, seed)
+    return run_scenario(scenario, memoise=memoise, further=further)

@@ -18,16 +18,15 @@ from typing import NamedTuple
 import pytest
 from rich.console import Console
 
-from chainsim.explore.sweep import cluster_workers
+from chainsim.explore.sweep import cluster_workers, executors
 from chainsim.explore.sweep.chunks import CHUNK
-from chainsim.explore.sweep.cluster import NoCluster
 from chainsim.explore.sweep.cluster_code import PACKAGES
-from chainsim.explore.sweep.executors import opened
 from chainsim.explore.sweep.journal import NAME
 from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.report import render, report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.support import wall_clock
+from chainsim.support.exit_codes import Refused
 from chainsim.support.stopping import checkpoint
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import ROOT, Chainsim, environment
@@ -191,7 +190,7 @@ def _endless(marker: Path) -> None:
 
 
 def _assert_that_the_only_worker_abandons_a_cancelled_task(address: str, marker: Path) -> None:
-    with opened(f"dask:{address}", 1) as (executor, workers):
+    with executors.workers(1, f"dask:{address}") as (executor, workers):
         endless = executor.submit(_endless, marker)
         wait_for(marker.exists)
         endless.cancel()
@@ -218,7 +217,7 @@ def test_a_late_worker_with_other_code_gets_no_seeds(
     said: list[str] = []
     job = a_job(base=load_text(BRIEF))
     with (
-        opened(f"dask:{address}", 1, say=said.append) as (executor, _),
+        executors.workers(1, f"dask:{address}", say=said.append) as (executor, _),
         second_worker(shared_folder, root=other),
     ):
         wait_for(lambda: said)
@@ -235,7 +234,7 @@ def test_a_late_worker_takes_over_and_losing_all_workers_suggests_resume(
 ) -> None:
     with (
         cluster(tmp_path) as (address, first, _),
-        opened(f"dask:{address}", 1) as (executor, room),
+        executors.workers(1, f"dask:{address}") as (executor, room),
         ExitStack() as stack,
     ):
         late: list[Process] = []
@@ -357,7 +356,7 @@ def test_an_invalid_executor_option_exits_2(
 
 def test_a_missing_dask_package_gives_an_install_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "distributed", None)
-    with pytest.raises(NoCluster, match=r"\.\[cluster\]"), opened("dask:tcp://x:1", 1):
+    with pytest.raises(Refused, match=r"\.\[cluster\]"), executors.workers(1, "dask:tcp://x:1"):
         pass
 
 

@@ -7,10 +7,9 @@ import pytest
 from chainsim.checks import SPECIFICATION
 from chainsim.explore.mutants import Planted, load, planted
 from chainsim.explore.sweep.outcome import BROKEN, Outcome, run_scenario
-from chainsim.explore.sweep.strategies import run_seed
 from scenarios.loader import load_text
 from tests.mutants import MUTANTS, by_hand, further
-from tests.unit.explore.support import a_job
+from tests.unit.explore.support import a_job, run_seed
 
 MODULE = "tests.mutants.further"
 

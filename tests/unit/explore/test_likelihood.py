@@ -53,7 +53,9 @@ def failing() -> Scenario:
 
 @cache
 def curve() -> Likelihood:
-    return likelihood(failing(), "agreement", Here(), mutant=FORK, **SMALL)
+    scenario = failing()
+    with planted(FORK):
+        return likelihood(scenario, "agreement", Here(), **SMALL)
 
 
 def trace(scenario: Scenario, begin: Any = None) -> list[Record]:
@@ -111,8 +113,8 @@ def test_measuring_a_point_again_gives_the_same_failure_count() -> None:
     point = curve().points[1]
     with planted(FORK):
         failure = run_scenario(failing()).failure()
-    task = Task(scenario=failing(), failure=failure, tries=4, mutant=FORK)
-    assert measure(task, point.at_us) == point
+        task = Task(scenario=failing(), failure=failure, tries=4)
+        assert measure(task, point.at_us) == point
     low, high = point.interval
     assert 0 <= low <= point.share <= high <= 1
 
@@ -156,7 +158,9 @@ def test_an_interrupted_likelihood_curve_keeps_its_finished_points() -> None:
         assert (done, total) == (1, 3 + 1)
         raise Interrupted
 
-    found = likelihood(failing(), "", OneByOne(), points=3, tries=1, mutant=FORK, tell=enough)
+    scenario = failing()
+    with planted(FORK):
+        found = likelihood(scenario, "", OneByOne(), points=3, tries=1, tell=enough)
     assert found.interrupted
     assert [point.at_us for point in found.points] == [0]
 

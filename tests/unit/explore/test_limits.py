@@ -9,7 +9,6 @@ from chainsim.explore.generate.faults import transfers
 from chainsim.explore.generate.limits import minimums, with_small_limits
 from chainsim.explore.generate.model import FaultModel, model_of
 from chainsim.explore.shrink.passes import default_limits
-from chainsim.explore.sweep.strategies import run_seed
 from chainsim.runs.settings import parameters
 from consensus.parameters import DEFAULT_LIMITS
 from nodes.tree_pieces import Puzzle
@@ -17,6 +16,7 @@ from scenarios.loader import load
 from scenarios.schema import Scenario
 from scenarios.validation.rules import problems
 from tests.mutants.edits import table
+from tests.unit.explore.support import run_seed
 
 ALWAYS = FaultModel(small_limits=1_000_000)
 

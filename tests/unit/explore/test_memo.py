@@ -11,7 +11,6 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.model import FaultModel, model_of
 from chainsim.explore.sweep.chunks import run_chunk
-from chainsim.explore.sweep.strategies import run_seed
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.recorded import run_recorded
 from chainsim.trace.recorder import Recorder
@@ -23,7 +22,7 @@ from nodes.validator import Validator
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 from tests.cases import sized
-from tests.unit.explore.support import QUICK, a_job, shipped_base
+from tests.unit.explore.support import QUICK, a_job, run_seed, shipped_base
 
 HOSTILE = '[[faults]]\nkind = "byzantine"\nnodes = ["v0"]\nbehaviour = "stale-replay"\n'
 

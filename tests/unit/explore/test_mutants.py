@@ -7,10 +7,9 @@ import pytest
 from chainsim.checks import SPECIFICATION
 from chainsim.explore.mutants import NoMutants, Planted, load, planted
 from chainsim.explore.sweep.outcome import BROKEN, Outcome, run_scenario
-from chainsim.explore.sweep.strategies import run_seed
 from tests.mutants import MUTANTS
 from tests.mutants.counterexamples import saved
-from tests.unit.explore.support import a_job
+from tests.unit.explore.support import a_job, run_seed
 
 APPLICABLE = [number for number, mutant in MUTANTS.items() if mutant.apply is not None]
 

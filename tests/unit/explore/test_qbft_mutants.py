@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from chainsim.explore.mutants import Planted, load, planted
 from chainsim.explore.sweep.outcome import BROKEN, Outcome
-from chainsim.explore.sweep.strategies import run_seed
 from scenarios import loader
 from tests.mutants import MUTANTS, further, qbft
-from tests.unit.explore.support import QUICK, a_job
+from tests.unit.explore.support import QUICK, a_job, run_seed
 
 MODULE = "tests.mutants.qbft"
 

@@ -10,7 +10,7 @@ import pytest
 from chainsim.explore.generate.faults.reconfiguration import JOINER, LEAVING
 from chainsim.explore.generate.model import FaultModel, hostile_in
 from chainsim.explore.shrink.passes import PASSES
-from chainsim.explore.sweep.strategies import STRATEGIES, run_seed
+from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.runs.build import build
 from consensus.types import max_faulty
 from scenarios.faults.membership import MembershipFault
@@ -18,7 +18,7 @@ from scenarios.loader import load
 from scenarios.schema import Scenario
 from scenarios.validation.rules import problems
 from tests.cases import sized
-from tests.unit.explore.support import quick_base, shipped_base
+from tests.unit.explore.support import quick_base, run_seed, shipped_base
 
 CHANGES = ("add-validator", *LEAVING, "rotate-key", "proactive-recovery")
 ONLY = FaultModel(kinds=(*CHANGES, "crash", "bit-rot", "byzantine"), sizes=(4, 5, 6, 7, 10))

@@ -22,13 +22,13 @@ from chainsim.explore.generate.strategies.priorities import DEPTH, MAX_OTHERS
 from chainsim.explore.generate.strategies.twin_rounds import ROUNDS
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.explore.sweep.strategies import STRATEGIES, run_seed
+from chainsim.explore.sweep.strategies import STRATEGIES
 from consensus.protocol import DEFAULT, declaration_of
 from nodes.byzantine.sampling import Drawn
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle, Priorities
 from tests.cases import sized
-from tests.unit.explore.support import quick_base, shipped_base
+from tests.unit.explore.support import quick_base, run_seed, shipped_base
 
 SEEDS = range(60)
 SCHEDULES = ("twins", "byzzfuzz", "pct")

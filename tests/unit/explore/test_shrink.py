@@ -22,7 +22,7 @@ from chainsim.explore.sweep.outcome import (
     Outcome,
     run_scenario,
 )
-from chainsim.explore.sweep.strategies import STRATEGIES, run_seed
+from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.simulation.status import Progress
 from consensus.types import max_faulty
 from scenarios.loader import load, load_text, resolved_toml
@@ -30,7 +30,7 @@ from scenarios.schema import Scenario
 from scenarios.validation.rules import problems
 from scenarios.workload.script import Script, Step
 from tests.cases import sized
-from tests.unit.explore.support import NETWORK_KINDS, quick_base
+from tests.unit.explore.support import NETWORK_KINDS, quick_base, run_seed
 from tests.unit.scenarios.bare_market import receipts_of
 
 EMPTY = '\nname = "faults"\nduration = "1s"\nvalidators = 4\n'

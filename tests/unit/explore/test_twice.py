@@ -13,7 +13,7 @@ from rich.console import Console
 from chainsim.explore.mutants import Planted
 from chainsim.explore.sweep.chunks import CHUNK, Chunk, run_chunk
 from chainsim.explore.sweep.determinism import CHECK, Twice, compared
-from chainsim.explore.sweep.executors import opened
+from chainsim.explore.sweep.executors import workers
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import job_digest
 from chainsim.explore.sweep.pools import Here
@@ -33,7 +33,7 @@ def suspect(number: int, **changes: object) -> Job:
 
 
 def elsewhere(job: Job) -> Sweep:
-    with opened("local", 1, twice=True) as (executor, room):
+    with workers(1, twice=True) as (executor, room):
         return sweep(job, 0, SEEDS, executor, jobs=room)
 
 
