@@ -358,12 +358,11 @@ class ClusterState:
         self.connectivity.node_changed(record)
         if record.state == "up":
             self._started_us.setdefault(record.node, record.at_us)
-        if record.state == "up" and record.node in self.validators:
-            # Blocks that were not durable are lost; the replay from its disk shows what is left.
-            state = self.validators[record.node]
-            state.height, state.height_us, state.reached = 0, record.at_us, []
         if record.node in self.validators:
             state = self.validators[record.node]
+            if record.state == "up":
+                # Blocks that were not durable are lost; the replay from disk shows what is left.
+                state.height, state.height_us, state.reached = 0, record.at_us, []
             state.timeouts.restarted()
             if record.state == "down":  # the next process can't time these blocks
                 state.accepted.clear()

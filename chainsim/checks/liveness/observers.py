@@ -112,10 +112,6 @@ class ObserverProgress(Rules):
         elif record.what == "balance" and key in self._unproven:
             self._unproven[key][1].discard(record.account)
 
-    def _watched(self, node: NodeId) -> tuple[str, ...]:
-        settings = self._context.watching.get(node)
-        return settings.names if settings else ()
-
     def _could_fetch_balances(self, node: NodeId, checkpoint: Sequence) -> bool:
         """Whether nothing could have kept an observer from fetching balances at ``checkpoint``."""
         cluster = self._cluster
@@ -149,9 +145,9 @@ class ObserverProgress(Rules):
         # Two successive answers with receipts hold more than one answer could.
         each = pages + 2 * (last.receipts - first.receipts) // MAX_RECEIPTS
         each += min(MAX_ASSETS, len(self._assets))
-        return (
-            self._cluster.connectivity.committee.epoch + 2 + pages + len(self._watched(node)) * each
-        )
+        settings = self._context.watching.get(node)
+        watched = len(settings.names) if settings else 0
+        return self._cluster.connectivity.committee.epoch + 2 + pages + watched * each
 
     def _query_us(self, node: NodeId, quorum: Quorum, conditions: Conditions) -> int:
         """The longest time of one query, which may try every node and time out on faulty ones."""

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterator, Mapping
-from typing import Final, NamedTuple
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -22,6 +22,7 @@ from chainsim.checks.liveness.causes import Wait
 from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
 from chainsim.checks.liveness.diagnosis import TRANSFER, Failure, Observation
 from chainsim.checks.liveness.profiles import profile_of
+from chainsim.checks.liveness.progress import Deadline
 from chainsim.support.text.quantities import seconds
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Agreed, Executed, Reached, Record, Signed
@@ -31,11 +32,6 @@ from consensus.types import NodeId, Sequence, View
 NEW_VIEW: Final = NewView.TYPE
 MISSED_BLOCKS: Final = 4
 """Consecutive blocks without its vote that make a member absent. One vote may simply be late."""
-
-
-class _Absence(NamedTuple):
-    since_us: int
-    due_us: int
 
 
 class Participation(ClusterCheck):
@@ -68,7 +64,7 @@ class Participation(ClusterCheck):
         self._transfer_us: dict[NodeId, int] = {}
         profile = profile_of(context.protocol)
         self._diagnosis: Final = profile.diagnosis(self.cluster, profile.causes)
-        self._absent: dict[NodeId, tuple[_Absence, Sequence, Observation]] = {}
+        self._absent: dict[NodeId, tuple[Deadline, Sequence, Observation]] = {}
         """Each member's first absence, with the height of its last vote and the diagnosis."""
         self._first_missed: dict[NodeId, Sequence] = {}
         """The first block that each member missed in its last silence beyond the rejoin bound."""
@@ -205,7 +201,7 @@ class Participation(ClusterCheck):
         times = (connectivity.connected_since(node, it) for it in connectivity.quorums())
         return min((at_us for at_us in times if at_us is not None), default=None)
 
-    def _absence(self, node: NodeId, since_us: int, *, with_leader: bool) -> _Absence | None:
+    def _absence(self, node: NodeId, since_us: int, *, with_leader: bool) -> Deadline | None:
         """The period within which a silent validator must take part again; None if it is cut off or
         in a later view than the others."""
         able_us = self._able_since(node, with_leader=with_leader)
@@ -215,9 +211,9 @@ class Participation(ClusterCheck):
         start_us = max(start_us, cluster.validators[node].catching_up.step_us)
         nodes = cluster.connectivity.quorums()[-1].members | {node}
         conditions = cluster.bounds.conditions(nodes, start_us)
-        return _Absence(start_us, start_us + cluster.bounds.rejoin_us(conditions))
+        return Deadline(start_us, start_us + cluster.bounds.rejoin_us(conditions))
 
-    def _behind(self, nodes: Mapping[NodeId, NodeStatus]) -> Iterator[tuple[NodeId, _Absence]]:
+    def _behind(self, nodes: Mapping[NodeId, NodeStatus]) -> Iterator[tuple[NodeId, Deadline]]:
         """Validators in a state transfer or an old view, each with its deadline to catch up."""
         members = {it: nodes[it] for it in self._members() if it in nodes and nodes[it].up}
         newest = max(((it.epoch, it.view) for it in members.values() if it.active), default=(0, 0))
@@ -253,7 +249,7 @@ class Participation(ClusterCheck):
         self.findings.sort(key=lambda finding: finding.at_us)
 
     def _report(
-        self, node: NodeId, what: str, absence: _Absence, seen: Observation, category: str
+        self, node: NodeId, what: str, absence: Deadline, seen: Observation, category: str
     ) -> None:
         since_us, due_us = absence
         since, bound = self.context.clock.at(since_us), seconds(due_us - since_us)

@@ -108,18 +108,11 @@ class RoundChanges(ChangeRules):
 
     def _early_timer(self, timer: TimerExpired, view: View) -> Words:
         """Describe a timer that expired before round ``view - 1`` had lasted its time-out."""
-        cluster, node = self._cluster, timer.node
-        state = cluster.validators[node]
+        state = self._cluster.validators[timer.node]
         first_us = self._context.parameters.request_timeout_us
         timeout_us = self._context.conduct.timeout_us(first_us, min(view - 1, MAX_DOUBLINGS))
         start_us = max(state.view_us, state.height_us)
-        earliest_us = start_us - cluster.bounds.record_lag_us(node, start_us - timeout_us)
-        if (
-            timer.at_us < earliest_us + timeout_us
-            and cluster.connectivity.is_healthy(node)
-            and cluster.connectivity.since_us(node) <= max(0, earliest_us)
-            and node not in cluster.wrong_clocks
-        ):
+        if self._is_early(timer, start_us, timeout_us):
             what = "its timer expired {} after view {} began for it, and view {} has {}"
             ran, allowed = seconds(timer.at_us - start_us), seconds(timeout_us)
             return Text(what, ran, state.view, view - 1, allowed)

@@ -74,9 +74,8 @@ class RoundRules(Rules):
         if (
             (status.executed, status.view) != (decided.sequence, 0)
             or not status.request_timeout_us
-            or not cluster.connectivity.is_healthy(node)
+            or not cluster.has_reliable_timers(node)
             or cluster.connectivity.since_us(node) > max(0, accepted.at_us - error_us)
-            or node in cluster.wrong_clocks
         ):
             return
         base_us, interval_us = parameters.request_timeout_us, parameters.block_interval_us

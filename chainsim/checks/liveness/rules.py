@@ -12,7 +12,7 @@ from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.checks.liveness.pending_work import PendingWork
 from chainsim.checks.liveness.progress_bound import ProgressBound
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Inconsistent, Reached, Record
+from chainsim.trace.records import Inconsistent, Reached, Record, TimerExpired
 from consensus.types import NodeId, Sequence
 
 
@@ -48,6 +48,16 @@ class ChangeRules(Rules):
 
     def forget(self, last: Sequence) -> None:
         """Free the state kept for block heights up to ``last``."""
+
+    def _is_early(self, timer: TimerExpired, start_us: int, timeout_us: int) -> bool:
+        """Whether a reliable timer expired less than ``timeout_us`` after ``start_us``."""
+        cluster, node = self._cluster, timer.node
+        earliest_us = start_us - cluster.bounds.record_lag_us(node, start_us - timeout_us)
+        return (
+            timer.at_us < earliest_us + timeout_us
+            and cluster.has_reliable_timers(node)
+            and cluster.connectivity.since_us(node) <= max(0, earliest_us)
+        )
 
 
 class Invariants(Rules):

@@ -90,13 +90,7 @@ class ViewChanges(ChangeRules):
             return Text("its request timer is of a view before {} (rule 18)", state.view)
         else:
             return ""  # after a restart, its disk may hold a NEW-VIEW that the trace lacks
-        earliest_us = start_us - cluster.bounds.record_lag_us(node, start_us - timeout_us)
-        if (
-            timer.at_us < earliest_us + timeout_us
-            and cluster.connectivity.is_healthy(node)
-            and healthy_us <= max(0, earliest_us)
-            and node not in cluster.wrong_clocks
-        ):
+        if self._is_early(timer, start_us, timeout_us):
             expired = Text("its {} timer of {} expired ", timer.key, seconds(timeout_us))
             began = "{} after view {} began for it: it was of an earlier view (rules 18 and 20)"
             return expired + Text(began, seconds(timer.at_us - start_us), state.view)

@@ -92,9 +92,9 @@ class Audit:
         """A run that needs only the books ``trusts_queue``: queued payments are then booked from
         their receipts, and not netted again. The other rules still derive what is owed."""
         self._trusts_queue: Final = trusts_queue
-        self._books: Final = Books(genesis, context.opening)
+        self.books: Final = Books(genesis, context.opening)
         if genesis.predecessor:
-            inherit(self._books, context.inherited)
+            inherit(self.books, context.inherited)
         self._chain: Final = context.chain
         self._verifier: Final = context.verifier
         self._honest: Final = context.honest
@@ -109,15 +109,11 @@ class Audit:
         """Callbacks that get each receipt and its request, once the audit has booked it."""
         self._waiting: Final[dict[int, tuple[Executed, Block]]] = {}
         for check in self._checks.values():
-            check.books = self._books
-
-    @property
-    def books(self) -> Books:
-        return self._books
+            check.books = self.books
 
     def on_block(self, record: Executed, block: Block) -> None:
         """Judge blocks in order of height, buffering any that are reported early."""
-        counts = self._books.counts
+        counts = self.books.counts
         self._waiting[record.sequence] = (record, block)
         while counts["blocks"] + 1 in self._waiting:
             counts["blocks"] += 1
@@ -128,7 +124,7 @@ class Audit:
             follower(record, receipt, request)
 
     def _judge_block(self, record: Executed, block: Block) -> None:
-        books = self._books
+        books = self.books
         books.now_us = block.header.time_us
         books.income.clear()
         books.debt_changes.clear()
@@ -148,7 +144,7 @@ class Audit:
 
     def _expire(self, record: Executed, block: Block) -> None:
         """Check that a block's opening system receipts release exactly the expired trades."""
-        books = self._books
+        books = self.books
         opening = [it for it in block.system_receipts if it.type not in CYCLE_TYPES]
         postings = tuple(it for receipt in opening for it in receipt.postings)
         receipt = Receipt(record.sequence, SYSTEM_INDEX, "the ledger", 0, DVP_EXPIRE, "OK")
@@ -161,7 +157,7 @@ class Audit:
 
     def _judge_cycle(self, record: Executed, block: Block) -> None:
         """Check the settlement of queued payments and matched trades at the end of a block."""
-        cycle = queues.Cycle(self._books)
+        cycle = queues.Cycle(self.books)
         for receipt in block.system_receipts:
             if receipt.type in CYCLE_TYPES:
                 self._judge_settlement(record, cycle, receipt)
@@ -172,25 +168,25 @@ class Audit:
         """Book the end of a block, and take what it does to queued payments on trust."""
         for receipt in block.system_receipts:
             if receipt.type == DVP_SETTLE:
-                self._judge_settlement(record, queues.Cycle(self._books), receipt)
+                self._judge_settlement(record, queues.Cycle(self.books), receipt)
             elif receipt.type in CYCLE_TYPES:
                 self.book_on_trust(record, receipt)
 
     def book_on_trust(self, record: Executed, receipt: Receipt) -> None:
         """Book a receipt of the payment queue without judging it."""
         assert self._trusts_queue
-        self._books.post(receipt)
+        self.books.post(receipt)
         self._forward(record, receipt)
 
     def _judge_settlement(self, record: Executed, cycle: queues.Cycle, receipt: Receipt) -> None:
-        step = AuditStep(self._books, replace(receipt, client="the ledger"), None)
+        step = AuditStep(self.books, replace(receipt, client="the ledger"), None)
         for objection in cycle.judge(step):
             self._report(record, label(step.receipt), objection)
         self._book(record, step, step.judged_by)
         self._forward(record, step.receipt)
 
     def _judge_request(self, record: Executed, request: Request, receipt: Receipt) -> None:
-        books = self._books
+        books = self.books
         transaction = readable(request.operation, books.rules_version)
         step = AuditStep(books, receipt, transaction.body if transaction else None)
         check = RULES[type(transaction.body)][0] if transaction else CONSENT
@@ -252,8 +248,8 @@ class Audit:
             yield Objection(check, "{}", str(missing))
 
     def _is_stale(self, request: Request) -> bool:
-        numbering = self._books.numbering[request.sender]
-        below = max(0, numbering.highest - self._books.policies.request_window)
+        numbering = self.books.numbering[request.sender]
+        below = max(0, numbering.highest - self.books.policies.request_window)
         return request.number in numbering.used or not below < request.number <= MAX_NUMBER
 
     def _book(self, record: Executed, step: AuditStep, check: str) -> None:
@@ -270,14 +266,14 @@ class Audit:
             for objection in _wrong_results(step, check):
                 self._report(record, label(receipt), objection)
         if receipt.postings or receipt.minted or (step.succeeded and receipt.type == "COUPON_PAY"):
-            self._books.counts["moved"] += bool(receipt.postings)
-            self._books.income.extend(step.income)
+            self.books.counts["moved"] += bool(receipt.postings)
+            self.books.income.extend(step.income)
             taxes.follow_discounts(step)
-            self._books.post(receipt)
+            self.books.post(receipt)
             for invariant in self._invariants:
                 for what in invariant.on_postings(step):
                     invariant.fail_at(record, Text("{}: {}", label(receipt), what))
-        if self._books.payments or self._books.matched:
+        if self.books.payments or self.books.matched:
             queues.wake(step)
 
     def _report(self, record: Executed, subject: str, objection: Objection) -> None:

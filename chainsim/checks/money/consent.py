@@ -16,7 +16,6 @@ from chainsim.checks.money import eligibility
 from chainsim.checks.money.step import (
     AUTHORITY,
     CONSENT,
-    ELIGIBILITY,
     AuditStep,
     MoneyProperty,
     Objection,
@@ -48,16 +47,11 @@ def _transfer(step: AuditStep, body: Transfer) -> Objections:
     yield from eligibility.verified(books, source, target)
     yield from eligibility.may_receive(books, target)
     yield from eligibility.may_spend(step, CONSENT, source.id, asset, amount)
-    threshold = books.policies.travel_rule_threshold
     if asset in books.securities:
         yield from eligibility.whole_units(books, asset, amount)
         yield from eligibility.may_transfer(step, asset, amount, source.owner, target.owner)
-    elif threshold is not None and not (
-        body.travel_hash or books.is_below(amount, asset, threshold)
-    ):
-        sending, receiving = books.keeper_of(source), books.keeper_of(target)
-        if sending is not None and receiving is not None and sending.id != receiving.id:
-            yield Objection(ELIGIBILITY, "the travel-rule hash is missing")
+    else:
+        yield from eligibility.travel_rule(books, body)
     step.pay(source.id, target.id, asset, amount)
 
 

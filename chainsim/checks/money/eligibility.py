@@ -24,7 +24,7 @@ from chainsim.checks.money.step import (
     Objections,
     Rule,
 )
-from nodes.ledger.transactions import ClaimAdd, ClaimRevoke
+from nodes.ledger.transactions import ClaimAdd, ClaimRevoke, PaymentQueue, Transfer
 from nodes.ledger.values.records import Account, Claim, Party, Series
 
 
@@ -85,6 +85,16 @@ def may_spend(step: AuditStep, check: str, account: str, asset: str, amount: int
             yield Objection(RESTRAINTS, what, account, frozen, asset)
     if step.balance(account, asset) < amount:
         yield Objection(check, "{} doesn't have {} free", account, step.books.shown(amount, asset))
+
+
+def travel_rule(books: Books, body: Transfer | PaymentQueue) -> Objections:
+    """Yield an objection to a large payment between two exchanges without customer data."""
+    threshold, cash = books.policies.travel_rule_threshold, body.amount
+    if threshold is None or body.travel_hash or books.is_below(cash.amount, cash.asset, threshold):
+        return
+    sending, receiving = (books.keeper_of(books.account(it)) for it in (body.source, body.target))
+    if sending is not None and receiving is not None and sending.id != receiving.id:
+        yield Objection(ELIGIBILITY, "the travel-rule hash is missing")
 
 
 def whole_units(books: Books, asset: str, amount: int) -> Objections:

@@ -21,7 +21,6 @@ from chainsim.checks.money.step import (
     AUTHORITY,
     CONSENT,
     DVP,
-    ELIGIBILITY,
     REFUSALS,
     RESTRAINTS,
     AuditStep,
@@ -126,13 +125,7 @@ def _queue(step: AuditStep, body: PaymentQueue) -> Objections:
     if body.deadline_us is not None and body.deadline_us < books.now_us:
         yield Objection(CONSENT, "the deadline has passed")
     yield from _restraints(books, body)
-    threshold = books.policies.travel_rule_threshold
-    if threshold is not None and not (
-        body.travel_hash or books.is_below(body.amount.amount, body.amount.asset, threshold)
-    ):
-        firms = books.keeper_of(source), books.keeper_of(target)
-        if all(firms) and firms[0] != firms[1]:
-            yield Objection(ELIGIBILITY, "the travel-rule hash is missing")
+    yield from eligibility.travel_rule(books, body)
     yield from _take_place(step)
     step.results["payment"] = id_
     if body.urgent:

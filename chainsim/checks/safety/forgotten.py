@@ -4,19 +4,18 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.checks.context import CheckContext
-from chainsim.trace.epochs import Epochs
+from chainsim.checks.base import Check
+from chainsim.checks.safety.rules import Rules
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, NodeChanged, Signed
 from consensus.types import NodeId, Sequence
 
 
-class ForgottenVotes:
+class ForgottenVotes(Rules):
     """Finds the heights at which a validator voted and then lost that vote in a restart."""
 
-    def __init__(self, context: CheckContext) -> None:
-        self._context: Final = context
-        self._epochs: Final = Epochs(context.committee)
+    def __init__(self, check: Check) -> None:
+        super().__init__(check)
         self._open: Final[dict[NodeId, Sequence]] = {}
         """The height at which each validator has signed and not yet executed a block."""
         self._forgot: Final[dict[Sequence, set[NodeId]]] = {}
@@ -35,8 +34,7 @@ class ForgottenVotes:
     def _on_executed(self, record: Executed) -> None:
         if record.sequence >= self._open.get(record.node, 0):
             self._open.pop(record.node, None)
-        if record.block and record.block.system_receipts and record.node in self._context.honest:
-            self._epochs.learn(record.block)
+        super()._on_executed(record)
 
     def _on_process(self, record: NodeChanged) -> None:
         if record.state == "up" and record.node in self._open:

@@ -12,13 +12,12 @@ validators accept or send, and each ROUND-CHANGE that they send.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable
 from typing import Final, cast
 
 from chainsim.checks.base import Check, Text, Words, one
 from chainsim.checks.context import CheckContext
 from chainsim.checks.safety.profiles import profile_of
-from chainsim.checks.safety.rules import one_of
+from chainsim.checks.safety.rules import Rules, one_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import CertificatesShown, NodeChanged, Reached, Record, Sent, Signed
 from consensus.declaration import Place
@@ -50,7 +49,7 @@ class RememberedCommits(Check):
         self._shown: dict[tuple[NodeId, int, Sequence, View], None] = {}
         """View changes already checked: (node, epoch, height if views are rounds, view)."""
         self._commits = 0
-        self._justifications: Final = Justifications(context, self.fail)
+        self._justifications: Final = Justifications(self)
         self._proposals: Final = profile_of(context).proposals(self)
 
     def listen(self, recorder: Recorder) -> None:
@@ -123,17 +122,12 @@ def _instead(view: View | None) -> Words:
     return Text("holds a certificate of view {} only", view)
 
 
-Fail = Callable[[int, NodeId, Sequence, Words, str], None]
-"""Reports a finding: (time, node, height, description, category)."""
-
-
-class Justifications:
+class Justifications(Rules):
     """Checks that a batch accepted after view 0 had a justified proposal. Ignores signatures,
     quorum sizes, and proposals that only one honest validator accepts."""
 
-    def __init__(self, context: CheckContext, fail: Fail) -> None:
-        self._context: Final = context
-        self._fail: Final = fail
+    def __init__(self, check: Check) -> None:
+        super().__init__(check)
         self._flaws: dict[Place, list[Words]] = {}
         """The defects in the justifications of each proposal's copies; "" for a valid copy."""
         self._first: dict[Place, NodeId] = {}
@@ -165,7 +159,7 @@ class Justifications:
         if self._first.setdefault(place, record.node) != record.node and flaws and all(flaws):
             flaw = one_of(flaws)
             what = Text("accepted a proposal in view {} whose justification {}", record.view, flaw)
-            self._fail(record.at_us, record.node, record.sequence, what, "unjustified-proposal")
+            self._check.fail_at(record, what, "unjustified-proposal")
 
     def _flaw(self, proposal: Proposal) -> Words:
         protocol = self._context.protocol

@@ -48,7 +48,7 @@ class OneSigned(Check):
         self._forgotten = 0
         self._pruned: Sequence = 0
         self._recovery: Final = profile_of(context).recovery(self)
-        self._forgetful: Final = ForgottenVotes(context)
+        self._forgetful: Final = ForgottenVotes(self)
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
