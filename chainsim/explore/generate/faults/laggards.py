@@ -18,9 +18,9 @@ from chainsim.explore.generate.model import BYZANTINE, behaviours_of, possible
 from consensus.messages import CertifiedBatch, Checkpoint, State, StateProof
 from nodes.byzantine.forging.malformed import SHAPE
 from nodes.byzantine.forging.one_change import changes_in
-from scenarios.faults import FAULTS, Fault
+from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.faults.network import Mangle, Partition
+from scenarios.faults.network import Isolate, Mangle, Partition
 from scenarios.rng import PPM
 from scenarios.schema import Scenario
 
@@ -48,8 +48,7 @@ def draw_laggard(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]
         at_us = max(1, cast.busy_us - cast.timeout_us // 2)
     until_rest_us = max(0, cast.busy_us - at_us) + cast.timeout_us * stream.between(2, 4)
     away_us = stream.pick((until_rest_us, cast.timeout_us * stream.between(1, 6)))
-    away: dict[str, Any] = {"node": victim, "at": at_us, "for_": away_us}
-    faults = [FAULTS["isolate"](**away)]
+    faults: list[Fault] = [Isolate(node=victim, at=at_us, for_=away_us)]
     during: dict[str, Any] = {"at": at_us, "for_": away_us + cast.timeout_us * stream.between(2, 8)}
     if cast.protocol.opaque:  # it promises no way back, so there is no deadline to wait for
         return scenario, [*faults, Partition(groups=((victim,),), bridge=(source,), **during)]

@@ -22,7 +22,9 @@ from scenarios.client_ids import client_id
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.base import SENT
 from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.disk import TornWrite
 from scenarios.faults.network import Mangle
+from scenarios.faults.process import LateStart
 from scenarios.market.genesis import plain_clients
 from scenarios.market.genesis_merge import merged
 from scenarios.plan.attackers import client_parties, client_targets, hostile_parties
@@ -104,8 +106,7 @@ def draw_other_nodes(draw: Draw, base: Scenario, scenario: Scenario) -> Scenario
     for kind, nodes in ("observer", followers), ("light-observer", light_observers):
         for node in nodes(scenario) if kinds else ():
             if "late-start" in drawn_kinds(draw.model) and stream.chance(LATE_CHANCE):
-                late: dict[str, Any] = {"node": node.id, "at": draw.cast.busy_us + draw.length_us()}
-                faults.append(FAULTS["late-start"](**late))
+                faults.append(LateStart(node=node.id, at=draw.cast.busy_us + draw.length_us()))
             for _ in range(stream.below(3)):
                 faults += _outage(draw, stream.pick(kinds), kind, (node.id,))
     clients = _clients(base)
@@ -153,8 +154,7 @@ def _outage(draw: Draw, kind: str, node_kind: str, nodes: tuple[str, ...]) -> li
         fields["mode"] = "amnesia"
     faults = [FAULTS[kind](**fields)]
     if faults[0].REBOOTS and "torn-write" in drawn_kinds(draw.model) and stream.chance(PPM // 4):
-        torn: dict[str, Any] = {"nodes": nodes, "at": 1, "for_": draw.cast.busy_us}
-        faults.append(FAULTS["torn-write"](**torn))
+        faults.append(TornWrite(nodes=nodes, at=1, for_=draw.cast.busy_us))
     return faults
 
 

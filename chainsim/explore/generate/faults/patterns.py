@@ -19,6 +19,8 @@ from chainsim.explore.generate.model import Cast, FaultModel, last_beginning_us
 from consensus.declaration import Declaration
 from nodes.ledger.governance.validators import FEWEST
 from scenarios.faults import FAULTS, Fault, When
+from scenarios.faults.disk import PowerLoss, TornWrite
+from scenarios.faults.membership import AddValidator
 from scenarios.faults.network import Mangle
 from scenarios.rng import PPM, Stream
 
@@ -55,8 +57,7 @@ def draw_outages(stream: Stream, cast: Cast, model: FaultModel) -> list[Fault]:
     if not is_possible or not stream.chance(OUTAGE_CHANCE):
         return []
     lasts_us = last_beginning_us(cast, model) + _TIMEOUTS * cast.timeout_us
-    torn: dict[str, Any] = {"nodes": cast.ids, "at": 1, "for_": lasts_us}
-    faults = [FAULTS["torn-write"](**torn)]
+    faults: list[Fault] = [TornWrite(nodes=cast.ids, at=1, for_=lasts_us)]
     if stream.chance(PPM // 2) and cast.protocol.links != "ordered":  # rewritten files must last
         begins = When(event="checkpoint-stable", count=stream.between(1, len(cast.ids) * 2))
         length_us = cast.timeout_us * stream.between(1, 6)
@@ -67,13 +68,13 @@ def draw_outages(stream: Stream, cast: Cast, model: FaultModel) -> list[Fault]:
         event = stream.pick(("checkpoint-stable", "checkpoint-stable", "committed", "executed"))
         most = _CHECKPOINTS * (1 if event == "checkpoint-stable" else 3)
         node = stream.pick(hit)
-        cut: dict[str, Any] = {
-            "nodes": tuple(hit),
-            "boundary": stream.pick(("written", "written", "synced")),
-            "when": When(event=event, node=node, count=stream.between(1, most)),
-            "for_": cast.timeout_us * stream.between(1, 8) // 8,
-        }
-        faults.append(FAULTS["power-loss"](**cut))
+        cut = PowerLoss(
+            nodes=tuple(hit),
+            boundary=stream.pick(("written", "written", "synced")),
+            when=When(event=event, node=node, count=stream.between(1, most)),
+            for_=cast.timeout_us * stream.between(1, 8) // 8,
+        )
+        faults.append(cut)
     return faults
 
 
@@ -100,16 +101,11 @@ def draw_rounds(draw: Draw) -> list[Fault]:
         if view and stream.chance(700_000):
             absent = few if few and stream.chance(700_000) else draw.some(draw.cast.f)
             for end in stream.pick((("from_", "to"), ("from_", "to"), ("from_",), ("to",))):
-                faults.append(FAULTS["mangle"](**{**lost, end: absent}))
+                faults.append(Mangle(**{**lost, end: absent}))
         if stream.chance(850_000):
             few = draw.some(draw.cast.f + 1)
             rest = tuple(id_ for id_ in draw.cast.ids if id_ not in few)
-            broken: dict[str, Any] = {
-                **lost,
-                "type": stream.pick(known),
-                "to": rest,
-            }
-            faults.append(FAULTS["mangle"](**broken))
+            faults.append(Mangle(type=stream.pick(known), to=rest, **lost))
     return faults
 
 
@@ -158,8 +154,7 @@ def draw_departures(stream: Stream, draw: Draw) -> list[Fault]:
         and may_change(draw, JOINS)
     ):
         draw.changes.append((JOINS, JOINER))
-        joins: dict[str, Any] = {"node": JOINER, "at": at_us}
-        faults.append(FAULTS[JOINS](**joins))
+        faults.append(AddValidator(node=JOINER, at=at_us))
     honest = [id_ for id_ in removable(draw) if id_ not in draw.hostile]
     leader, rest = honest[:1], honest[1:]
     stream.shuffle(rest)

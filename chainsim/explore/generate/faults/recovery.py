@@ -17,7 +17,9 @@ from chainsim.explore.generate.faults.laggards import draw_laggard
 from chainsim.explore.generate.faults.reconfiguration import may_change
 from chainsim.explore.generate.faults.transfers import draw_transfer
 from scenarios.faults import FAULTS, Fault, When
-from scenarios.faults.network import Mangle
+from scenarios.faults.disk import BitRot, PowerLoss
+from scenarios.faults.network import Isolate, Mangle
+from scenarios.faults.process import Crash
 from scenarios.rng import PPM
 from scenarios.schema import Scenario
 
@@ -68,19 +70,15 @@ def _compaction(draw: Draw, interval: int) -> list[Fault]:
 def _installation(draw: Draw, interval: int) -> list[Fault]:
     """Draw faults that isolate a validator until it needs a state snapshot, and then crash it."""
     del interval
-    victim = draw.stream.pick(draw.cast.ids)
-    away: dict[str, Any] = {
-        "node": victim,
-        "at": 1 + draw.stream.below(draw.cast.timeout_us),
-        "for_": draw.begin_us + draw.cast.timeout_us * draw.stream.between(0, 4),
-    }
-    later: dict[str, Any] = {  # once the snapshot is durable, and blocks may follow it
-        "node": victim,
-        "at": away["at"] + away["for_"] + draw.cast.timeout_us * draw.stream.between(4, 16) // 4,
-        "for_": 1 + draw.cast.timeout_us // 4,
-    }
-    at_once = _crashes(draw, (victim,), "state-transferred") if draw.stream.chance(PPM // 2) else []
-    return [FAULTS["isolate"](**away), *at_once, FAULTS["crash"](**later)]
+    stream, timeout_us = draw.stream, draw.cast.timeout_us
+    victim = stream.pick(draw.cast.ids)
+    at_us = 1 + stream.below(timeout_us)
+    away_us = draw.begin_us + timeout_us * stream.between(0, 4)
+    # Once the snapshot is durable, and blocks may follow it.
+    later_us = at_us + away_us + timeout_us * stream.between(4, 16) // 4
+    later = Crash(node=victim, at=later_us, for_=1 + timeout_us // 4)
+    at_once = _crashes(draw, (victim,), "state-transferred") if stream.chance(PPM // 2) else []
+    return [Isolate(node=victim, at=at_us, for_=away_us), *at_once, later]
 
 
 def _epoch_end(draw: Draw, interval: int) -> list[Fault]:
@@ -112,13 +110,13 @@ def _crashes(
         may_damage = draw.budget > 0 and victim not in draw.hostile and "bit-rot" in kinds
         if may_damage and stream.chance(DAMAGE_CHANCE):
             draw.make_byzantine((victim,))
-            rot: dict[str, Any] = {**fields, "area": stream.pick(("log", "blocks"))}
-            faults += [FAULTS["bit-rot"](**rot), FAULTS["crash"](**fields)]
+            faults += [BitRot(area=stream.pick(("log", "blocks")), **fields), Crash(**fields)]
         elif "power-loss" in kinds and stream.chance(PPM * 3 // 4):
-            fields["boundary"] = stream.pick(("written", "synced", "synced"))
-            faults.append(FAULTS["power-loss"](**fields))
+            faults.append(
+                PowerLoss(boundary=stream.pick(("written", "synced", "synced")), **fields)
+            )
         else:
-            faults.append(FAULTS["crash"](**fields))
+            faults.append(Crash(**fields))
     return faults
 
 

@@ -16,9 +16,9 @@ from chainsim.explore.generate.faults.drawing import drawn_kinds
 from chainsim.explore.generate.limits import may_shrink_windows, with_small_pieces
 from chainsim.explore.generate.model import BYZANTINE, behaviours_of
 from nodes.byzantine.forging.malformed import SHAPE
-from scenarios.faults import FAULTS, Fault, When
+from scenarios.faults import Fault, When
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.faults.network import Mangle
+from scenarios.faults.network import Isolate, Mangle
 from scenarios.rng import PPM
 from scenarios.schema import Scenario
 
@@ -50,7 +50,7 @@ def draw_transfer(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
         faults.append(Mangle(type=steps, to=(victim,), delay=away_us, **away))
         faults.append(Mangle(type="state", drop=True, **during))
     else:
-        faults.append(FAULTS["isolate"](node=victim, **away))  # type: ignore[call-arg]
+        faults.append(Isolate(node=victim, **away))
         lost = stream.pick((PPM // 4, PPM // 2, PPM))
         troubles = (
             Mangle(type="state", drop=True, probability=lost, **during),

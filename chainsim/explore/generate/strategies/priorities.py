@@ -18,7 +18,8 @@ from chainsim.explore.generate.faults.byzantine import draw_hostile, with_minima
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import draw_faults, drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
-from scenarios.faults import FAULTS, Fault
+from scenarios.faults import Fault
+from scenarios.faults.network import Priorities
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
 
@@ -69,8 +70,8 @@ def _order(draw: Draw) -> Fault:
     stream.shuffle(order)
     changes = {1 + stream.below(MESSAGES) for _ in range(stream.below(DEPTH))}
     step_us = max(1_000, draw.cast.timeout_us >> stream.between(*HALVINGS))
-    return FAULTS["priorities"](
-        order=tuple(order),  # type: ignore[call-arg]
+    return Priorities(
+        order=tuple(order),
         step=step_us,
         changes=tuple(sorted(changes)),
         at=1,
