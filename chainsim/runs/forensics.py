@@ -12,8 +12,7 @@ from pathlib import Path
 
 import msgspec
 
-from chainsim.results.misbehaviour.logs import Investigation, Logs
-from chainsim.results.run_result import RunResult
+from chainsim.results.misbehaviour.logs import Investigation
 from chainsim.results.storage import run_folder
 from chainsim.results.summary import from_json
 from chainsim.runs.build import build
@@ -31,20 +30,6 @@ from scenarios.schema import Scenario
 
 class NotReproducible(Exception):
     """The recorded run can't be reproduced, so only its saved evidence is available."""
-
-
-def investigate_scenario(
-    scenario: Scenario, progress: Callable[[Progress], None] | None = None
-) -> tuple[Investigation, str]:
-    """Runs and investigates ``scenario``; also returns the run's digest."""
-    simulation = build(scenario, Recorder(), baseline="unread")
-    archive = simulation.measurement.forks.logs.keep()
-    result, _ = play(simulation, progress)
-    return _judged(archive, result), result.digest
-
-
-def _judged(archive: Logs, result: RunResult) -> Investigation:
-    return msgspec.structs.replace(archive.investigate(), interrupted=result.ended == "interrupted")
 
 
 def investigate_run(
@@ -77,7 +62,8 @@ def investigate_run(
     result, _ = play(simulation, progress)
     complete = recorded is not None and "interrupted" not in (recorded.ended, result.ended)
     if recorded is None or not complete or recorded.digest == result.digest:
-        return _judged(archive, result)
+        is_interrupted = result.ended == "interrupted"
+        return msgspec.structs.replace(archive.investigate(), interrupted=is_interrupted)
     difference = None if comparison is None else comparison.finish()
     if difference is None or difference.at_us is None:
         by = f"\n{recorded.by_another}" if recorded.by_another else ""

@@ -95,11 +95,6 @@ def ends_without_quorum(scenario: Scenario) -> bool:
     return sum(validator.id not in dead for validator in scenario.validators) < quorum
 
 
-def has_long_fault(scenario: Scenario) -> bool:
-    """Whether a temporary fault lasts longer than ten minutes."""
-    return any((fault.length_us() or 0) > LONG_FAULT_US for fault in scenario.faults)
-
-
 def is_overloaded(scenario: Scenario) -> bool:
     """Whether a burst of transfers arrives faster than the leader's CPU or link can serve it."""
     return any(

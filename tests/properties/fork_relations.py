@@ -11,10 +11,13 @@ from collections.abc import Iterator
 from itertools import combinations
 
 from chainsim.results.fork.values import Fork
+from chainsim.results.misbehaviour.logs import Investigation
 from chainsim.results.run_result import RunResult
-from chainsim.runs.forensics import investigate_scenario
+from chainsim.runs.build import build
+from chainsim.runs.recorded import play
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, NodeChanged
+from scenarios.schema import Scenario
 
 Ledger = dict[int, bytes]
 """The hash of a validator's block at each height."""
@@ -131,7 +134,7 @@ def _culprits(
         yield as_forensics, not fork.culprits
         return
     assert result.scenario is not None
-    yield as_forensics, fork.culprits == investigate_scenario(result.scenario)[0].findings.culprits
+    yield as_forensics, fork.culprits == investigate_scenario(result.scenario).findings.culprits
     if fork.culprits:
         yield never_honest, honest.isdisjoint(fork.culprits)
     votes: dict[tuple[tuple[int, int, int], str], set[bytes]] = {}
@@ -142,3 +145,11 @@ def _culprits(
     for (_, voter), digests in votes.items():
         if len(digests) > 1:
             yield signed_both, voter in fork.culprits
+
+
+def investigate_scenario(scenario: Scenario) -> Investigation:
+    """Run ``scenario``, and analyse the logs of its honest validators as ``forensics`` does."""
+    simulation = build(scenario, Recorder(), baseline="unread")
+    archive = simulation.measurement.forks.logs.keep()
+    play(simulation, None)
+    return archive.investigate()

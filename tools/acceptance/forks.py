@@ -16,12 +16,12 @@ from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import draw_faults
 from chainsim.explore.generate.model import FaultModel, cast_of, resized
 from chainsim.results.misbehaviour.evidence import evidence_file, judge
-from chainsim.runs.forensics import investigate_scenario
 from consensus.types import max_faulty, quorum_size
 from scenarios.faults import FAULTS, Fault
 from scenarios.loader import load_text
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from tests.properties.fork_relations import investigate_scenario
 
 SIZES: Final = (4, 5, 6, 7)
 NOISE: Final = ("link", "isolate", "partition", "pause", "crash", "mangle")
@@ -134,7 +134,7 @@ def _fault(kind: str, **fields: Any) -> Fault:
 def judged(seed: int) -> Judgement:
     """Runs the attack of a seed, investigates it and verifies every proof."""
     scenario = attack_scenario(seed)
-    found, _ = investigate_scenario(scenario)
+    found = investigate_scenario(scenario)
     findings = found.findings
     refused = 0
     for proof in findings.proofs:

@@ -22,7 +22,7 @@ from typing import Any
 
 from chainsim.explore.generate.faults.other_nodes import node_kinds_hit
 from chainsim.protocols.external import commands
-from chainsim.testing.generator import ends_without_quorum, generate, has_long_fault, is_overloaded
+from chainsim.testing.generator import LONG_FAULT_US, ends_without_quorum, generate, is_overloaded
 from consensus.external import command_of
 from scenarios.faults.membership import LASTING
 from scenarios.loader import resolved_toml
@@ -39,7 +39,9 @@ from tools.journal import Journal, source_digest
 MIN_JUDGED = 0.9
 TRAITS = {
     "overloaded": is_overloaded,
-    "with a fault longer than ten minutes": has_long_fault,
+    "with a fault longer than ten minutes": lambda scenario: any(
+        (fault.length_us() or 0) > LONG_FAULT_US for fault in scenario.faults
+    ),
     "ending without a quorum": ends_without_quorum,
 }
 ADDITIONS = {

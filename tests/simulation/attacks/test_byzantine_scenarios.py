@@ -16,13 +16,13 @@ from chainsim.results.storage import run_folder
 from chainsim.results.summary import RunSummary
 from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build
-from chainsim.runs.forensics import investigate_scenario
 from scenarios.loader import load
 from tests.cases import sized
 from tests.mutants.client_and_disk import one_reply
 from tests.mutants.log import future_unbounded
 from tests.mutants.views import patient_backups
 from tests.mutants.votes import quorum_2f
+from tests.properties.fork_relations import investigate_scenario
 from tests.shipped_runs import ShippedRun
 from tests.simulation.attacks import weakened
 
@@ -129,7 +129,7 @@ def test_one_false_reply_fools_only_a_client_that_accepts_a_single_reply() -> No
 
 def test_forensics_convicts_exactly_the_coalition_with_verifiable_proofs() -> None:
     scenario = load("coalition-forks", [FAST, "faults[0].groups=[]"])
-    found = investigate_scenario(scenario)[0]
+    found = investigate_scenario(scenario)
     assert sorted(found.findings.culprits) == ["exchange-a", "exchange-b", "exchange-c"]
     for proof in found.findings.proofs:
         content = evidence_file(proof, found.origin)

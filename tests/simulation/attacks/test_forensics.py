@@ -9,12 +9,13 @@ import pytest
 
 from chainsim.results.misbehaviour.evidence import evidence_file, judge
 from chainsim.results.misbehaviour.logs import Investigation
-from chainsim.runs.forensics import investigate_run, investigate_scenario
+from chainsim.runs.forensics import investigate_run
 from chainsim.runs.recorded import run_recorded
 from chainsim.support.exit_codes import ExitCode
 from consensus.types import max_faulty, quorum_size
 from scenarios.loader import load, load_text
 from tests.cases import sized
+from tests.properties.fork_relations import investigate_scenario
 from tests.simulation.runs import BASE, Run
 
 EXPECT = '\n[expect]\nsafety = "violated"\nliveness = "ignore"\n'
@@ -106,7 +107,7 @@ def investigated(n: int, seed: int, faults: str, protocol: str) -> Investigation
     # A forked network never settles. The load ends at 2.5 s, and the last partition at 20 s.
     chosen = [f"consensus.protocol={protocol}", "duration=25s"]
     scenario = load_text(BASE.format(n=n) + faults + EXPECT, overrides=chosen, seed=seed)
-    return investigate_scenario(scenario)[0]
+    return investigate_scenario(scenario)
 
 
 def test_two_colluders_among_four_are_convicted_by_evidence_that_verifies() -> None:

@@ -51,10 +51,10 @@ def test_wrong_forensics_result_fails_the_forensics_goal(
     investigate = forks.investigate_scenario
 
     def erring(scenario: object) -> object:
-        found, digest = investigate(scenario)  # type: ignore[arg-type]
+        found = investigate(scenario)  # type: ignore[arg-type]
         culprits = {"innocents": (*found.findings.culprits, found.honest[0])}.get(wrong, ())
         findings = _Claims(found.findings, culprits)
-        return _Swapped(found, findings), digest
+        return _Swapped(found, findings)
 
     if wrong == "refused":
         monkeypatch.setattr(forks, "judge", lambda *_: _Refused())
