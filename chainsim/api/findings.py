@@ -23,6 +23,7 @@ from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.explore.sweep.watchdog import watchdog
 from chainsim.protocols.external import hash_seed
 from chainsim.protocols.external.commands import flag
+from chainsim.results.run_result import RunResult
 from chainsim.results.storage.run_folder import as_argument
 from chainsim.runs import regressions
 from chainsim.runs.build import Simulation
@@ -183,26 +184,14 @@ def run_folder(
     """Run a failing scenario into a run folder under ``out``; return that folder. Raises
     ``Abandoned`` once the grace after the deadline is over."""
     built: list[Simulation] = []
-    watched = [progress]
 
-    def listen(simulation: Simulation) -> None:
+    def run(simulation: Simulation, _progress: object) -> RunResult:
         built.append(simulation)
-        if gives_up:
-            watched[0] = impatient(simulation, progress)
-
-    def on_progress(so_far: Progress) -> None:
-        watched[0](so_far)
+        return simulation.run(impatient(simulation, progress) if gives_up else progress)
 
     try:
         with grace(), watchdog(lambda: built[0].world.now_us if built else None):
-            return run_recorded(
-                scenario,
-                out,
-                "milestones",
-                on_progress,
-                further=further,
-                listen=listen,
-            ).run_dir
+            return run_recorded(scenario, out, "milestones", further=further, run=run).run_dir
     except RunFailed as failed:
         return failed.folder.as_posix()
 

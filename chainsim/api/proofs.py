@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from chainsim.api.chains import block_source, fork_note, is_validator, stored_summary
+from chainsim.api.chains import block_source, fork_note, stored_summary
 from chainsim.chain.browse import values
 from chainsim.chain.proofs import wording
 from chainsim.chain.proofs.making import MadeProof, Subject, checkpoint_remedy, make_proof
 from chainsim.chain.walk import Progress
+from chainsim.results.storage.run_folder import is_validator
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.prose import first_few
 from nodes.ledger.genesis import Genesis

@@ -126,8 +126,9 @@ def receipts(database: Database, **columns: object) -> list[ReceiptRow]:
 
 def accepted(database: Database, types: Collection[str]) -> list[ReceiptRow]:
     """The receipts of these types whose code is OK."""
+    marks = ", ".join("?" * len(types))
     # The plus sign keeps SQLite from the index of codes, in which nearly every row is OK.
-    return _receipts(database, f"+r.code = 'OK' AND r.type IN ({_marks(types)})", *types)
+    return _receipts(database, f"+r.code = 'OK' AND r.type IN ({marks})", *types)
 
 
 def with_hash(database: Database, prefix: str) -> list[ReceiptRow]:
@@ -187,7 +188,3 @@ def _receipts(database: Database, condition: str, *values: object) -> list[Recei
 
 def _equal(columns: Collection[str], table: str = "") -> str:
     return " AND ".join(f"{table}{name} = ?" for name in columns) or "1"
-
-
-def _marks(values: Collection[object]) -> str:
-    return ", ".join("?" * len(values))

@@ -137,10 +137,10 @@ class Verification(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def _failed(result: Verification, problem: Problem) -> Iterator[str]:
-    yield _paragraph(f"✗ The chain fails verification: {problem.message}.")
+    yield paragraph(f"✗ The chain fails verification: {problem.message}.")
     if result.height and problem.height == result.height + 1:
         yield f"The last block that passed is block {result.height:,} ({result.tip[:8]})."
-    yield from map(_paragraph, _remarks(result))
+    yield from map(paragraph, _remarks(result))
 
 
 def _passed(result: Verification) -> Iterator[str]:
@@ -158,11 +158,11 @@ def _passed(result: Verification) -> Iterator[str]:
     else:
         yield f"✓ {chain} is intact {extent}."
     if result.height:
-        yield from (_paragraph(text, f"  {label:<10}") for label, text in _facts(result))
+        yield from (paragraph(text, f"  {label:<10}") for label, text in _facts(result))
     if result.unchecked:
         yield "Not checked:"
-        yield from (_paragraph(_UNCHECKED[check], "  - ") for check in result.unchecked)
-    yield from map(_paragraph, (*_remarks(result), *_limits(result)))
+        yield from (paragraph(_UNCHECKED[check], "  - ") for check in result.unchecked)
+    yield from map(paragraph, (*_remarks(result), *_limits(result)))
 
 
 def _facts(result: Verification) -> Iterator[tuple[str, str]]:
@@ -207,7 +207,8 @@ def _limits(result: Verification) -> Iterator[str]:
     yield "A removed tail or another branch can't be seen: compare the tip with a peer's."
 
 
-def _paragraph(text: str, label: str = "") -> str:
+def paragraph(text: str, label: str = "") -> str:
+    """Wraps untrusted text, with a ``label`` before its first line."""
     return fill(
         one_line(text),
         _WIDTH,

@@ -66,11 +66,10 @@ def command(
         except (RunFailed, KeyboardInterrupt) as error:
             if isinstance(error, RunFailed):
                 message = entry.disk_full_message(error) or entry.internal_error(error)
+                codes.append(ExitCode.INTERNAL)
             else:
                 message = "Interrupted."
-            codes.append(
-                ExitCode.INTERNAL if isinstance(error, RunFailed) else ExitCode.INTERRUPTED
-            )
+                codes.append(ExitCode.INTERRUPTED)
             output.note(f"{name}: {message}")
             errors.append({"source": source, "seed": scenario.seed, "message": message})
             suites.append(junit.unfinished(name, "error", message))

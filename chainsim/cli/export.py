@@ -14,6 +14,7 @@ import rich_click as click
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load_recorded
 from chainsim.results.storage import run_folder
+from chainsim.results.storage.run_folder import is_validator
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_files import write_file
 from chainsim.support.system.files import require_valid_name
@@ -53,7 +54,6 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
     are confidential: the files are readable only by their owner and are never written into the run
     folder. A validator's chain is verified first; for a run's chain, use chainsim verify.
     """
-    from chainsim.api.chains import is_validator
     from chainsim.chain.source import Damage
 
     if settings is not None and format_ != "goaml":
@@ -82,7 +82,7 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
 
 
 def _export_genesis(run: str, target: Path | None) -> int:
-    from chainsim.api.chains import block_source, is_validator, read_genesis
+    from chainsim.api.chains import block_source, read_genesis
     from chainsim.chain.proofs.wording import DISCLOSURE
     from chainsim.chain.source import Damage
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from pathlib import Path
-from textwrap import fill
 from typing import TYPE_CHECKING
 
 from msgspec.structs import asdict
@@ -13,10 +12,10 @@ from chainsim.chain.proofs import wording
 from chainsim.chain.proofs.checking import SignedFact, check_proof
 from chainsim.chain.proofs.facts import Unproven
 from chainsim.chain.proofs.file import encoded, is_proof, read_proof
+from chainsim.chain.verdict import paragraph
 from chainsim.cli import options, output
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_files import write_or_refuse
-from chainsim.support.text.foreign import one_line
 from scenarios import shell
 
 if TYPE_CHECKING:
@@ -59,7 +58,7 @@ def verify_proof(path: Path, genesis: Path | None, *, as_json: bool) -> int:
         if as_json:
             output.write_json({"file": path.as_posix(), "proven": False, "problem": str(error)})
         else:
-            _paragraph(f"✗ {path} proves nothing: {error}.")
+            output.line(paragraph(f"✗ {path} proves nothing: {error}."))
         return ExitCode.EXPECTATION
     # A genesis doesn't say where its keys come from, and a proof's word on that can't be trusted.
     _show(path, signed, [wording.ASSUMPTION, wording.ORIGIN_UNKNOWN], as_json=as_json)
@@ -73,8 +72,4 @@ def _show(path: Path, signed: SignedFact, notes: list[str], *, as_json: bool) ->
         output.write_json({**head, "details": details, **asdict(signed), "notes": notes})
         return
     for text in (f"✓ {sentence}", *details, "", *notes):
-        _paragraph(text)
-
-
-def _paragraph(text: str) -> None:
-    output.line(fill(one_line(text), 80, break_long_words=False, break_on_hyphens=False))
+        output.line(paragraph(text))

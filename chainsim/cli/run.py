@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -19,9 +18,9 @@ from chainsim.runs.new_folder import removed_if_cut
 from chainsim.support.exit_codes import Refused
 
 if TYPE_CHECKING:
+    from chainsim.results.run_result import RunResult
     from chainsim.results.summary import RunSummary
     from chainsim.runs.build import Simulation
-    from chainsim.simulation.status import Progress
     from scenarios.schema import Scenario
 
 LEVELS = ("off", "milestones", "messages")
@@ -295,24 +294,21 @@ def _recorded(request: Request, source: str, loaded: Scenario) -> RunSummary:
     if loaded.schedule is not None:
         return run_recorded(loaded, out, level)
     further = _further_checks(request, loaded)
-    watches: list[Callable[[Progress], None]] = []
-
-    def listen(simulation: Simulation) -> None:
-        watches.append(estimating(watch, simulation))
-        if live:
-            dashboard.print_events(simulation)
-
-    def progress(so_far: Progress) -> None:
-        watches[0](so_far)
-
-    run = None
+    cores = None
     if loaded.expect.beside is not None:  # other runs needn't import multiprocessing
         from chainsim.runs.paired_run import run_paired, usable_cores
 
-        run = partial(run_paired, cores=usable_cores())  # before the progress bar's thread
+        cores = usable_cores()  # before the progress bar's thread
+
+    def run(simulation: Simulation, _progress: object) -> RunResult:
+        progress = estimating(watch, simulation)
+        if live:
+            dashboard.print_events(simulation)
+        if cores is None:
+            return simulation.run(progress)
+        return run_paired(simulation, progress, cores=cores)
+
     with watching(loaded) as watch:
-        summary, played = record(
-            loaded, out, level, progress, further=further, listen=listen, run=run
-        )
+        summary, played = record(loaded, out, level, further=further, run=run)
     played.simulation.discard()
     return summary

@@ -19,6 +19,7 @@ from chainsim.support.text.receipts import readable
 from nodes.ledger.conventions.currencies import PKR, commodity_unit
 from nodes.ledger.outcomes.later_rules import advice
 from nodes.ledger.transactions import decode
+from nodes.ledger.values.records import PARTITIONS
 
 if TYPE_CHECKING:
     from chainsim.processes.deployed.folder import Folder
@@ -414,12 +415,7 @@ def _show_balance(folder: Path, account: str, timeout_us: int, as_json: bool) ->
     output.write(f"{found.account} at height {found.height}:{'' if found.holdings else ' empty'}\n")
     units = genesis_units(party.spec.genesis)
     for it in found.holdings:
-        parts = {
-            "free": it.free,
-            "reserved": it.reserved,
-            "frozen": it.frozen,
-            "pledged": it.pledged,
-        }
+        parts = {name: getattr(it, name) for name in PARTITIONS}
         shown = (f"{units.text(n, it.asset)} {name}" for name, n in parts.items() if n)
         output.write(f"  {', '.join(shown)}\n")
     return ExitCode.OK

@@ -52,8 +52,6 @@ def command(evidence: str, genesis: Path | None, run: str | None, as_json: bool)
 
 def _folder(argument: str) -> Path | None:
     """The run or validator that the argument names; None if it names a file."""
-    from chainsim.api.chains import is_validator
-
     path = Path(argument)
     if path.name == run_folder.CHAIN:
         return path.parent
@@ -64,7 +62,7 @@ def _folder(argument: str) -> Path | None:
     with options.refusing():
         if (path / run_folder.SUMMARY).is_file() and (path / run_folder.SCENARIO).is_file():
             return run_folder.find(argument)  # it refuses a later format
-        if is_validator(path) or (path / run_folder.CHAIN).is_file():
+        if run_folder.is_validator(path) or (path / run_folder.CHAIN).is_file():
             return path
         for inner in sorted(path.iterdir()):
             if (inner / "archive").is_dir() or (inner / run_folder.CHAIN).is_file():

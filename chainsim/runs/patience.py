@@ -26,27 +26,24 @@ def impatient(
 ) -> Callable[[Progress], None]:
     """Extend a run's progress callback, so that it raises ``NoProgress`` in due time.
     This concerns only an author's protocol, whose events may become arbitrarily slow."""
-    return progress if simulation.session is None else _Patience(simulation, progress).check
+    if simulation.session is None:
+        return progress
+    cluster, finals = simulation.suite.cluster, 0
+    since: Progress | None = None
 
-
-class _Patience:
-    def __init__(self, simulation: Simulation, progress: Callable[[Progress], None]) -> None:
-        self._progress: Final = progress
-        self._simulation: Final = simulation
-        self._finals = 0
-        self._since: Progress | None = None
-
-    def check(self, so_far: Progress) -> None:
-        self._progress(so_far)
-        cluster = self._simulation.suite.cluster
+    def check(so_far: Progress) -> None:
+        nonlocal finals, since
+        progress(so_far)
         can_decide = cluster.connectivity.may_have_quorum()
-        if self._since is None or self._finals != cluster.requests.finals or not can_decide:
-            self._finals = cluster.requests.finals
-            self._since = so_far
+        if since is None or finals != cluster.requests.finals or not can_decide:
+            finals = cluster.requests.finals
+            since = so_far
             return
-        is_deciding = so_far.height > self._since.height
+        is_deciding = so_far.height > since.height
         limit = MAX_DECIDING_MESSAGES if is_deciding else MAX_MESSAGES
-        if so_far.messages - self._since.messages > limit:
+        if so_far.messages - since.messages > limit:
             if is_deciding or any(cluster.requests.sent.values()):
                 raise NoProgress
-            self._since = so_far  # an idle network only polls
+            since = so_far  # an idle network only polls
+
+    return check

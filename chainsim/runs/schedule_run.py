@@ -6,14 +6,15 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.checks.base import CheckResult, Text
 from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.protocols.external.session import SEEMS_DISKLESS
 from chainsim.protocols.protocol_run.account import Teller
+from chainsim.protocols.protocol_run.notation import Notation
 from chainsim.protocols.protocol_run.run import run_steps
 from chainsim.protocols.protocol_run.tracing import trace
-from chainsim.protocols.protocol_run.verdict import restated
 from chainsim.results.events.history import History
-from chainsim.results.events.schedule_wording import warning
+from chainsim.results.events.schedule_wording import warning, with_blocks
 from chainsim.results.expectations import Facts, exit_code, properties
 from chainsim.results.measuring.measured import Measured
 from chainsim.results.measuring.measures import Measures
@@ -42,7 +43,7 @@ class ScheduledRun:
         teller = Teller(self._kernel, self._finished.account_length)
         self._account: Final = teller.lines()
         self.checks: Final = tuple(
-            restated(check, teller.notation) for check in self._kernel.judge.results()
+            _restated(check, teller.notation) for check in self._kernel.judge.results()
         )
         """The verdicts, in the names of the account."""
         facts = Facts(
@@ -113,3 +114,23 @@ class ScheduledRun:
         process = self._kernel.processes[id_]
         is_up = process.instance is not None
         return NodeStatus(up=is_up, view=process.term, active=True, executed=process.decided)
+
+
+def _restated(check: CheckResult, notation: Notation) -> CheckResult:
+    """The result of a check, with the names that ``notation`` has given in the account."""
+    if not check.findings:
+        return check
+    first = check.findings[0]  # such a run ends at its first violation
+    what = str(_named(first.text or first.what, notation))
+    if blocks := notation.definitions():
+        what = with_blocks(f"{what}.", blocks)
+    finding = replace(first, what=what, text=None)
+    # The account has no heights, and the finding itself names the index.
+    return replace(check, detail=str(replace(finding, height=0)), findings=(finding,))
+
+
+def _named(part: object, notation: Notation) -> object:
+    if isinstance(part, Text):
+        arguments = [_named(argument, notation) for argument in part.arguments]
+        return Text(part.template.replace(" in term ", " in round "), *arguments)
+    return notation.named(part) if isinstance(part, str) else part

@@ -65,11 +65,9 @@ def grace() -> AbstractContextManager[None]:
     return _set(_grace_s, GRACE_S)
 
 
-@contextmanager
-def interruption() -> Iterator[Callable[[], object]]:
-    """Yield a function that moves the deadline to the present, for the rest of the block."""
-    with _set(_interrupted_s, inf):
-        yield interrupt
+def interruption() -> AbstractContextManager[None]:
+    """Let ``interrupt`` move the deadline only for the rest of a block."""
+    return _set(_interrupted_s, inf)
 
 
 def interrupt() -> None:

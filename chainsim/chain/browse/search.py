@@ -110,9 +110,8 @@ class Search:
             return self._holdings.account(rest, is_party=False), []
         # The kind goes first, so that a sender's reference "block 5" can't hide that block.
         if has_kind and (found := self._first(rest, _KINDS[word])) is not None:
-            return _narrowed(found, word, self._entries), [f"party {name}"] if self._named_party(
-                name
-            ) else []
+            others = [f"party {name}"] if self._named_party(name) else []
+            return _narrowed(found, word, self._entries), others
         kind = kind if name else "block"
         if not kind and (meanings := self._meanings(name)):
             first, *others = sorted(meanings, key=lambda word: _RANKS.get(word, 0))
@@ -187,17 +186,10 @@ class Search:
         aliases.update((id_, (full,) if full else ()) for id_, full in self._source.parties.items())
         ids = _named(name, aliases)
         if name not in aliases:  # An id that only resembles a full name must not hide its party.
-            full_names = self._source.parties.items()
-            ids = sorted(
-                {
-                    *ids,
-                    *(
-                        id_
-                        for id_, full in full_names
-                        if full and full.casefold() == name.casefold()
-                    ),
-                }
-            )
+            for id_, full in self._source.parties.items():
+                if full and full.casefold() == name.casefold():
+                    ids.append(id_)
+            ids = sorted(set(ids))
         if len(ids) == 1:
             return self._holdings.account(ids[0], is_party=ids[0] in self._source.parties)
         return self._matches(name, (Match(id_, self._source.parties.get(id_, "")) for id_ in ids))

@@ -71,9 +71,8 @@ class Report(msgspec.Struct, frozen=True):
         return f"{self.code}-{self.day or 'before'}-{first.height}-{first.position}.xml"
 
 
-def reports(chain: Chain, genesis: Genesis, settings: Settings | None = None) -> list[Report]:
+def reports(chain: Chain, genesis: Genesis, settings: Settings) -> list[Report]:
     """The reports due: large cash (CTR) first, then suspicious (STR). Raises ``Refused``."""
-    settings = settings or Settings()
     currency = settings.currency or genesis.currency
     if currency not in genesis.currencies:
         raise Refused(f"the run has no {currency}, only {', '.join(genesis.currencies)}")

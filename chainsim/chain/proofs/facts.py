@@ -18,10 +18,10 @@ from chainsim.chain.proofs.file import Claim
 from chainsim.chain.proofs.names import ACCOUNT_FIELDS, FREE_FIELDS, is_id, named, texts_of
 from chainsim.support.text.amounts import Units, unit_of
 from chainsim.support.text.refusals import refusal
+from chainsim.support.text.subjects import Subjects
 from chainsim.support.text.transactions import (
     LINES,
     SYSTEM_LINES,
-    Subjects,
     refusal_line,
     system_line,
     transaction_line,

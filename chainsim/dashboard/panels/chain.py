@@ -11,7 +11,8 @@ from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.footer import item_rows, paged
 from chainsim.support.text.foreign import one_line
-from chainsim.support.text.transactions import Subjects, refusal_line, system_line, transaction_line
+from chainsim.support.text.subjects import Subjects
+from chainsim.support.text.transactions import refusal_line, system_line, transaction_line
 from nodes.block import Block
 from nodes.ledger.request_execution import MALFORMED
 from nodes.ledger.transactions import decode_body

@@ -43,15 +43,11 @@ class _Draft:
     tokens: dict[str, str] = field(default_factory=dict)
 
 
-def account_of(kernel: Kernel, length: int | None = None) -> tuple[Line, ...]:
-    """The account of a kernel's journal, or of the journal's first ``length`` entries."""
-    return Teller(kernel, length).lines()
-
-
 class Teller:
     """Tells one run. After ``lines``, its ``notation`` has the names that the account uses."""
 
-    def __init__(self, kernel: Kernel, length: int | None) -> None:
+    def __init__(self, kernel: Kernel, length: int | None = None) -> None:
+        """With a ``length``, only the journal's first entries are told."""
         assert kernel.journal is not None
         self._kernel: Final = kernel
         # The account shows what a boot or a sync leads to, but not the event itself.

@@ -45,9 +45,10 @@ class Cluster:
         self.byzantine: Final = byzantine
         self.judge: Final = Judge(scenario, byzantine)
         self.ids: Final = self.judge.committee.ids
-        self._is_piped: Final = command_of(protocol) is not None
+        self.is_piped: Final = command_of(protocol) is not None
+        """Whether the protocol is an external command, and no ``Node`` class."""
         self.program: Final[Program] = (
-            PipeProgram(protocol) if self._is_piped else NodeProgram(protocol)
+            PipeProgram(protocol) if self.is_piped else NodeProgram(protocol)
         )
         self.is_ordered: Final = self.program.greeting.links == "ordered"
         self.has_mempool: Final = "mempool" in self.program.greeting.features
@@ -196,7 +197,7 @@ class Cluster:
             process.loopback.append(message)
             message.to = tuple([id_ for id_ in message.to if id_ != process.id])
         # A Node's port has checked its receivers.
-        if self._is_piped and not all(map(process.may_send_to, message.to)):
+        if self.is_piped and not all(map(process.may_send_to, message.to)):
             return
         for id_ in message.to if process.links else ():
             stream = self.processes[id_].links.get(process.id)
@@ -214,7 +215,7 @@ class Cluster:
         """Carry out any effect but a send. Comparing types is much faster than ``match``."""
         if self.journal is not None and not self.judge.has_failed:
             self.journal.append((process, effect))
-        if self._is_piped:
+        if self.is_piped:
             process.count(effect)
         if type(effect) is wire.SetTimer:
             self.timers_set += 1
@@ -268,7 +269,7 @@ class Cluster:
 
     def _finish_sync(self, process: Process) -> Effects:
         assert process.instance is not None
-        if self._is_piped:  # a Node has no handler for this event
+        if self.is_piped:  # a Node has no handler for this event
             self.events += 1
             process.count_own_event(self.now_us)
         id_ = process.disk.finish_sync()

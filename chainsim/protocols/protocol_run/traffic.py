@@ -13,7 +13,7 @@ from chainsim.protocols.protocol_run import journal
 from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.messages import Message
 from chainsim.protocols.protocol_run.routes import NO_STEP, Routes
-from chainsim.protocols.protocol_run.turns import Turn, is_node
+from chainsim.protocols.protocol_run.turns import Turn
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Handled, MessageMoved
 from consensus.effects import Effect, Send
@@ -33,7 +33,7 @@ class Traffic:
 
     def __init__(self, kernel: Kernel, routes: Routes, recorder: Recorder) -> None:
         self._program: Final = kernel.program
-        self._is_node: Final = is_node(kernel)
+        self._is_node: Final = not kernel.is_piped
         self._routes: Final = routes
         self._recorder: Final = recorder
         self._flights: Final[dict[tuple[Message, str], _Flight]] = {}

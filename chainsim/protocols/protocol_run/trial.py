@@ -76,8 +76,7 @@ class Trial:
         if self.has_failed or not self.timers:
             return
         name = min(self.timers, key=self.timers.__getitem__)
-        self._now_us = max(self._now_us, late_us)
-        self._now_us = max(self._now_us, self.timers.pop(name))
+        self._now_us = max(self._now_us, late_us, self.timers.pop(name))
         self._follow(self._running().timer(self._now_us, name))
 
     def restart(self) -> None:

@@ -10,7 +10,6 @@ from chainsim.protocols.protocol_run import journal
 from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.messages import Message
 from chainsim.protocols.protocol_run.process import Process
-from consensus.external import command_of
 
 
 class Turn(NamedTuple):
@@ -56,16 +55,11 @@ class TimedJournal(list[journal.Entry]):
         return sorted(turns, key=lambda turn: turn.at_us)
 
 
-def is_node(kernel: Kernel) -> bool:
-    """Whether the protocol is a ``Node`` class, and no external command."""
-    return command_of(kernel.scenario.consensus.protocol) is None
-
-
 def turns_of(kernel: Kernel) -> list[Turn]:
     """The turns of a run whose kernel has kept a ``TimedJournal``."""
     assert isinstance(kernel.journal, TimedJournal)
     turns = kernel.journal.turns()
-    if is_node(kernel):
+    if not kernel.is_piped:
         # A Node has no handler for a sync, which only releases the actions of earlier handlers.
         # If the disk isn't slow, they are those of the handler just before, in the same step.
         for handler, turn in pairwise(turns):

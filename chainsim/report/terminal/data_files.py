@@ -19,7 +19,8 @@ from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.moments import clock_of
 from chainsim.support.text.parties import labelled
 from chainsim.support.text.quantities import seconds
-from chainsim.support.text.transactions import Subjects, transaction_line
+from chainsim.support.text.subjects import Subjects
+from chainsim.support.text.transactions import transaction_line
 from nodes.ledger import transactions as tx
 from scenarios.errors import printable
 from scenarios.market.genesis_merge import merged

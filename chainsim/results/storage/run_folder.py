@@ -73,6 +73,11 @@ def means_last(argument: str, runs: Path = RUNS) -> bool:
     return not os.path.lexists(argument)
 
 
+def is_validator(path: Path) -> bool:
+    """Whether ``path`` is the folder of a deployed node, and not of a run."""
+    return (path / "settings.toml").is_file()
+
+
 def as_argument(file: Path) -> str:
     """Formats ``file`` with a slash, so that it can't be mistaken for a shipped scenario's name."""
     return file.as_posix() if "/" in file.as_posix() else f"./{file}"
@@ -132,7 +137,8 @@ def _found(argument: str, runs: Path, taken: Collection[Path]) -> Path:
     if len({_unnumbered(name) for name in matching}) == 1:
         return max((runs / name for name in matching), key=_finished_at)
     if matching:
-        raise RunNotFound(_several(argument, matching))
+        shown = listed(matching, 5, " …")
+        raise RunNotFound(f'"{argument}" is ambiguous; it matches {len(matching)} runs: {shown}')
     near = get_close_matches(argument, names, n=1)
     hint = f'; did you mean "{near[0]}"?' if near else f"; {runs}/ holds {len(names)} runs"
     raise RunNotFound(f'run "{argument}" was not found{hint}')
@@ -142,11 +148,6 @@ def _unnumbered(name: str) -> str:
     """A folder's name without the number that ``finish`` adds after a repeated run's digest."""
     stem, _, number = name.rpartition(".")
     return stem if number.isdigit() and len(stem.rpartition("-")[2]) == DIGEST_DIGITS else name
-
-
-def _several(argument: str, matching: list[str]) -> str:
-    shown = listed(matching, 5, " …")
-    return f'"{argument}" is ambiguous; it matches {len(matching)} runs: {shown}'
 
 
 def finished(runs: Path = RUNS) -> list[str]:

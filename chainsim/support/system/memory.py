@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from contextlib import suppress
 from pathlib import Path
@@ -13,19 +12,17 @@ _CONTAINER_LIMIT: Final = Path("/sys/fs/cgroup/memory.max")
 
 def memory_limit() -> int:
     """The bytes that this process may use: the least of machine, container and ``ulimit``."""
-    if sys.platform == "win32":
-        import psutil
+    import psutil
 
-        return int(psutil.virtual_memory().total)
-    else:
+    limits: list[int] = [psutil.virtual_memory().total]
+    if sys.platform != "win32":
         import resource
 
-        limits = [os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")]
         for kind in (resource.RLIMIT_AS, resource.RLIMIT_DATA):
             limits.append(resource.getrlimit(kind)[0])
         with suppress(OSError, ValueError):
             limits.append(int(_CONTAINER_LIMIT.read_bytes()))
-        return min(limit for limit in limits if limit > 0)
+    return min(limit for limit in limits if limit > 0)
 
 
 def peak_memory(*, with_children: bool = False) -> int:

@@ -18,7 +18,7 @@ import msgspec
 from chainsim.support.text.accounts import account_label
 from chainsim.support.text.foreign import one_line
 from chainsim.support.text.quantities import plural
-from chainsim.support.text.subjects import DEFINING, Subjects
+from chainsim.support.text.subjects import Subjects
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import OUNCES
 from nodes.ledger.outcomes.custody import is_move
@@ -26,15 +26,6 @@ from nodes.ledger.request_checks.references import shown_code
 from nodes.ledger.values import receipts
 from nodes.ledger.values.codes import OK
 from scenarios.market.genesis_spec import plain_role
-
-__all__ = [
-    "DEFINING",
-    "Subjects",
-    "refusal_line",
-    "stored_transaction",
-    "system_line",
-    "transaction_line",
-]
 
 _BID: Final = "for {amount} in auction {auction}[ at a price of {price_e4}][ at {rate_e4} %]"
 _FROZEN: Final = "[{amount} in ][{account}][all accounts of {party}][, citing {order}]"

@@ -200,12 +200,12 @@ def test_only_a_later_second_ctrl_c_stops_at_once(clock):
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_run_that_is_cut_while_it_is_saved_leaves_no_folder(tmp_path, number):
-    def cut(_simulation):
+    def cut(_simulation, _progress):
         signal.raise_signal(number)
         stopping.checkpoint()
 
     with pytest.raises((KeyboardInterrupt, SystemExit)), stopping.terminable(), interruptible():
-        run_recorded(quick_base(), tmp_path, "milestones", listen=cut)
+        run_recorded(quick_base(), tmp_path, "milestones", run=cut)
     assert not list(tmp_path.iterdir())
 
 

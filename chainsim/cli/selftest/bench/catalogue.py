@@ -20,6 +20,7 @@ from chainsim.cli.selftest.bench import (
 )
 from chainsim.cli.selftest.bench.measure import Work
 from chainsim.trace.recorder import Level
+from scenarios import loader
 
 
 class BenchEntry(msgspec.Struct, frozen=True):
@@ -82,13 +83,11 @@ def _transactions() -> Entries:
             about = f"one ledger alone, {accounts:,} accounts, state hashing {hashing}"
             work = partial(others.ledger_alone, accounts, hashing=hashing == "on")
             yield f"ledger-{accounts}{suffix}", BenchEntry(about, work, long=accounts == MILLION)
-    work = partial(network.shipped, "sovereign-day")
+    work = partial(network.one_run, partial(loader.load, "sovereign-day"))
     yield "sovereign-day", BenchEntry("the flagship scenario", work, long=True)
     about = "a ten-year bond with 1,000 holders and a two-day outage, 7 validators, real days"
-    yield (
-        "ten-year-bond",
-        BenchEntry(about, partial(network.written, ten_years.SCENARIO), long=True),
-    )
+    work = partial(network.one_run, partial(loader.load_text, ten_years.SCENARIO, "benchmark"))
+    yield "ten-year-bond", BenchEntry(about, work, long=True)
     for name, protocol in (("quiet-day", "pbft"), ("quiet-day-qbft", "qbft")):
         about = f"one of 3 hours with 12 payments each, 7 validators, defaults, {protocol}"
         yield name, BenchEntry(about, partial(network.quiet, 3, protocol))

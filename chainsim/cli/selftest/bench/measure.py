@@ -106,8 +106,6 @@ class Stopwatch:
 
     def work(self, unit: str, count: int) -> Work:
         """Returns the time since the stopwatch started, as the cost of ``count`` operations."""
-        cpu_ns, wall_ns = (
-            self._cpu_ns() - self._start_ns[0],
-            wall_clock.now_ns() - self._start_ns[1],
-        )
+        cpu_ns = self._cpu_ns() - self._start_ns[0]
+        wall_ns = wall_clock.now_ns() - self._start_ns[1]
         return Work(unit=unit, count=count, cpu_ns=cpu_ns, wall_ns=wall_ns)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import tempfile
+from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
@@ -70,7 +71,7 @@ def steady(n: int, blocks: int, *, size: int = 1, signatures: str = "fast") -> S
     return loader.load_text(text, "benchmark")
 
 
-def _timed_run(
+def timed_run(
     scenario: Scenario,
     *,
     level: Level = "milestones",
@@ -109,18 +110,18 @@ def decisions(
     """Times decisions on one-transaction blocks; with ``memoise``, validators share execution.
     Each Ed25519 signature is really verified, since its cost is what those rows measure."""
     scenario = steady(n, blocks, signatures=signatures)
-    return _timed_run(scenario, level=level, memoise=memoise, verify_own=True)[1]
+    return timed_run(scenario, level=level, memoise=memoise, verify_own=True)[1]
 
 
 def decisions_over_tcp(n: int, blocks: int) -> Work:
     """Times consensus on one-transaction blocks, over the simulated TCP transport."""
     scenario = steady(n, blocks)
-    return _timed_run(replace(scenario, network=replace(scenario.network, transport="tcp")))[1]
+    return timed_run(replace(scenario, network=replace(scenario.network, transport="tcp")))[1]
 
 
 def transactions(count: int, *, memoise: bool) -> Work:
     """Times ``count`` transactions on four validators; with ``memoise``, they share execution."""
-    result, work = _timed_run(steady(4, count // PER_BLOCK, size=PER_BLOCK), memoise=memoise)
+    result, work = timed_run(steady(4, count // PER_BLOCK, size=PER_BLOCK), memoise=memoise)
     detail = work.detail | {"height": result.height}
     return replace(
         work, unit="transactions", count=result.measures.transactions.final, detail=detail
@@ -130,18 +131,12 @@ def transactions(count: int, *, memoise: bool) -> Work:
 def quiet(hours: int, protocol: str) -> Work:
     """Times up to 24 hours of a network that is nearly always idle."""
     scenario = loader.load_text(QUIET.format(hours=hours, protocol=protocol), "benchmark")
-    return replace(_timed_run(scenario)[1], unit="hours", count=hours)
+    return replace(timed_run(scenario)[1], unit="hours", count=hours)
 
 
-def shipped(name: str) -> Work:
-    """Times one run of the shipped scenario ``name``."""
-    result, work = _timed_run(loader.load(name))
-    return replace(work, unit="runs", count=1, detail=work.detail | {"height": result.height})
-
-
-def written(text: str) -> Work:
-    """Times one run of the scenario whose TOML source is ``text``."""
-    result, work = _timed_run(loader.load_text(text, "benchmark"))
+def one_run(load: Callable[[], Scenario]) -> Work:
+    """Times one run of a scenario, but not its loading."""
+    result, work = timed_run(load())
     return replace(work, unit="runs", count=1, detail=work.detail | {"height": result.height})
 
 

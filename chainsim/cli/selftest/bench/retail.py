@@ -2,17 +2,12 @@
 
 from __future__ import annotations
 
-import tempfile
-from pathlib import Path
 from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.cli.selftest.bench.measure import BenchmarkFailed, Stopwatch, Work
-from chainsim.results.storage.run_folder import TRACE
-from chainsim.runs.build import build
-from chainsim.support.exit_codes import ExitCode
-from chainsim.trace.recorder import Recorder
+from chainsim.cli.selftest.bench.measure import Stopwatch, Work
+from chainsim.cli.selftest.bench.network import timed_run
 from scenarios import loader
 
 PAGE: Final = 500
@@ -97,11 +92,6 @@ def life_cycle(holders: int, sent_by: str = "custodian", *, memoise: bool) -> Wo
         redeem_after=day // 2,
     )
     stopwatch = Stopwatch()
-    with tempfile.TemporaryDirectory(prefix="chainsim-") as folder:
-        recorder = Recorder("milestones", Path(folder) / TRACE)
-        result = build(loader.load_text(text, "benchmark"), recorder, memoise=memoise).run()
-        recorder.close()
-    if result.exit_code != ExitCode.OK:
-        raise BenchmarkFailed(f"the benchmark's own run ends with {result.exit_code!r}")
+    result, _ = timed_run(loader.load_text(text, "benchmark"), memoise=memoise)
     detail: dict[str, int | str] = {"digest": result.digest[:16], "height": result.height}
     return replace(stopwatch.work("holders", holders), detail=detail)

@@ -60,7 +60,7 @@ def read(path: Path) -> Saved:
         saved = decode_json(path.read_bytes(), Saved)
     except OSError as error:
         raise NotSaved(f"{path}: {error.strerror or error}") from error
-    except (msgspec.DecodeError, UnicodeDecodeError) as error:
+    except msgspec.DecodeError as error:
         raise NotSaved(
             f"{path}: no measurements: {error}; chainsim bench --save writes some"
         ) from error

@@ -21,7 +21,7 @@ def line(row: BenchRow, before: BenchRow | None = None) -> str:
     per_s = f"{row.per_s:,.0f}" if row.per_s >= 100 else f"{row.per_s:.3g}"
     ms_each = f"{row.ms_each:,.0f}" if row.ms_each >= 100 else f"{row.ms_each:.3g}"
     text = f"{row.name:<24}{ms_each:>10}{per_s:>14}"
-    text += f"{row.sent_per_s or '':>10,}" if row.sent_per_s else f"{'':>10}"
+    text += f"{row.sent_per_s:>10,}" if row.sent_per_s else f"{'':>10}"
     text += f"{row.delivered_per_s:>12,}" if row.delivered_per_s else f"{'':>12}"
     text += f"{row.peak_mb:>9,}{row.cpu_s:>8.2f}"
     return text if before is None else f"{text}  {change(row, before):+.0%}"

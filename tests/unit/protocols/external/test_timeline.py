@@ -196,10 +196,11 @@ def test_notes_added_by_the_protocol_appear_in_the_timeline_without_breaking_the
 def test_run_of_a_release_whose_digest_included_notes_still_verifies() -> None:
     loaded = replace(scenario("", "note"), skip_idle=False)
 
-    def as_released(simulation: object) -> None:
-        simulation.recorder.hashes_notes = True  # type: ignore[attr-defined]
+    def as_released(simulation, progress):
+        simulation.recorder.hashes_notes = True
+        return simulation.run(progress)
 
-    old = run_recorded(loaded, Path("runs"), "milestones", listen=as_released)
+    old = run_recorded(loaded, Path("runs"), "milestones", run=as_released)
     assert old.digest != run_scenario(loaded).digest
     summary = Path(old.run_dir) / "summary.json"
     summary.write_text(json.dumps({**json.loads(summary.read_text()), "version": "0.3.0"}))

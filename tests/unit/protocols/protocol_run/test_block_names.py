@@ -8,7 +8,7 @@ from hashlib import sha256
 import pytest
 
 import chainsim
-from chainsim.protocols.protocol_run.account import account_of
+from chainsim.protocols.protocol_run.account import Teller
 from chainsim.protocols.protocol_run.lies import Lies
 from chainsim.protocols.protocol_run.replay import scenario_of
 from chainsim.protocols.protocol_run.run import run_steps
@@ -82,7 +82,7 @@ def told(*scripts):
         for script in scripts:
             for message in act(kernel, "n1", script):
                 kernel.deliver(kernel.processes["n2"], message)
-    return [sentence(line) for line in account_of(kernel) if line.action != "token"]
+    return [sentence(line) for line in Teller(kernel).lines() if line.action != "token"]
 
 
 def stated(round_, token, parents=()):
@@ -188,7 +188,7 @@ def test_a_lie_on_another_nodes_message_survives_toml_and_is_told_as_a_copy(roun
     saved = load_text(brief_toml(scenario_of(kernel)))
     assert saved.schedule == scenario_of(kernel).schedule
     finished = run_steps(saved, recovers=False, is_told=True)
-    last = account_of(finished.kernel)[-1]
+    last = Teller(finished.kernel).lines()[-1]
     assert (last.round, sentence(last)) == (
         round_,
         f"n1 lies, and sends Vote(token=A) to n3. It is modelled on n2's Vote of round 1.{ending}",

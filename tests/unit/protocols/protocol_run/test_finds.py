@@ -10,7 +10,7 @@ import chainsim
 from chainsim.explore.shrink.shrinker import shrink
 from chainsim.explore.shrink.steps import steps_of, with_steps
 from chainsim.explore.sweep.outcome import outcome_of_steps
-from chainsim.protocols.protocol_run.account import account_of
+from chainsim.protocols.protocol_run.account import Teller
 from chainsim.protocols.protocol_run.run import run_steps
 from chainsim.results.events.schedule_wording import sentence
 from scenarios import schedule_spec as spec
@@ -140,7 +140,7 @@ def test_the_account_shows_where_a_lie_took_its_value_and_what_a_restart_lost():
     """  # noqa: E501
     scenario = scheduled(f"{__name__}:Forgetful", steps, 'schedule.byzantine = ["n1"]')
     finished = run_steps(scenario, recovers=False, is_told=True)
-    assert list(map(sentence, account_of(finished.kernel)))[-2:] == [
+    assert list(map(sentence, Teller(finished.kernel).lines()))[-2:] == [
         (
             "n1 lies, and sends Ping(round=1) to n3. In it, round was 2, and now comes from "
             "n2's Ping of round 1."
@@ -157,7 +157,7 @@ def test_a_field_that_changes_twice_is_told_by_its_value():
     """  # noqa: E501
     scenario = scheduled(f"{__name__}:Forgetful", steps, 'schedule.byzantine = ["n1"]')
     finished = run_steps(scenario, recovers=False, is_told=True)
-    assert sentence(account_of(finished.kernel)[-1]).endswith("round was 1, and is now 3.")
+    assert sentence(Teller(finished.kernel).lines()[-1]).endswith("round was 1, and is now 3.")
 
 
 class Greeter(Ordered):
@@ -174,5 +174,5 @@ def test_no_message_on_an_ordered_link_is_told_before_a_restart_that_would_have_
         { kind = "deliver", node = "n2", message = { from = "n3", type = "Ping", round = 1 } },
     """
     finished = run_steps(scheduled(f"{__name__}:Greeter", steps), recovers=False, is_told=True)
-    told = [(line.action, *line.nodes) for line in account_of(finished.kernel)]
+    told = [(line.action, *line.nodes) for line in Teller(finished.kernel).lines()]
     assert told.index(("restart", "n2")) < told.index(("send", "n3"))

@@ -9,10 +9,10 @@ import pytest
 
 from chainsim.support.text.amounts import Units
 from chainsim.support.text.refusals import REFUSALS
+from chainsim.support.text.subjects import Subjects
 from chainsim.support.text.transactions import (
     LINES,
     SYSTEM_LINES,
-    Subjects,
     refusal_line,
     stored_transaction,
     system_line,
