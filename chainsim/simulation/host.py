@@ -12,7 +12,8 @@ from chainsim.simulation.devices.disk import Survival
 from chainsim.simulation.environment import Environment
 from chainsim.simulation.inbox import Inbox
 from chainsim.simulation.place import NodeSpec
-from chainsim.simulation.processor import NEVER_US, Processor, dead_handler, no_fast_path
+from chainsim.simulation.processor import Processor, dead_handler, no_fast_path
+from chainsim.simulation.scheduler import NEVER_US
 from chainsim.simulation.user import Order, User
 from chainsim.trace.records import KeyReplaced, NodeChanged, Reached, Rebooted, Recovered, VotesLost
 from consensus import effects as do

@@ -21,8 +21,8 @@ from heapq import heappop, heappush
 from typing import Any, Final
 
 from chainsim.simulation.devices.cpu import CLIENTS
-from chainsim.simulation.processor import NEVER_US, OF_CLIENTS, Processor
-from chainsim.simulation.scheduler import DISK, INSTANCE_SHIFT, MESSAGE, Scheduler
+from chainsim.simulation.processor import OF_CLIENTS, Processor
+from chainsim.simulation.scheduler import DISK, INSTANCE_SHIFT, MESSAGE, NEVER_US, Scheduler
 from consensus.events import Receive
 from consensus.messages import Message
 

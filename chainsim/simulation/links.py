@@ -12,6 +12,8 @@ from nodes.touched import Touched
 from scenarios.rng import PPM
 
 CHANCE_BITS: Final = 20
+CERTAIN: Final = 1 << CHANCE_BITS
+"""Probability 1, in the units of link rules."""
 
 
 class LinkRule(msgspec.Struct, frozen=True, kw_only=True):

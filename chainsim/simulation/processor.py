@@ -17,7 +17,7 @@ from chainsim.simulation.devices.slowdown import Recoveries, finish_us
 from chainsim.simulation.environment import Environment
 from chainsim.simulation.outbox import Outbox
 from chainsim.simulation.place import HostBase, NodeSpec
-from chainsim.simulation.scheduler import DISK, INSTANCE_SHIFT, MESSAGE
+from chainsim.simulation.scheduler import DISK, INSTANCE_SHIFT, MESSAGE, NEVER_US
 from chainsim.simulation.timers import Timers
 from chainsim.trace.records import Arrived, Inconsistent
 from consensus import effects as do
@@ -32,7 +32,6 @@ from scenarios.rng import PPM
 
 OF_CLIENTS: Final = frozenset((Request, EntryRequest, *QUESTIONS))
 """Client message types; they have lower priority than consensus messages (PBFT rule 32)."""
-NEVER_US: Final = 1 << 62
 MAX_FIRINGS: Final = 50_000
 """The number of timer events of one node at one instant that indicates an endless loop."""
 

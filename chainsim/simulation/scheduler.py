@@ -45,6 +45,7 @@ INSTANCES: Final = 1 << 12
 """The maximum number of instances, including the world's own."""
 COPIES: Final = 1 << RECEIVER_SHIFT
 
+NEVER_US: Final = 1 << 62
 CHUNK: Final = 4096
 """The number of events between two progress reports."""
 

@@ -95,14 +95,10 @@ class Disk(nodes.host.Disk):
     def complete(self, mark: int) -> int:
         """End the fsync that ``start`` began; return how many writes are reported as durable."""
         count = mark - self.synced
-        if self.lies or self._cached:
-            self._cached.extend(self._pending.popleft() for _ in range(count))
-            if not self.lies:  # an honest fsync empties the cache too
-                self._flush(self._cached)
-        else:
-            for _ in range(count):
-                write = self._pending.popleft()
-                self._files[write.area].apply(write)
+        for _ in range(count):
+            self._cached.append(self._pending.popleft())
+        if not self.lies:  # an honest fsync empties the whole cache
+            self._flush(self._cached)
         self.synced = mark
         return count
 

@@ -48,8 +48,7 @@ class Sweeps:
                 self._unbooked -= {(p.account, p.asset) for p in receipt.postings if p.delta < 0}
             if receipt.type not in ("FREEZE", "UNFREEZE", "COUPON_PAY") or receipt.code != OK:
                 continue
-            transaction = tx.decode(request.operation)
-            body = transaction.body if transaction else None
+            body = tx.decode_body(request.operation)
             if isinstance(body, tx.CouponPay):
                 self._paid.add((body.series, body.number))
             elif isinstance(body, tx.FreezeOrder | tx.UnfreezeOrder) and body.amount is None:

@@ -15,15 +15,14 @@ from typing import Final
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.host import SimHost
-from chainsim.simulation.links import CHANCE_BITS, LinkRule
+from chainsim.simulation.links import CERTAIN, LinkRule
 from chainsim.simulation.mangling import Flapping
+from chainsim.simulation.network.paths import cuts
 from chainsim.trace.records import FlappingLinks, Hindered
 from consensus.messages import Message, Reply, Request
 from scenarios.faults.primitives import Slow, SlowDisk
 from scenarios.rng import PPM
 
-CERTAIN: Final = 1 << CHANCE_BITS
-"""Probability 1, in the units of link rules."""
 MAX_LOSS: Final = CERTAIN // 2
 """A link with a higher loss rate counts as impaired."""
 _CLIENT_MESSAGES: Final[tuple[type[Message], ...]] = (Request, Reply)
@@ -129,7 +128,7 @@ def hindered(
 
 def carries_nothing(rule: LinkRule) -> bool:
     """Whether no message passes a link while the rule applies."""
-    return bool(rule.cut or rule.gate or rule.clog) or max(rule.loss, rule.corrupt) >= CERTAIN
+    return bool(rule.gate) or cuts(rule)
 
 
 def _client_links(

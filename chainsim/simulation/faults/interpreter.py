@@ -122,10 +122,7 @@ class Interpreter:
         for window in self._active:
             rules = (entry[2] for entry in window.links or () if entry[0] == sender)
             if any(map(carries_nothing, rules)):
-                is_first = not window.touched.counts
-                window.touched.add(WITHHELD)
-                if is_first:
-                    self._emit_impairments(now_us)
+                self._world.network.transmission.touch(now_us, window.touched, WITHHELD)
 
     def _emit_impairments(self, now_us: int) -> None:
         hosts = self._world.hosts

@@ -42,12 +42,9 @@ from nodes.ledger.store.kinds import BALANCE, Key, entry_of
 from nodes.ledger.store.state import key_bytes, value_bytes
 from nodes.ledger.values.receipts import EPOCH_END, BlockOutcome, Posting
 from nodes.ledger.values.records import NO_BALANCE
-from nodes.state_tree import StateTree
+from nodes.snapshots import Trees
 from nodes.touched import MISCALCULATED, Touched
 from nodes.validator import Validator
-
-Trees = tuple[StateTree, StateTree]
-"""A ledger's state and its table of replies."""
 
 
 class SpoiltBlock(NamedTuple):

@@ -41,13 +41,11 @@ class Orders:
             if planned is None or planned.latest is None:
                 continue
             window = planned.latest
+            if receipt.code not in ENVELOPE:  # a later copy of the request can't change this
+                del self._open[key]
             if receipt.code != "OK":
                 window.touched.why = idle.refusal(receipt)
-                if receipt.code not in ENVELOPE:  # a later copy of the request can't change this
-                    del self._open[key]
-                continue
-            del self._open[key]
-            if receipt.type == "LICENCE_SET":
+            elif receipt.type == "LICENCE_SET":
                 window.touched.add(LICENCES)
             else:
                 window.touched.why = idle.NOT_IN_FORCE

@@ -100,7 +100,7 @@ class FaultScheduler:
         if any(isinstance(primitive, Gate) for primitive in planned.primitives):
             self._last_stage = planned
             network = self._world.network
-            network.gates = network.gates or Gates(network.transmission.struck)
+            network.gates = network.gates or Gates(network.transmission.touch)
             for event in (STEPPED, *CUES):
                 self.awaited.setdefault(event, [])
 

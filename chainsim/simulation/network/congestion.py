@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from chainsim.simulation.network.streams import Connection, Segment
+from chainsim.simulation.scheduler import NEVER_US
 
 MSS: Final = 1448
 """Payload bytes of a full TCP segment: an MTU of 1,500 minus the IPv4 and TCP headers."""
@@ -28,7 +29,6 @@ PROBE_SLACK_US: Final = 2_000
 """``TCP_TIMEOUT_MIN_US``, which is added to the timers of probes and of reordering."""
 DUPLICATE_ACKS: Final = 3
 """A TCP segment counts as lost once this many later segments are acknowledged."""
-NEVER_US: Final = 1 << 62
 
 
 @dataclass(slots=True, eq=False)

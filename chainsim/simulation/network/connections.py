@@ -67,13 +67,6 @@ class Connections:
         name = b"pair/%d/%d/%d" % (pair.host(0).instance, pair.host(1).instance, pair.draws)
         return self._draws.below(name, 1 << 64)
 
-    def touch(self, now_us: int, rule: LinkRule, what: str = BROKEN) -> None:
-        """Count an effect of the fault that created the link rule ``rule``."""
-        is_first = not rule.touched.counts
-        rule.touched.add(what)
-        if is_first:
-            self._paths.struck(now_us)
-
     def later(self, at_us: int, action: Callable[[int, int, Any], None], payload: Any) -> None:
         """Schedule ``action`` with the same priority as a message's arrival."""
         self._scheduler.push_own(at_us, MESSAGE, action, payload)
@@ -109,7 +102,7 @@ class Connections:
         if not (pair.host(0).up and pair.host(1).up):
             return
         if rule := next(filter(cuts, blocking(now_us, *pair.routes)), None):
-            self.touch(now_us, rule)
+            self._paths.touch(now_us, rule.touched, BROKEN)
         else:
             self.connect(now_us, pair, dialler)
 
@@ -124,7 +117,7 @@ class Connections:
         if rule or paths.loses_signal(there, words[0]) or paths.loses_signal(back, words[1]):
             connection.failures += 1
             if rule:
-                self.touch(now_us, rule)
+                self._paths.touch(now_us, rule.touched, BROKEN)
             if now_us - connection.began_us >= timing.RESET_AFTER_US:
                 self.time_out(now_us, connection)
                 return
@@ -173,7 +166,7 @@ class Connections:
     def _expire(self, now_us: int, _event_id: int, connection: Connection) -> None:
         expiry = connection.expiry
         if expiry is not None and expiry[0] == now_us and not connection.is_reset:
-            self.touch(now_us, expiry[1])
+            self._paths.touch(now_us, expiry[1].touched, BROKEN)
             self.time_out(now_us, connection)
 
     def time_out(self, now_us: int, connection: Connection) -> None:

@@ -11,14 +11,14 @@ from typing import Final
 
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.links import LinkRule
-from nodes.touched import HELD, LOST
+from nodes.touched import HELD, LOST, Touched
 
 
 class Gates:
     """Tracks the links that a ``stage`` fault has closed, and the messages stopped on them."""
 
-    def __init__(self, struck: Callable[[int], None]) -> None:
-        self._struck: Final = struck
+    def __init__(self, touch: Callable[[int, Touched, str], None]) -> None:
+        self._touch: Final = touch
         self.waiting: dict[Hashable, Callable[[int], None]] = {}
         """For each stopped message or stream, the callback to run when the links open again."""
 
@@ -26,10 +26,7 @@ class Gates:
         """The fault rule that closes a link, if any; counts the stopped message as its effect."""
         for rule in sender.rules.get(receiver, ()):
             if rule.gate:
-                is_first = not rule.touched.counts
-                rule.touched.add(HELD if rule.gate == "hold" else LOST)
-                if is_first:
-                    self._struck(now_us)
+                self._touch(now_us, rule.touched, HELD if rule.gate == "hold" else LOST)
                 return rule
         return None
 

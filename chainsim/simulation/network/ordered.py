@@ -192,7 +192,7 @@ class OrderedNetwork(Network):
         if now_us and not pair.host(1 - side).up:  # at time 0 it may be about to boot
             return None
         if pair.latest and (rule := next(blocking(now_us, *pair.routes), None)):
-            self._connections.touch(now_us, rule, LOST)
+            self._paths.touch(now_us, rule.touched, LOST)
             return None
         return self._connections.connect(now_us, pair, side)
 
@@ -246,18 +246,16 @@ class OrderedNetwork(Network):
 
     def _arrive(self, now_us: int, event_id: int, segment: Segment) -> None:
         """Pass a message through the receiver's downlink, if that has a limit."""
+        stream = segment.connection, segment.side
         if self.has_downlinks and not segment.is_dropped:
             sender, target = segment.connection.pair.routes[segment.side]
             if (downlink := target.host.downlink) is not None:
                 size = self.wire_bytes(segment.message.wire_size)
                 at_us = downlink.receive(now_us, size, sender.ns_per_kbyte)
                 segment.arrives_us = at_us
-                heappush(self._heap, (at_us, MESSAGE, event_id, self._received, segment))
+                heappush(self._heap, (at_us, MESSAGE, event_id, self._resume, stream))
                 return
-        self._deliver(now_us, segment.connection, segment.side)
-
-    def _received(self, now_us: int, _event_id: int, segment: Segment) -> None:
-        self._deliver(now_us, segment.connection, segment.side)
+        self._deliver(now_us, *stream)
 
     def _deliver(self, now_us: int, connection: Connection, side: int) -> None:
         """Hand the receiver all messages of a stream up to the first that hasn't arrived."""

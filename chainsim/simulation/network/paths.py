@@ -7,12 +7,12 @@ copy has no effect. A clog withholds acknowledgements too, so it acts like a cut
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from chainsim.simulation import draws
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.latency import LinkLatency, fixed_latency
-from chainsim.simulation.links import CHANCE_BITS, LinkRule, Target
+from chainsim.simulation.links import CERTAIN, LinkRule, Target
 from chainsim.simulation.network.flight import (
     CHANCE_MASK,
     LOSS_SHIFT,
@@ -24,8 +24,6 @@ from chainsim.simulation.network.flight import (
 from chainsim.simulation.network.transmission import Transmission
 from consensus.messages import Message
 from nodes.touched import COPIED
-
-CERTAIN: Final = 1 << CHANCE_BITS
 
 
 class Route(NamedTuple):

@@ -21,7 +21,6 @@ from chainsim.simulation.network.congestion import (
     INITIAL_WINDOW,
     MIN_RTO_US,
     MSS,
-    NEVER_US,
     Flow,
     Piece,
 )
@@ -31,7 +30,7 @@ from chainsim.simulation.network.ordered import ATTEMPT_SHIFT, OrderedNetwork
 from chainsim.simulation.network.paths import blocking
 from chainsim.simulation.network.streams import Connection, Segment
 from chainsim.simulation.network.tcp_paths import ACK_SHIFT, MEDIAN, TcpPaths
-from chainsim.simulation.scheduler import MESSAGE, Scheduler
+from chainsim.simulation.scheduler import MESSAGE, NEVER_US, Scheduler
 from chainsim.simulation.send_queue import BUFFER_NS
 from chainsim.simulation.settings import WorldSettings
 from chainsim.trace.recorder import Recorder

@@ -46,10 +46,7 @@ class TcpPaths(Paths):
             words = self._draws.words(*identity, count, rule.salt)
             taken = _below(either(rule.loss, rule.corrupt), words)
             if taken - lost:
-                is_first = not rule.touched.counts
-                rule.touched.add(LOST if rule.loss else DAMAGED)
-                if is_first:
-                    self.struck(now_us)
+                self.touch(now_us, rule.touched, LOST if rule.loss else DAMAGED)
             lost |= taken
         return lost
 

@@ -22,6 +22,7 @@ from chainsim.simulation.network.flight import CHANCE_MASK, LOSS_SHIFT, Flight, 
 from chainsim.simulation.scheduler import COPIES, MESSAGE, Entry
 from chainsim.simulation.settings import WorldSettings
 from consensus.messages import Message
+from nodes.touched import Touched
 
 _JITTER_SHIFT: Final = 12
 _DUPLICATE_SHIFT: Final = 44
@@ -59,6 +60,13 @@ class Transmission:
         """Whether ``network.loss`` has no effect now; see ``loss_pause``."""
         self.spared = 0
         """The number of transmissions that would have been lost without such pauses."""
+
+    def touch(self, now_us: int, touched: Touched, what: str) -> None:
+        """Count the effect ``what`` for a link fault, and report it if it is the fault's first."""
+        is_first = not touched.counts
+        touched.add(what)
+        if is_first:
+            self.struck(now_us)
 
     def _spare(self) -> bool:
         """Whether a pause saves a transmission that ``network.loss`` has hit; if so, count it."""
