@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from itertools import repeat
 from operator import eq, is_
 
-from consensus.effects import Broadcast, Effect, Send
+from consensus.effects import Effect
 from consensus.messages import Message
 from consensus.types import NodeId
+from nodes.byzantine.base import SENDING, receivers
 from nodes.touched import Act
 
 Sending = tuple[NodeId, Message]
@@ -55,8 +55,6 @@ def sendings(effects: Iterable[Effect]) -> list[Sending]:
     """Each message that ``effects`` send, with its receiver."""
     pairs = []
     for effect in effects:
-        if isinstance(effect, Send):
-            pairs.append((effect.to, effect.message))
-        elif isinstance(effect, Broadcast):
-            pairs += zip(effect.to, repeat(effect.message))
+        if isinstance(effect, SENDING):
+            pairs += [(to, effect.message) for to in receivers(effect)]
     return pairs

@@ -24,7 +24,7 @@ from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import SENDING, Behaviour
 from nodes.byzantine.sampling import Drawn, Sampling
 from nodes.ledger.governance.validators import ValidatorUpdate
-from nodes.ledger.transactions import decode
+from nodes.ledger.transactions import decode, decode_body
 
 PAYMENTS: Final = ("TRANSFER", "PAYMENT_QUEUE")
 
@@ -135,10 +135,8 @@ class Coalition(Behaviour):
 
 def removed_by(operation: bytes) -> NodeId | None:
     """The validator that an encoded transaction removes, if any."""
-    transaction = decode(operation)
-    if transaction is None or not isinstance(transaction.body, ValidatorUpdate):
-        return None
-    return transaction.body.validator if transaction.body.change == "remove" else None
+    body = decode_body(operation)
+    return body.validator if isinstance(body, ValidatorUpdate) and body.change == "remove" else None
 
 
 def requests_in(message: Message) -> tuple[Request, ...]:

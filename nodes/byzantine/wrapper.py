@@ -12,7 +12,7 @@ from consensus.effects import Effect, Send, SetTimer, TimerKey
 from consensus.events import Event, LeaveView, TimerFired
 from consensus.types import NodeId
 from nodes.byzantine.alterations import alterations, difference, sendings
-from nodes.byzantine.base import SENDING, Behaviour
+from nodes.byzantine.base import Behaviour, sent
 from nodes.entry import EntryRequest
 from nodes.node import Node
 from nodes.touched import DISTORTED, IGNORED, Deeds, Touched
@@ -139,8 +139,7 @@ class Byzantine:
             if distorted:
                 touched.add(DISTORTED, distorted)
         if not touched.counts:
-            sent = (effect.message for effect in honest if isinstance(effect, SENDING))
-            touched.unchanged.update(message.KIND or message.TYPE for message in sent)
+            touched.unchanged.update(message.KIND or message.TYPE for message in sent(honest))
 
     def _track_alarm(self, effects: list[Effect]) -> list[Effect]:
         for effect in effects:

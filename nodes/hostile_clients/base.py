@@ -8,7 +8,7 @@ Byzantine: no property depends on an honest one.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Final, Protocol
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -21,6 +21,9 @@ from nodes.byzantine import Draws
 from nodes.ledger.transactions import Money, Transaction, Transfer
 from nodes.node import Node
 from nodes.touched import ATTACKS, Touched
+
+if TYPE_CHECKING:
+    from nodes.client import Client
 
 SMALLEST: Final = 1
 """The default amount of an attack's transfers, in minor units."""
@@ -101,14 +104,6 @@ class Attack:
         return [Send(to, message) for to in receivers]
 
 
-class Numbered(Node, Protocol):
-    """Interface of a client from which an attack can reserve request numbers (nonces)."""
-
-    def claim_number(self) -> int:
-        """Reserve and return the next request number, so that the client won't use it itself."""
-        ...
-
-
 class Rogue:
     """Wraps an honest client and runs an attack step whenever the periodic timer ``key`` fires.
     Implements ``nodes.byzantine.HostileNode``."""
@@ -127,7 +122,7 @@ class Rogue:
         return self.inner.id
 
     def claim_number(self) -> int:
-        inner: Numbered = self.inner  # type: ignore[assignment]
+        inner: Client | Rogue = self.inner  # type: ignore[assignment]
         return inner.claim_number()
 
     def handle(self, event: Event) -> list[Effect]:

@@ -14,6 +14,7 @@ from consensus.types import NodeId
 from nodes.block import HEADERS
 from nodes.byzantine.base import Rewriter
 from nodes.byzantine.forging.malformed import SHAPE, malformed
+from nodes.byzantine.forging.signed_parts import parts
 from nodes.byzantine.sampling import ALWAYS, Sampling
 from nodes.snapshots import HEADER
 from nodes.tree_pieces import Piece
@@ -86,14 +87,10 @@ def _one_more(value: Any) -> Any:
         return None
     if isinstance(value, int):
         return value + 1
-    if isinstance(value, list):
-        for place, item in enumerate(value):
-            more = _one_more(item)
-            if more is not None:
-                return [*value[:place], more, *value[place + 1 :]]
-    if isinstance(value, dict):
-        for name, item in value.items():
-            more = _one_more(item)
-            if more is not None:
-                return {**value, name: more}
+    for key, item in parts(value).items():
+        more = _one_more(item)
+        if more is not None:
+            changed = value.copy()
+            changed[key] = more
+            return changed
     return None

@@ -44,7 +44,7 @@ class Collude(Rewriter):
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         if message.sender != self.attacker.id or not self._is_ours(message):
             return [message]
-        if isinstance(message, Vote) or to in self._members():
+        if isinstance(message, Vote) or to in self.attacker.options.members:
             return []  # the leader votes for all
         if isinstance(message, Proposal) and message.batch is not None:
             variants = self._variants_for(message, message.batch)
@@ -56,16 +56,13 @@ class Collude(Rewriter):
         """Whether ``message`` is a proposal or vote in a view that a coalition member leads."""
         if not isinstance(message, Statement):
             return False
-        return self.attacker.leader(message.view) in self._members()
-
-    def _members(self) -> tuple[NodeId, ...]:
-        return self.attacker.options.members
+        return self.attacker.leader(message.view) in self.attacker.options.members
 
     def _groups(self) -> tuple[tuple[NodeId, ...], tuple[NodeId, ...]]:
         """The two groups that get different batches: as configured, or the honest peers halved."""
         if self.attacker.options.groups:
             return self.attacker.halves()
-        members = self._members()
+        members = self.attacker.options.members
         others = tuple(id_ for id_ in self.attacker.committee.ids if id_ not in members)
         return others[: len(others) // 2], others[len(others) // 2 :]
 

@@ -53,10 +53,13 @@ class DelayProposals(Behaviour):
         done = [effect for effect in effects if not self._is_kept(now_us, effect)]
         if len(done) == len(effects):
             return [*self._due(now_us), *done]
-        return [*done, *self._due(now_us), *self._next(now_us)]
+        return [*done, *self.woken(now_us)]
 
     def woken(self, now_us: int) -> list[Effect]:
-        return [*self._due(now_us), *self._next(now_us)]
+        effects = list(self._due(now_us))
+        if self._kept:
+            effects.append(self.alarm(self._kept[0][0] - now_us))
+        return effects
 
     def _is_kept(self, now_us: int, effect: Effect) -> bool:
         if not isinstance(effect, Send | Broadcast):
@@ -70,7 +73,3 @@ class DelayProposals(Behaviour):
     def _due(self, now_us: int) -> Iterable[Effect]:
         while self._kept and self._kept[0][0] <= now_us:
             yield self._kept.popleft()[1]
-
-    def _next(self, now_us: int) -> Iterable[Effect]:
-        if self._kept:
-            yield self.alarm(self._kept[0][0] - now_us)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any, Final
 
 import msgspec
@@ -44,7 +45,7 @@ class FalseProofs(Rewriter):
         super().__init__(attacker)
         self._forgeries: dict[type[Message], tuple[Callable[[Any], Message], ...]] = {
             StateProof: (self._other_state,),
-            Headers: (self._other_header, self._fork, self._short),
+            Headers: (partial(self._other_root, -1), partial(self._other_root, 0), self._short),
             ReceiptProof: (self._other_receipt, self._left_out),
             BalanceProof: (self._richer, self._other_account),
         }
@@ -73,15 +74,8 @@ class FalseProofs(Rewriter):
         states = (*proof.states[:-1], msgspec.structs.replace(last, state=state))
         return msgspec.structs.replace(proof, states=states)
 
-    def _other_header(self, answer: Headers) -> Message:
-        """Alter the state root of the last header."""
-        return self._changed(answer, len(answer.headers) - 1)
-
-    def _fork(self, answer: Headers) -> Message:
-        """Alter the state root of the first header."""
-        return self._changed(answer, 0)
-
-    def _changed(self, answer: Headers, place: int) -> Message:
+    def _other_root(self, place: int, answer: Headers) -> Message:
+        """Alter the state root of one header: the first (a fork), or the last."""
         if not answer.headers:
             return answer
         headers = list(answer.headers)

@@ -9,9 +9,9 @@ every value.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Final
 
-import msgspec
+from msgspec.structs import asdict, replace
 
 from consensus.encoding import digest_of
 from consensus.messages import Message, Proposal
@@ -51,14 +51,14 @@ class MutateRound(Rewriter):
 def _number(message: Message, field: str, step: int) -> Message | None:
     if field not in message.__struct_fields__ or getattr(message, field) is None:
         return None
-    return _with(message, field, max(0, getattr(message, field) + step))
+    return replace(message, **{field: max(0, getattr(message, field) + step)})
 
 
 def _digest(message: Message, field: str, _step: int) -> Message | None:
     """Replace the digest of a vote or CHECKPOINT; ``_batch`` handles proposals."""
     if field not in message.__struct_fields__ or isinstance(message, Proposal):
         return None
-    return _with(message, field, digest_of("mutation", getattr(message, field)))
+    return replace(message, **{field: digest_of("mutation", getattr(message, field))})
 
 
 def _batch(message: Message, _field: str, _step: int) -> Message | None:
@@ -68,28 +68,24 @@ def _batch(message: Message, _field: str, _step: int) -> Message | None:
     if not message.batch.requests:
         return None
     batch = another(message.batch)
-    return msgspec.structs.replace(message, digest=batch.digest, batch=batch)
+    return replace(message, digest=batch.digest, batch=batch)
 
 
 def _shorter(message: Message, field: str, _step: int) -> Message | None:
     """Drop the last item of a tuple field."""
     if field not in message.__struct_fields__ or not getattr(message, field):
         return None
-    return _with(message, field, getattr(message, field)[:-1])
+    return replace(message, **{field: getattr(message, field)[:-1]})
 
 
 def _one_signer(message: Message, _field: str, _step: int) -> Message | None:
     """Replace each embedded list of messages by copies of its first item."""
     repeated = {
         name: value[:1] * len(value)
-        for name, value in msgspec.structs.asdict(message).items()
+        for name, value in asdict(message).items()
         if isinstance(value, tuple) and len(value) > 1 and isinstance(value[0], Message)
     }
-    return msgspec.structs.replace(message, **repeated) if repeated else None
-
-
-def _with(message: Message, field: str, value: Any) -> Message:
-    return msgspec.structs.replace(message, **{field: value})
+    return replace(message, **repeated) if repeated else None
 
 
 DROPPED: Final = "all"
