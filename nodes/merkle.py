@@ -73,7 +73,7 @@ def verify_inclusion(
     leaf: bytes, index: int, size: int, proof: Sequence[Digest], tree_root: Digest
 ) -> bool:
     """Whether ``leaf`` is at ``index`` in the tree of ``size`` leaves (RFC 9162, 2.1.3.2)."""
-    if not 0 <= index < size or not _well_formed(proof):
+    if not 0 <= index < size or any(len(item) != DIGEST_SIZE for item in proof):
         return False
     position, last = index, size - 1
     value = leaf_hash(leaf)
@@ -90,7 +90,3 @@ def verify_inclusion(
         position >>= 1
         last >>= 1
     return last == 0 and value == tree_root
-
-
-def _well_formed(proof: Sequence[Digest]) -> bool:
-    return all(len(item) == DIGEST_SIZE for item in proof)

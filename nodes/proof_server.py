@@ -140,7 +140,7 @@ class ProofServer:
         proof = tree.prove(key)
         levels = tuple((level.bitmap, level.others) for level in proof.levels)
         head = (self._chain, epoch, self._id, question.sequence, question.account, question.asset)
-        return BalanceProof(*head, tree.find(key) or b"", levels, proof.neighbour)
+        return BalanceProof(*head, tree.get(key) or b"", levels, proof.neighbour)
 
     def _between(self, first: Sequence, last: Sequence) -> Items[Block]:
         return self._blocks(max(1, first), last) if last >= max(1, first) else ()
@@ -148,9 +148,6 @@ class ProofServer:
 
 def _names_are_bounded(question: FetchReceipts | FetchBalance) -> bool:
     """Whether all names in the query are within the length limit."""
-    names = (
-        (question.subject,)
-        if isinstance(question, FetchReceipts)
-        else (question.account, question.asset)
-    )
-    return all(len(name) <= MAX_NAME for name in names)
+    if isinstance(question, FetchReceipts):
+        return len(question.subject) <= MAX_NAME
+    return len(question.account) <= MAX_NAME and len(question.asset) <= MAX_NAME

@@ -138,14 +138,6 @@ class StateTree:
         _UPDATES[root] = entries, tree
         return tree
 
-    def find(self, key: bytes) -> bytes | None:
-        """The value of ``key``; None if it is absent."""
-        path = path_of(key)
-        node, depth = self.top, 0
-        while isinstance(node, Branch):
-            node, depth = node.child(_POSITION[path[depth]]), depth + 1
-        return node[1] if node is not None and node[0] == key else None
-
     def items(self) -> Iterator[tuple[bytes, bytes]]:
         """All keys and values, in order of path."""
         return leaves_of(self.top)

@@ -16,7 +16,7 @@ from nodes.ledger.genesis import Genesis, Predecessor, Seat
 from nodes.ledger.store import kinds
 from nodes.ledger.store.kinds import Entries, Kind, Parts, Value, entry_of
 from nodes.ledger.store.state import State, of_kind, opening_state
-from nodes.ledger.values.records import PARTITIONS, Configuration, Party, Removals
+from nodes.ledger.values.records import Configuration, Party, Removals, by_partition
 
 
 def successor_of(
@@ -64,12 +64,9 @@ def opening_balances(genesis: Genesis) -> dict[tuple[str, str, str], int]:
     for balance in genesis.balances:
         place = (balance.account, balance.asset, balance.partition)
         opening[place] = opening.get(place, 0) + balance.amount
-    for key, held in (
-        of_kind(first_state(genesis).values, kinds.BALANCE) if genesis.predecessor else ()
-    ):
-        for partition in PARTITIONS:
-            if amount := getattr(held, partition):
-                opening[key[1], key[2], partition] = amount
+    if genesis.predecessor:
+        held = of_kind(first_state(genesis).values, kinds.BALANCE)
+        opening |= by_partition((key[1], key[2], balance) for key, balance in held)
     return opening
 
 

@@ -58,7 +58,7 @@ def _any_trade(act: TxContext, account: str, asset: str, wanted: int) -> None:
         instruction = act.get(("dvp", id_))
         lot = next(lot for lot in instruction.legs if lot.source == account)
         if wanted > 0 and instruction.status == "ACCEPTED" and lot.asset == asset:
-            settlement._withdraw(act, instruction)
+            settlement._end(act, instruction, "CANCELLED")
             wanted -= lot.amount
     if wanted > 0:
         raise settlement.Refused("E_AMOUNT")

@@ -56,10 +56,9 @@ def add(ctx: TxContext, body: ClaimAdd) -> None:
     _check_trusted(ctx, body.topic)
     if ctx.rules.independent_claims and body.subject == ctx.sender.id:
         raise Refused(E_ISSUER, f"{body.subject} may not make a claim about itself")
-    if ctx.party(body.subject) is None:
-        raise Refused(E_UNVERIFIED, f"no party {body.subject}")
-    if body.buyer and ctx.party(body.buyer) is None:
-        raise Refused(E_UNVERIFIED, f"no party {body.buyer}")
+    known_party(ctx, body.subject)
+    if body.buyer:
+        known_party(ctx, body.buyer)
     if body.expires is not None and _expired(ctx, body.expires):
         raise Refused(E_DATE, f"{body.expires} has passed")
     key = _key(body.subject, body.topic, body.scope)
@@ -133,6 +132,14 @@ def _check_trusted(ctx: TxContext, topic: str) -> None:
         raise Refused(E_ISSUER, f"{ctx.sender.id} is trusted for no topic")
     if topic not in trusted:
         raise Refused(E_TOPIC, f"{ctx.sender.id} is not trusted for {topic}")
+
+
+def known_party(ctx: TxContext, id_: str) -> Party:
+    """The party ``id_``; E_UNVERIFIED if there is none."""
+    party = ctx.party(id_)
+    if party is None:
+        raise Refused(E_UNVERIFIED, f"no party {id_}")
+    return party
 
 
 def is_verified(ctx: TxContext, party: Party) -> bool:

@@ -11,7 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger import queue_shares
-from nodes.ledger.compliance.claims import SUPERVISORS, is_verified
+from nodes.ledger.compliance.claims import SUPERVISORS, is_verified, known_party
 from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.conventions.identifiers import valid_lei
 from nodes.ledger.genesis import Genesis
@@ -150,7 +150,7 @@ def recover_key(ctx: TxContext, body: KeyRecover) -> None:
     up the highest one. With a key that it had before they continue, because otherwise all requests
     once signed with that key could be replayed.
     """
-    party = _known(ctx, body.party)
+    party = known_party(ctx, body.party)
     if ctx.sender.role in CUSTODIANS and party.custodian != ctx.sender.id:
         raise Refused(E_CUSTODY, f"{ctx.sender.id} is not the custodian of {party.id}")
     _change_key(ctx, party, body.public_key)
@@ -187,7 +187,7 @@ class PartyBar(Body, frozen=True, kw_only=True, tag="PARTY_BAR"):
 
 def bar(ctx: TxContext, body: PartyBar) -> None:
     """PARTY_BAR: treat the party as unverified, regardless of its claims."""
-    party = _known(ctx, body.party)
+    party = known_party(ctx, body.party)
     if party.role in SUPERVISORS:
         raise Refused(E_ROLE, f"{party.id} supervises the market")
     if not body.order:
@@ -213,13 +213,6 @@ def readmit(ctx: TxContext, body: PartyReadmit) -> None:
     if ctx.get((BARRED, body.party)) is None:
         raise Refused(E_STATE, f"{body.party} is not barred")
     ctx.put((BARRED, body.party), None)
-
-
-def _known(ctx: TxContext, id_: str) -> Party:
-    party = ctx.party(id_)
-    if party is None:
-        raise Refused(E_UNVERIFIED, f"no party {id_}")
-    return party
 
 
 class AccountOpen(Body, frozen=True, kw_only=True, tag="ACCOUNT_OPEN"):

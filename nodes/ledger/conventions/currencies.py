@@ -70,12 +70,6 @@ Decimals = Mapping[str, int]
 NO_DECIMALS: Final[Decimals] = MappingProxyType({})
 
 
-def minor_per_unit(currency: str) -> int:
-    """The minor units in one unit of a currency: 100 for EUR, 1 for JPY and for an unknown code."""
-    scale: int = 10 ** CURRENCIES.get(currency, 0)
-    return scale
-
-
 def commodity_unit(name: str, unit: UnitName | msgspec.UnsetType | None) -> str:
     """The unit of a series, in the plural, from its ``metal`` and ``unit``; empty for debt."""
     if name and unit:

@@ -12,7 +12,6 @@ from typing import Annotated, Any
 
 import msgspec
 
-from consensus.declaration import Declaration
 from consensus.evidence import public_rules, verify
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Committee, FaultBound
@@ -21,6 +20,7 @@ from nodes.ledger.store.kinds import COMMITTEE, FLAGGED
 from nodes.ledger.values.bodies import Body
 from nodes.ledger.values.codes import E_DUP, E_EVIDENCE, Refused
 from nodes.ledger.values.records import Flagged
+from nodes.wal import decoded
 
 __all__ = ["Evidence"]
 
@@ -37,7 +37,9 @@ class Evidence(Body, frozen=True, kw_only=True, tag="EVIDENCE"):
 
 def submit(ctx: TxContext, body: Evidence) -> None:
     """EVIDENCE: verify the proof and flag the validator, once per kind of misbehaviour."""
-    found = _decoded(body.misbehaviour, ctx.block.protocol)
+    found = decoded(body.misbehaviour, _decoder(ctx.block.protocol.message))
+    if found is None:
+        raise Refused(E_EVIDENCE, "these bytes are no evidence")
     committee = _committee(ctx, found.first.epoch)
     if committee is None:
         raise Refused(E_EVIDENCE, f"there was no epoch {found.first.epoch}")
@@ -67,13 +69,6 @@ def submit(ctx: TxContext, body: Evidence) -> None:
     ctx.note("culprit", found.culprit)
     ctx.note("kind", found.kind)
     ctx.note("proven", verdict.why)
-
-
-def _decoded(content: bytes, protocol: Declaration) -> Misbehaviour:
-    try:
-        return _decoder(protocol.message).decode(content)
-    except (msgspec.DecodeError, ValueError, OverflowError, RecursionError) as error:
-        raise Refused(E_EVIDENCE, "these bytes are no evidence") from error
 
 
 @cache

@@ -7,9 +7,9 @@ with the amount unchanged. It belongs to the holders at the close of its record 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from datetime import date
-from functools import lru_cache, partial
+from functools import lru_cache
 
 import msgspec
 
@@ -53,15 +53,10 @@ def redemption_day(series: Series, closed: Closed) -> date:
 
 def schedule(series: Series, closed: Closed) -> tuple[CouponDate, ...]:
     """All coupons of a series in date order; empty for bills."""
-    return _schedules(ClosedDays.of(closed))(series)
+    return _schedule(series, ClosedDays.of(closed))
 
 
-@lru_cache(maxsize=8)
-def _schedules(closed: Closed) -> Callable[[Series], tuple[CouponDate, ...]]:
-    """A cached function from a series to its coupon dates, under the calendar ``closed``."""
-    return lru_cache(maxsize=1 << 10)(partial(_schedule, closed=closed))
-
-
+@lru_cache(maxsize=1 << 12)
 def _schedule(series: Series, closed: Closed) -> tuple[CouponDate, ...]:
     terms, found = conventions(series), []
     for number, day in enumerate(coupon_dates(series), 1):

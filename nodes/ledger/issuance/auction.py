@@ -32,7 +32,6 @@ from nodes.ledger.issuance.auction_book import (
     bid_key,
     bids_of,
     cutoff_worth,
-    find,
     in_state,
     is_competitive,
     note,
@@ -56,7 +55,7 @@ from nodes.ledger.values.codes import (
     Refused,
 )
 from nodes.ledger.values.market_records import Auction, BidEntry, PricingBasis
-from nodes.ledger.values.records import MAX_AMOUNT, Series
+from nodes.ledger.values.records import MAX_AMOUNT
 
 __all__ = ["AuctionClose", "AuctionOpen", "Bid"]
 
@@ -89,7 +88,7 @@ class AuctionOpen(Body, frozen=True, kw_only=True, tag="AUCTION_OPEN"):
 
 def open_auction(ctx: TxContext, body: AuctionOpen) -> None:
     """AUCTION_OPEN: opens an auction today that settles ``settlement_days`` later."""
-    if find(ctx, body.id) is not None:
+    if ctx.get((AUCTION, body.id)) is not None:
         raise Refused(E_DUP, f"auction {body.id} exists")
     series = ctx.series(body.series)
     if series is None or instrument_of(series).AUCTION is None:
@@ -144,7 +143,7 @@ def take_bid(ctx: TxContext, body: Bid) -> None:
 
 def for_bids(ctx: TxContext, id_: str, *, sealed: bool) -> Auction:
     """The auction ``id_``; E_STATE unless it exists and takes this kind of bid, sealed or open."""
-    auction = find(ctx, id_)
+    auction = ctx.get((AUCTION, id_))
     if auction is None:
         raise Refused(E_STATE, f"no auction {id_}")
     if series_of(ctx, auction).sealed != sealed:
@@ -228,7 +227,7 @@ def _check_price(ctx: TxContext, auction: Auction, body: BidTerms) -> None:
         rates = "yields" if by_yield else "rental rates" if series.underlying else "coupon rates"
         raise Refused(E_PRICE, f"bids are {rates if auction.by_rate else 'prices'}")
     if body.rate_e4 is not None and by_yield:
-        _check_yield(series, auction, body.rate_e4)
+        _check_yield(quotes, body.rate_e4)
     elif body.rate_e4 is not None and not 0 < body.rate_e4 <= MAX_COUPON_E4:
         raise Refused(E_PRICE, details.RATE_RANGE.text())
     if body.price_e4 is None:
@@ -241,10 +240,10 @@ def _check_price(ctx: TxContext, auction: Auction, body: BidTerms) -> None:
         raise Refused(E_PRICE, "no yield has this price") from error
 
 
-def _check_yield(series: Series, auction: Auction, yield_e4: int) -> None:
+def _check_yield(quotes: Quotes, yield_e4: int) -> None:
     if yield_e4 < 0:
-        _check_negative_yield(Quotes(series, auction), yield_e4)
-    elif yield_e4 > MAX_COUPON_E4 or Quotes(series, auction).price_e4(yield_e4) <= 0:
+        _check_negative_yield(quotes, yield_e4)
+    elif yield_e4 > MAX_COUPON_E4 or quotes.price_e4(yield_e4) <= 0:
         raise Refused(E_PRICE, "a yield is at most 100 % and gives a price above zero")
 
 
@@ -284,16 +283,16 @@ def close(ctx: TxContext, body: AuctionClose) -> None:
     better = sum(bid.amount for bid in bids if bid.price_e4 > cutoff)
     if 0 < body.amount < better:
         raise Refused(E_PRICE, "bids above the cut-off exceed the amount")
-    uniform = auction_rules(series_of(ctx, auction)).uniform_price
-    if 0 < body.amount == better and uniform and ctx.rules.cutoff_is_accepted_bid:
+    series = series_of(ctx, auction)
+    rules = auction_rules(series)
+    if 0 < body.amount == better and rules.uniform_price and ctx.rules.cutoff_is_accepted_bid:
         raise Refused(E_PRICE, "all pay the cut-off, so it must be that of the last accepted bid")
     if body.amount > sum(bid.amount for bid in bids if bid.price_e4 >= cutoff):
         raise Refused(E_PRICE, "bids down to the cut-off don't reach the amount")
-    series = series_of(ctx, auction)
-    if body.cutoff_e4 < 0 and not auction_rules(series).by_yield:
+    if body.cutoff_e4 < 0 and not rules.by_yield:
         raise Refused(E_PRICE, "the cut-off may be negative only if bids are yields")
-    if body.amount and auction_rules(series).by_yield:
-        _check_yield(series, auction, body.cutoff_e4)
+    if body.amount and rules.by_yield:
+        _check_yield(Quotes(series, auction), body.cutoff_e4)
     ctx.put(
         (AUCTION, auction.id),
         replace(auction, status="CLOSED", cutoff_e4=body.cutoff_e4, amount=body.amount),

@@ -22,14 +22,9 @@ from nodes.ledger.values.records import Series
 from nodes.ledger.versions import RULES_V2, RULES_V3
 
 
-def find(ctx: TxContext, id_: str) -> Auction | None:
-    """Look up an auction by id; None if there is none."""
-    return ctx.get((AUCTION, id_))
-
-
 def in_state(ctx: TxContext, id_: str, wanted: str) -> Auction:
     """The auction ``id_``; E_STATE unless it exists and its status is ``wanted``."""
-    auction = find(ctx, id_)
+    auction = ctx.get((AUCTION, id_))
     if auction is None or auction.status != wanted:
         found = "unknown" if auction is None else auction.status
         raise Refused(E_STATE, f"auction {id_} is {found}, not {wanted}")

@@ -124,10 +124,11 @@ def _allotments(
     """
     if not auction.amount:
         return {}, 0
-    step = pro_rata_step(ctx.genesis, series_of(ctx, auction))
+    series = series_of(ctx, auction)
+    step = pro_rata_step(ctx.genesis, series)
     priced = [bid for bid in bids if is_competitive(bid)]
     cutoff = cutoff_worth(auction, auction.cutoff_e4)
-    unit = fine_step(series_of(ctx, auction), ctx.rules)
+    unit = fine_step(series, ctx.rules)
     shares = allot_competitive(offers(bids), cutoff, auction.amount, step, unit)
     if not shares:
         return {}, 0
@@ -135,7 +136,6 @@ def _allotments(
     if not others:
         return shares, 0
     numbers = {bid.number: bid.amount for bid in others}
-    series = series_of(ctx, auction)
     quotes = Quotes(series, auction)
     if auction_rules(series).uniform_price:
         return shares | numbers, round_half_up(Fraction(quotes.price_e4(auction.cutoff_e4)))

@@ -51,6 +51,6 @@ def later_upgrade(operation: bytes) -> Transaction | None:
 
 def check_state(height: int, entries: StateTree) -> None:
     """Raise ``UnknownRules`` if the state after block ``height`` is under later rules."""
-    stored = entries.find(encode(RULES_VERSION))
+    stored = entries.get(encode(RULES_VERSION))
     if stored is not None and (version := msgspec.msgpack.decode(stored)) > LATEST_RULES:
         raise UnknownRules(height, version)

@@ -192,16 +192,15 @@ class State:
         """Name the indexes that disagree with the state's entries. Scans the whole state."""
         fresh = State()
         fresh.adopt(self.values, self.tree)
-        names = (it for it in self._groups | fresh._groups if self._differs(fresh, it))
-        stale = [f"the index {' '.join(name)}" for name in sorted(names)]
+        stale = []
+        for name in sorted(self._groups | fresh._groups):
+            if list(self.group(name)) != list(fresh.group(name)):
+                stale.append(f"the index {' '.join(name)}")
         if self._deadlines != fresh._deadlines:
             stale.append("the index of deadlines")
         if State().rehashed(self.values).root != self.root:
             stale.append("the hash tree")
         return stale
-
-    def _differs(self, other: State, name: Key) -> bool:
-        return list(self.group(name)) != list(other.group(name))
 
     @property
     def root(self) -> Digest:

@@ -52,6 +52,7 @@ from nodes.ledger.settlement.queue import *
 from nodes.ledger.settlement.restraint import *
 from nodes.ledger.settlement.tax import *
 from nodes.ledger.values.bodies import Approval, Approvals, Body, Money, Name, Trait
+from nodes.wal import decoded
 
 TYPES: Final[dict[type[Body], str]] = {
     found: str(found.__struct_config__.tag)
@@ -116,10 +117,7 @@ _DECODER: Final = msgspec.msgpack.Decoder(Transaction)
 @lru_cache(maxsize=1 << 12)
 def decode(operation: bytes) -> Transaction | None:
     """Decode a request's operation; None if it is malformed (E_SCHEMA)."""
-    try:
-        return _DECODER.decode(operation)
-    except (msgspec.DecodeError, ValueError, OverflowError, RecursionError):
-        return None
+    return decoded(operation, _DECODER)
 
 
 def decode_body(operation: bytes) -> Body | None:
