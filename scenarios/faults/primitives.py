@@ -29,17 +29,27 @@ class Primitive(msgspec.Struct, frozen=True, kw_only=True):
         return ""
 
 
+class OnNodes(Primitive, frozen=True, kw_only=True):
+    """Base of primitives on the processes, disks or clocks of ``nodes``."""
+
+    nodes: tuple[str, ...]
+
+
 class OnLinks(Primitive, frozen=True, kw_only=True):
     """Base of primitives on links. A subclass's ``IDLE`` is reported only if a message was sent."""
 
     IDLE = "no message went over its lines"
 
 
-class Cut(OnLinks, frozen=True, kw_only=True):
-    """Drops messages sent from ``sources`` to ``targets``; those in flight still arrive."""
+class Directed(OnLinks, frozen=True, kw_only=True):
+    """Base of primitives on the links from ``sources`` to ``targets``."""
 
     sources: tuple[str, ...]
     targets: tuple[str, ...]
+
+
+class Cut(Directed, frozen=True, kw_only=True):
+    """Drops messages sent from ``sources`` to ``targets``; those in flight still arrive."""
 
 
 class Partition(OnLinks, frozen=True, kw_only=True):
@@ -74,7 +84,7 @@ class Gate(OnLinks, frozen=True, kw_only=True):
         return "it stops messages between two steps of their receiver"
 
 
-class Link(OnLinks, frozen=True, kw_only=True):
+class Link(Directed, frozen=True, kw_only=True):
     """Overrides properties of the links from ``sources`` to ``targets``; None keeps a property.
 
     ``latency_us`` is one-way and subject to the scenario's jitter. ``bandwidth_bps`` applies to
@@ -83,8 +93,6 @@ class Link(OnLinks, frozen=True, kw_only=True):
 
     IDLE = "chance spared all messages"
 
-    sources: tuple[str, ...]
-    targets: tuple[str, ...]
     loss_ppm: int | None = None
     latency_us: int | None = None
     bandwidth_bps: int | None = None
@@ -92,7 +100,7 @@ class Link(OnLinks, frozen=True, kw_only=True):
     reorder_ppm: int | None = None
 
 
-class Down(Primitive, frozen=True, kw_only=True):
+class Down(OnNodes, frozen=True, kw_only=True):
     """Stops the processes of ``nodes``; they boot from disk when the fault ends.
 
     ``durable`` keeps synced data and ``amnesia`` none; ``rejoins`` is amnesia that goes undetected
@@ -102,59 +110,48 @@ class Down(Primitive, frozen=True, kw_only=True):
 
     IDLE = "whom it hit was down already"
 
-    nodes: tuple[str, ...]
     mode: Literal["durable", "amnesia", "rejoins", "restart"] = "durable"
 
 
-class Slow(Primitive, frozen=True, kw_only=True):
+class Slow(OnNodes, frozen=True, kw_only=True):
     """CPU work that starts on ``nodes`` takes ``factor_ppm`` millionths of its usual time."""
 
     IDLE = "the CPU had nothing to do"
 
-    nodes: tuple[str, ...]
     factor_ppm: int
 
 
-class Miscalculate(Primitive, frozen=True, kw_only=True):
+class Miscalculate(OnNodes, frozen=True, kw_only=True):
     """Makes each validator among ``nodes`` err in the next block that moves money."""
 
     IDLE = "no validator that it hit went on to execute a block that moves money"
-
-    nodes: tuple[str, ...]
 
     def simulated_only(self) -> str:
         return "the program of a real validator has no switch for wrong results"
 
 
-class Corrupt(OnLinks, frozen=True, kw_only=True):
+class Corrupt(Directed, frozen=True, kw_only=True):
     """Corrupts a random field in ``ppm`` per million messages from ``sources`` to ``targets``."""
 
     IDLE = "chance spared all messages"
 
-    sources: tuple[str, ...]
-    targets: tuple[str, ...]
     ppm: int
 
 
-class Clog(OnLinks, frozen=True, kw_only=True):
+class Clog(Directed, frozen=True, kw_only=True):
     """Buffers messages from ``sources`` to ``targets`` until the fault ends."""
 
-    sources: tuple[str, ...]
-    targets: tuple[str, ...]
 
-
-class Flap(OnLinks, frozen=True, kw_only=True):
+class Flap(Directed, frozen=True, kw_only=True):
     """Alternately cuts links for ``down_us`` and restores them for ``up_us``."""
 
     IDLE = "its lines were up whenever a message went over them"
 
-    sources: tuple[str, ...]
-    targets: tuple[str, ...]
     down_us: int
     up_us: int
 
 
-class Mangle(OnLinks, frozen=True, kw_only=True):
+class Mangle(Directed, frozen=True, kw_only=True):
     """Drops, delays, duplicates, replays or corrupts matching messages on the given links.
 
     Exactly one of the last five fields is set. A filter that is None or empty matches everything.
@@ -162,8 +159,6 @@ class Mangle(OnLinks, frozen=True, kw_only=True):
 
     IDLE = "no message matched"
 
-    sources: tuple[str, ...]
-    targets: tuple[str, ...]
     types: tuple[str, ...]
     view: int | None
     sequence: int | None
@@ -191,57 +186,47 @@ class Hold(Mangle, frozen=True, kw_only=True):
         return "a sender doesn't see what the receiver sends to others"
 
 
-class Freeze(Primitive, frozen=True, kw_only=True):
+class Freeze(OnNodes, frozen=True, kw_only=True):
     """Suspends the processes of ``nodes`` until the fault ends."""
 
     IDLE = "whom it hit was down or stood still already"
 
-    nodes: tuple[str, ...]
 
-
-class SlowDisk(Primitive, frozen=True, kw_only=True):
+class SlowDisk(OnNodes, frozen=True, kw_only=True):
     """An fsync that starts on ``nodes`` takes ``factor_ppm`` millionths of its usual time."""
 
     IDLE = "no fsync that takes time began"
 
-    nodes: tuple[str, ...]
     factor_ppm: int
 
 
-class LyingDisk(Primitive, frozen=True, kw_only=True):
+class LyingDisk(OnNodes, frozen=True, kw_only=True):
     """Makes the disks of ``nodes`` acknowledge fsyncs while keeping the writes in a volatile cache.
     The first fsync after the fault makes them durable."""
 
     IDLE = "no crash lost what it claimed to have written"
 
-    nodes: tuple[str, ...]
-
     def simulated_only(self) -> str:
         return "a real disk can't be made to lose synced writes"
 
 
-class TornDisk(Primitive, frozen=True, kw_only=True):
+class TornDisk(OnNodes, frozen=True, kw_only=True):
     """Makes a crash of ``nodes`` keep a random prefix of each file's unsynced bytes."""
 
     IDLE = "no crash came in the middle of a write"
 
-    nodes: tuple[str, ...]
 
-
-class Rot(Primitive, frozen=True, kw_only=True):
+class Rot(OnNodes, frozen=True, kw_only=True):
     """Flips one bit in each of ``records`` durable records on the disks of ``nodes``."""
 
     IDLE = "nobody read what it damaged"
 
-    nodes: tuple[str, ...]
     area: Literal["log", "blocks"]
     records: int
 
 
-class NewKey(Primitive, frozen=True, kw_only=True):
+class NewKey(OnNodes, frozen=True, kw_only=True):
     """Restarts each of ``nodes`` with an additional signing key."""
-
-    nodes: tuple[str, ...]
 
 
 class RecoverNext(Primitive, frozen=True, kw_only=True):
@@ -250,15 +235,13 @@ class RecoverNext(Primitive, frozen=True, kw_only=True):
     IDLE = "nobody's turn could come"
 
 
-class FullDisk(Primitive, frozen=True, kw_only=True):
+class FullDisk(OnNodes, frozen=True, kw_only=True):
     """Makes the next write on ``nodes`` fail, stopping the process until the fault ends."""
 
     IDLE = "nothing was written"
 
-    nodes: tuple[str, ...]
 
-
-class PowerCut(Primitive, frozen=True, kw_only=True):
+class PowerCut(OnNodes, frozen=True, kw_only=True):
     """Crashes all ``nodes`` as soon as one reaches ``boundary``; synced data survives.
 
     ``written``: right after a write to the buffer. ``synced``: right after an fsync.
@@ -266,36 +249,32 @@ class PowerCut(Primitive, frozen=True, kw_only=True):
 
     IDLE = "the power fails at a disk's next write or sync, and none came"
 
-    nodes: tuple[str, ...]
     boundary: Literal["written", "synced"]
 
 
-class Step(Primitive, frozen=True, kw_only=True):
+class Step(OnNodes, frozen=True, kw_only=True):
     """Offsets the clocks of ``nodes`` by ``by_us``. If ``with_timers`` is set, a forward step also
     shortens pending timers."""
 
     IDLE = "nobody read the clock"
 
-    nodes: tuple[str, ...]
     by_us: int
     with_timers: bool
 
 
-class Pace(Primitive, frozen=True, kw_only=True):
+class Pace(OnNodes, frozen=True, kw_only=True):
     """Runs the clocks and timers of ``nodes`` at ``rate_ppm`` millionths of normal speed."""
 
     IDLE = "nobody read the clock"
 
-    nodes: tuple[str, ...]
     rate_ppm: int
 
 
-class HostileClient(Primitive, frozen=True, kw_only=True):
+class HostileClient(OnNodes, frozen=True, kw_only=True):
     """Makes the clients among ``nodes`` run an attack step now and every ``interval_us``."""
 
     IDLE = "it sent no message of the attack while the fault was active"
 
-    nodes: tuple[str, ...]
     attack: str
     interval_us: int
     receivers: tuple[str, ...]
@@ -312,14 +291,13 @@ class Intrude(Primitive, frozen=True, kw_only=True):
         return "real nodes refuse a stranger's connection before it can send a message"
 
 
-class Hostile(Primitive, frozen=True, kw_only=True, omit_defaults=True):
+class Hostile(OnNodes, frozen=True, kw_only=True, omit_defaults=True):
     """Wraps the validators among ``nodes`` in a behaviour of ``nodes.byzantine``.
 
     A fault's random stream is keyed by its encoded primitives. A new field therefore needs a
     default, which is not encoded; otherwise every seed's Byzantine behaviour would change.
     """
 
-    nodes: tuple[str, ...]
     behaviour: str
     groups: tuple[tuple[str, ...], ...]
     receivers: tuple[str, ...]

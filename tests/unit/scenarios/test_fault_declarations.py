@@ -49,4 +49,4 @@ def test_every_fault_primitive_declares_why_it_may_have_no_effect() -> None:
     classes = [it for it in vars(primitives).values() if isinstance(it, type)]
     silent = {it.__name__ for it in classes if issubclass(it, primitives.Primitive) and not it.IDLE}
     # A behaviour has its own reason, and a new key waits for the ledger.
-    assert silent == {"Primitive", "Hostile", "HostileInRound", "NewKey"}
+    assert silent == {"Primitive", "OnNodes", "Hostile", "HostileInRound", "NewKey"}
