@@ -23,8 +23,7 @@ from nodes.ledger.versions import LATEST_RULES
 from scenarios.loader import load
 from scenarios.market.genesis import under_rules
 from scenarios.schema import Scenario
-from scenarios.workload.market.features import GENERATORS
-from tests.unit.scenarios.bare_market import receipts_of
+from tests.unit.scenarios.bare_market import GENERATED, receipts_of
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 from tools.mutation import guards
@@ -110,13 +109,13 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     """Compare the kinds executed, coverage, cost and alarms with their targets."""
     chunks = journal.matching("seeds/").values()
     sweep = journal["guards"]
-    missing = sorted(GENERATORS.keys() - {kind for chunk in chunks for kind in chunk["succeeded"]})
-    kinds = " ".join([str(len(GENERATORS) - len(missing)), *(f"-{kind}" for kind in missing)])
+    missing = sorted(GENERATED - {kind for chunk in chunks for kind in chunk["succeeded"]})
+    kinds = " ".join([str(len(GENERATED) - len(missing)), *(f"-{kind}" for kind in missing)])
     cost = sum(chunk["money_ns"] for chunk in chunks) / sum(chunk["base_ns"] for chunk in chunks)
     alarms = [alarm for chunk in (*chunks, sweep) for alarm in chunk["alarms"]]
     valid, survived = (sum(chunk[name] for chunk in chunks) for name in ("valid", "survived"))
     return [
-        Verdict("transaction kinds that succeed", str(len(GENERATORS)), kinds, not missing),
+        Verdict("transaction kinds that succeed", str(len(GENERATED)), kinds, not missing),
         _share(
             "guards that pass and refuse", sweep["both"], len(sweep["places"]), MIN_GUARDS_PERCENT
         ),

@@ -16,7 +16,7 @@ import msgspec
 
 from chainsim.studies.planning.bottleneck import Bottleneck
 from chainsim.studies.planning.steady_load import SteadyLoad, as_pure_load, steady_load
-from chainsim.studies.planning.variation import Limit, Point, RunRow, Search, measure
+from chainsim.studies.planning.variation import Limit, Point, RunRow, Search
 from scenarios.schema import Scenario
 
 LENGTH_SETTINGS: Final = ("duration", "start", "stop")
@@ -89,18 +89,6 @@ class CapacitySearch:
         scenario = self._load_as_written(point)
         # A search for the longest tolerable outage concerns the market, and so keeps its order.
         return scenario if self._path.startswith("faults[") else as_pure_load(scenario)
-
-    def run(self, search: Search) -> Capacity:
-        """Runs the whole search in this process."""
-        steps = self.steps(search)
-        task = next(steps)
-        while True:
-            row = measure(*task)
-            try:
-                task = steps.send(row)
-            except StopIteration as end:
-                found: Capacity = end.value
-                return found
 
     def so_far(self, search: Search, seed: int) -> Capacity:
         """The bounds of an unfinished search: the lowest failing value, and the best below it."""

@@ -15,19 +15,15 @@ from itertools import starmap
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
-from msgspec.structs import asdict
-
 from scenarios.errors import WithRemedy, quoted
 from scenarios.files.calendars import regions
 from scenarios.files.calendars.holidays import Days, closed_weeks, extent, span
-from scenarios.files.calendars.recurrence import LAST_YEAR, Timing, Zones, listed
+from scenarios.files.calendars.recurrence import Timing, Zones, listed
 from scenarios.files.options import FileTable, OptionNeeded, Reading
 from scenarios.files.sheets import FileError, Remedy
 from scenarios.files.unused import question
 from scenarios.short_lists import listed as first_few
 from scenarios.syntax.toml_writer import inline
-
-__all__ = ["ICALENDAR", "LAST_YEAR", "from_icalendar"]
 
 ICALENDAR: Final = ("begin:vcalendar", "begin:vevent")
 """The prefixes, in lower case, by which an iCalendar file is recognised."""
@@ -51,10 +47,8 @@ _REGIONAL: Final = re.compile(r"(?im)^(?:public )?holiday in:? |regional holiday
 _CODES_IN_TITLE: Final = re.compile(r"\(([A-Z][A-Z-]{1,5}(?:[,/] ?[A-Z][A-Z-]{1,5})*)\)")
 
 
-def from_icalendar(text: str, options: FileTable | None = None) -> Days:
+def from_icalendar(text: str, options: Reading) -> Days:
     """The closed dates, each with the line of its event. Raises ``FileError``."""
-    if not isinstance(options, Reading):
-        options = Reading(**asdict(options or FileTable(file="")), currencies={})
     options.refuse_others("iCalendar", "encoding", "timezone", "closed", "open", "where", "ignore")
     events = list(_events(text, options))
     reader = _Reader(options, [event for event, _, _ in events])

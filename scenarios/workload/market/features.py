@@ -100,14 +100,6 @@ def open_days(plan: Plan) -> None:
                 )
 
 
-GENERATORS: Final[dict[str, Callable[..., None]]] = {
-    "DAY_OPEN": open_days,
-    "FX_FIX": open_days,
-    **{kind: feature.draw for feature in FEATURES.values() for kind in feature.kinds.split()},
-}
-"""The generator of each transaction kind."""
-
-
 def unmet(feature: Feature, participants: Participants) -> list[str]:
     """The prerequisites of a kind of market activity, such as "a dealer", that genesis lacks."""
     return [need for need in feature.needs if not NEEDS[need](participants)]

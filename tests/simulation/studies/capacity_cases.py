@@ -5,6 +5,8 @@ from __future__ import annotations
 from functools import partial
 from typing import NamedTuple
 
+from chainsim.api import capacity as api
+from chainsim.explore.sweep.executors import workers
 from chainsim.runs.build import build
 from chainsim.studies.planning.capacity import Capacity, CapacitySearch
 from chainsim.studies.planning.variation import Point, Search, parse_limit
@@ -69,7 +71,14 @@ def network(settings: tuple[str, ...], point: Point = ()) -> Scenario:
 def search(settings: tuple[str, ...], low: str, high: str) -> Capacity:
     """Searches for the highest rate with 99 % of the transfers final within ``LIMIT_US``."""
     limit = parse_limit(f"finality_p99 <= {LIMIT_US}us")
-    return CapacitySearch(partial(network, settings), RATE, limit).run(Search(low, high))
+    return finished(CapacitySearch(partial(network, settings), RATE, limit), low, high)
+
+
+def finished(searching: CapacitySearch, low: str, high: str) -> Capacity:
+    """Runs a whole search in this process."""
+    with workers(1) as (executor, _):
+        [found] = api._finished(executor, [searching.steps(Search(low, high))])
+    return found
 
 
 def p99_us(settings: tuple[str, ...], rate: str, load_us: int) -> int:

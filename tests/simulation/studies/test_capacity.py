@@ -10,12 +10,19 @@ from msgspec.structs import replace
 
 import chainsim
 from chainsim.api import capacity as api
-from chainsim.studies.planning import capacity
 from chainsim.studies.planning.capacity import Capacity, CapacitySearch
 from chainsim.studies.planning.steady_load import Backlog, SteadyLoad, steady_load
-from chainsim.studies.planning.variation import Point, RunRow, Search, measure, parse_limit
+from chainsim.studies.planning.variation import Point, RunRow, measure, parse_limit
 from scenarios.schema import Scenario
-from tests.simulation.studies.capacity_cases import CASES, LIMIT_US, RATE, network, p99_us, search
+from tests.simulation.studies.capacity_cases import (
+    CASES,
+    LIMIT_US,
+    RATE,
+    finished,
+    network,
+    p99_us,
+    search,
+)
 
 SECOND_US = 1_000_000
 
@@ -175,8 +182,7 @@ def model(monkeypatch: pytest.MonkeyPatch, template: RunRow) -> Callable[[Model]
         )
 
     def use(growth: Model) -> None:
-        for module in (capacity, api):
-            monkeypatch.setattr(module, "measure", partial(modelled, growth))
+        monkeypatch.setattr(api, "measure", partial(modelled, growth))
 
     return use
 
@@ -188,7 +194,7 @@ def fluid(model: Callable[[Model], None]) -> None:
 
 def modelled_search(low: str, high: str) -> Capacity:
     limit = parse_limit("finality_p99 <= 1s")
-    return CapacitySearch(partial(network, ()), RATE, limit).run(Search(low, high))
+    return finished(CapacitySearch(partial(network, ()), RATE, limit), low, high)
 
 
 @pytest.mark.parametrize(
@@ -277,6 +283,6 @@ def test_backlog_that_rises_once_and_then_stays_constant_is_not_reported_as_over
 )
 def test_search_rejects_an_overload_that_short_runs_hide(limit, ends, burst, passed, failed):
     searching = CapacitySearch(partial(network, ()), RATE, parse_limit(limit), burst=burst)
-    found = searching.run(Search(*ends))
+    found = finished(searching, *ends)
     assert (found.passed and found.passed.value) == passed
     assert (found.failed and found.failed.value) == failed

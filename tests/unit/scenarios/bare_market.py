@@ -15,6 +15,10 @@ from scenarios.plan.submissions import submissions
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
+from scenarios.workload.market.features import FEATURES
+
+GENERATED = {"DAY_OPEN", "FX_FIX", *(kind for it in FEATURES.values() for kind in it.kinds.split())}
+"""The transaction kinds that a ``market`` workload sends: in ``open_days``, and in its features."""
 
 
 def number(plan):

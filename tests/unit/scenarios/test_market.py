@@ -20,10 +20,10 @@ from scenarios.plan.probe import user_receipts
 from scenarios.plan.submissions import submissions
 from scenarios.rng import PPM
 from scenarios.schema import Scenario
-from scenarios.workload.market.features import FEATURES, GENERATORS
+from scenarios.workload.market.features import FEATURES
 from scenarios.workload.market.terms import TERMS
 from tests.cases import sized
-from tests.unit.scenarios.bare_market import receipts_of
+from tests.unit.scenarios.bare_market import GENERATED, receipts_of
 
 ALWAYS_REFUSED = {"VALIDATOR_UPDATE", "EVIDENCE"}
 """Valid ones come from membership faults and the ``evidence`` workload."""
@@ -66,7 +66,7 @@ def never_succeed(kinds: set[str], scenario: Scenario, seeds: int = 30) -> set[s
 
 
 def test_every_transaction_kind_and_instrument_has_a_generator():
-    assert GENERATORS.keys() == BODIES.keys() - {"NOOP"}  # no rule applies to it
+    assert BODIES.keys() - {"NOOP"} == GENERATED  # no rule applies to it
     assert TERMS.keys() == INSTRUMENTS.keys()
 
 

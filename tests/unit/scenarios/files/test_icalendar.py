@@ -7,6 +7,7 @@ from datetime import date
 from pathlib import Path
 
 import pytest
+from msgspec.structs import asdict
 
 from scenarios.files.calendars.icalendar import from_icalendar
 from scenarios.files.options import FileTable, OptionNeeded, Reading
@@ -28,6 +29,8 @@ def ics(*events: str, head: str = "VERSION:2.0") -> str:
 
 
 def closed(text: str, options: FileTable | None = None) -> str:
+    if not isinstance(options, Reading):
+        options = Reading(**asdict(options or FileTable(file="")), currencies={})
     return " ".join(sorted({f"{day:%y%m%d}" for day, _ in from_icalendar(text, options)}))
 
 
@@ -112,7 +115,7 @@ def test_regional_holidays_are_refused_with_options_that_work() -> None:
 )
 def test_an_invalid_or_unclear_calendar_is_refused(text: str, message: str) -> None:
     with pytest.raises(FileError, match=message):
-        from_icalendar(text)
+        closed(text)
 
 
 def test_events_that_leave_the_market_open_are_reported(tmp_path: Path) -> None:
