@@ -531,10 +531,6 @@ def _parse_quantity(value: Any) -> int:
     return value
 
 
-def _canonical_money(value: Any) -> str:
-    return show_amount(parse_amount(value))
-
-
 UNITS: Final[dict[str, Unit]] = {
     "duration": Unit(_DURATION_WANTED, parse_duration, show_duration),
     "time": Unit(_TIME_WANTED, lambda value: parse_duration(value, _TIME_WANTED), show_duration),
@@ -551,7 +547,7 @@ UNITS: Final[dict[str, Unit]] = {
     "percent": Unit(_PERCENT_WANTED, _parse_percent, Decimal),
     "price": Unit(_PRICE_WANTED, _parse_price, Decimal),
     "quantity": Unit(_QUANTITY_WANTED, _parse_quantity, int),
-    "money": Unit(_MONEY_WANTED, _canonical_money, str),
+    "money": Unit(_MONEY_WANTED, lambda value: show_amount(parse_amount(value)), str),
 }
 """The units by name, as referenced by a type's ``Meta.extra["unit"]``."""
 NUMERIC_UNITS: Final = ("probability", "factor", "percent", "price")

@@ -40,16 +40,15 @@ def rank_cells(
 ) -> tuple[list[RunRow], list[dict[str, object]]]:
     """The runs in their ranked order, and the cells that the ranking adds to each."""
     places = ranking.places()
-    further: list[dict[str, object]] = [
-        {
-            "rank": it.rank,
-            "rank_value": ranking.value(it.row, it.asset),
-            "rank_asset": it.asset,
-            "command": command(it.row),
+    further = []
+    for rank, asset, row in places:
+        cells_of_row: dict[str, object] = {
+            "rank": rank,
+            "rank_value": ranking.value(row, asset),
+            "rank_asset": asset,
+            "command": command(row),
         }
-        for it in places
-    ]
-    for cells_of_row, (_, asset, row) in zip(further, places, strict=True):
+        further.append(cells_of_row)
         for name in HARM if ranking.is_money else ():
             cells_of_row[f"rank_{name}"] = row.money.amount(asset, name)
         if ranking.asks_screening:

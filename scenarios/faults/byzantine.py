@@ -136,7 +136,10 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
             known = kind.valid_changes(protocol, self.changes)
             if not known:
                 raise ValueError(f"{self.behaviour} does not take the field `changes`")
-            _check_known(self.changes, known)
+            for change in self.changes:
+                if change not in known:
+                    hint = did_you_mean(change, known)
+                    raise ValueError(f'`changes` has the unknown entry "{change}"{hint}')
 
     def makes_hostile(self) -> bool:
         return True
@@ -165,15 +168,6 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
         if {"view", "field", "step"}.isdisjoint(self.traits.OPTIONS):
             return (Hostile(**fields),)
         return (HostileInRound(**fields, view=self.view, field=self.field, step=self.step),)
-
-
-def _check_known(changes: tuple[str, ...], known: tuple[str, ...]) -> None:
-    possible = frozenset(known)
-    for change in changes:
-        if change not in possible:
-            raise ValueError(
-                f'`changes` has the unknown entry "{change}"{did_you_mean(change, known)}'
-            )
 
 
 FAMILY: Final = (ByzantineFault,)

@@ -17,6 +17,7 @@ from nodes.ledger.request_checks.access import row_for
 from nodes.ledger.store import kinds
 from nodes.ledger.values.codes import E_FREE_BAL, OK
 from nodes.ledger.values.records import Party, Role
+from scenarios.verbs.register import licensing
 
 ORDER: Final = "an invented order"
 
@@ -205,11 +206,8 @@ class Trial(Sandbox):
         if self.party(firm).role != "vasp" or self.party(firm).licence == "LICENSED":
             return
         self.do(tx.RegulationsCommence())
-        self.do(tx.LicenceSet(party=firm, state="NOC_GRANTED"))
-        self.do(tx.GoamlAttest(party=firm))
-        self.do(tx.SecpIncorporate(party=firm))
-        self.do(tx.LicenceSet(party=firm, state="APPLIED"))
-        self.do(tx.LicenceSet(party=firm, state="LICENSED"))
+        for _, stage in licensing(firm):
+            self.do(stage)
 
     def take_key(self, party: str) -> bool:
         """Try to replace a party's key with one of the group's choice, unless it has that key."""

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from nodes.ledger.conventions.currencies import amount
 from scenarios.files.copied_rows import Row, copied_runs
 from scenarios.files.options import Reading
 from scenarios.files.records import Table
@@ -35,12 +34,8 @@ def warn_of_repeats(rows: Sequence[Row], table: Table, options: Reading) -> None
     for row, _, _ in repeats:
         value = parse_amount(row.get("amount") or row["quantity"], options.decimals)
         totals[value.asset] += value.minor
-    worth = listed(
-        amount(minor, asset, summary.currencies.get(asset, ""), summary.decimals)
-        for asset, minor in totals.items()
-    )
     pairs = listed((f"line {line} repeats line {first}" for _, line, first in repeats), 3)
-    cause += f"{len(repeats):,}, worth {worth} ({pairs})"
+    cause += f"{len(repeats):,}, worth {summary.amounts(totals)} ({pairs})"
     lines = abridged(sorted({line for _, line, _ in repeats}))
     if len(lines) > MAX_SKIPPED:
         summary.warn(f"{cause}; delete the copies, or give each row its own reference")

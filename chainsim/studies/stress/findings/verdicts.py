@@ -65,8 +65,12 @@ def verdict_on(
             reasons[0] = f"{_scope(first, setting)}, {reasons[0]}"
         if normal_day.verdict == "no-difference":
             reasons.insert(0, "it changes nothing on a day without an outage")
-    if has_effect and judgement.improved and not is_brief:
-        reasons += _caveat(min(judgement.improved, key=_importance))
+    main_gain = min(judgement.improved, key=_importance, default=None)
+    if has_effect and main_gain and not is_brief and _depends_on_duration(main_gain):
+        reasons.append(
+            "what never settles counts as waiting until the run ends, so the percentage depends "
+            "on the scenario's duration"
+        )
     reasons += _halts(first, setting)
     # An average can hide that one outage has become worse, and it doesn't say which.
     if rise := setting.largest_rise:
@@ -77,15 +81,6 @@ def verdict_on(
     if setting.favours_redundancy:  # last, or else a figure would read as one for the software
         reasons.append("standby sites and more validators don't help if the software fails")
     return sentences([verdict, _lost_safety(first, setting)]), sentences(reasons)
-
-
-def _caveat(gain: Shift) -> Iterator[str]:
-    """Yield the reason why the size of the main gain is not exact, if it isn't."""
-    if _depends_on_duration(gain):
-        yield (
-            "what never settles counts as waiting until the run ends, so the percentage depends "
-            "on the scenario's duration"
-        )
 
 
 def _scope(first: Setting, setting: Setting) -> str:

@@ -66,7 +66,7 @@ class Variants:
         ``on_size`` is called once the points and the first scenario are known, and ``progress``
         with the numbers of loaded and of all scenarios. The ``outages`` of an ``OutageGrid`` take
         the place of ``varied``. Raises ``Refused``."""
-        self._has_ranges: Final = any(_has_range(*it) for it in varied)
+        self._has_ranges: Final = any(is_range(path, it) for path, texts in varied for it in texts)
         self.is_grid: Final = bool(outages)
         self.is_stress_test: Final = bool(outages) or self._has_ranges
         self._load: Final = load
@@ -203,10 +203,6 @@ def require_figure(option: str, text: str, scenario: Scenario) -> str:
     if name in MONEY_FIGURES and not has_assets(scenario):
         raise Refused(f"{option}: {scenario.name} has no assets; try {option} {BY_WAIT}")
     return name
-
-
-def _has_range(path: str, values: Sequence[str]) -> bool:
-    return any(is_range(path, it) for it in values)
 
 
 def _points(load: Callable[[Point], Scenario], varied: Varied) -> Iterator[Point]:

@@ -153,8 +153,7 @@ class Grid:
             words = "The most that was held up at one time"
         if self._metric.unit == "money":
             words += f", in {self._scale.label}"
-        words += ", by start of the outage"
-        words += "."
+        words += ", by start of the outage."
         if self._wording.section.critical:
             words += " The single starts are those of the worst sample."
         if self.shows_failures and self._metric.unit != "money":

@@ -40,9 +40,8 @@ from nodes.ledger.transactions import Noop
 from scenarios.faults import Fault
 from scenarios.faults.network import Partition
 from scenarios.faults.windows import windows
-from scenarios.plan.newcomers import governance_verbs
+from scenarios.plan.newcomers import without_business
 from scenarios.workload.base import Submission
-from scenarios.workload.verbs import Verbs
 
 PHASE_ANSWERS: Final = 40
 """The length of a shortened phase, in times within which a healthy network answers."""
@@ -286,9 +285,8 @@ class Probe:
     ) -> tuple[Requests, list[Conditions]]:
         """Run the network while the clients take turns to send a request at each of the times."""
         market, recorder, conditions = self._market, Recorder(), []
-        verbs = tuple(governance_verbs(market.scenario))  # not sent; they describe the newcomers
-        workload = (Verbs(steps=verbs),) if verbs else ()
-        scenario = replace(market.scenario, workload=workload, faults=faults, duration=duration_us)
+        # The verbs that stay are not sent; they describe the newcomers.
+        scenario = replace(without_business(market.scenario), faults=faults, duration=duration_us)
         sent = list(zip(times_us, cycle(self._senders), strict=False))
         never = [(duration_us + 1, party) for party in market.clients.values()]  # creates clients
         plan = [replace(Submission.of(*step, Noop()), ordering="none") for step in sent + never]
