@@ -121,7 +121,9 @@ def _suggestions(value: Blocks, entries: Entries) -> Iterator[TableRow]:
         yield link(f"block {fullest.height}"), "a block, its signers and its transactions"
     if slowest := entries.slowest():
         wait = seconds(total_wait_us(slowest[0]))
-        yield entry_link(slowest[0]), f"the life of the slowest transaction, which took {wait}"
+        # The summary's "slowest" is the longest time to finality, and can be less.
+        scope = "including waits that finality omits, such as for earlier steps"
+        yield entry_link(slowest[0]), f"the slowest transaction: {wait}, {scope}"
         yield link("slowest", "list"), "the transactions that waited longest"
     else:
         yield entry_link(entries.all[-1]), "the last transaction"
