@@ -83,6 +83,10 @@ def result_line(summary: RunSummary) -> str:
     topics = ("default",) if wording.failed(summary.money) else ("default", "blocked")
     stopped = (it.long for it in _money(summary) if it.topic in topics)
     harms = (*stopped, *_escapes(summary), *_kept_out(summary))
+    worst = next(_serious(summary), None) if summary.ok else None
+    # The story doesn't say that lost service causes the warning mark. The counts make room for it.
+    if worst and worst.topic in ("outage", "unserved") and not summary.first_violation:
+        result = f"{_result(summary)}, but {worst.short}"
     return "; ".join((result, *quorum_verdict(summary), *harms, *proof(summary)))
 
 

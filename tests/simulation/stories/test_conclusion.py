@@ -158,3 +158,12 @@ def test_a_silent_validator_is_silent_from_the_start_of_its_fault():
     )
     scenario = week(PAY, faults=silent, text='\nexpect.safety = "ignore"' + WEEK)
     assert "From 10:58 to 11:01" in " ".join(sentences_of(story_of(api.run(scenario).summary)))
+
+
+@pytest.mark.parametrize(("length", "is_named"), [("2s", False), ("10s", True)])
+def test_result_line_names_an_outage_that_causes_its_warning_mark(length, is_named):
+    split = {"kind": "partition", "groups": [["ministry", "central-bank"]], "at": "5s"}
+    settings = {"faults": [{**split, "for": length}], "consensus.signatures": "fast"}
+    line = result_line(api.run("sandbox", settings).summary)
+    assert line.startswith("no violation found") == is_named
+    assert (", but no service for 10." in line) == is_named
