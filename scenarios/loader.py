@@ -187,6 +187,7 @@ def _load(
         if not by_hand.apply(override):
             errors += setting.apply(document, [override])
         shorthands.expand_validators(document)
+        shorthands.expand_latency(document)
     errors += expand_preset(document)
     short = ShortForms(document)
     short.move_steps()

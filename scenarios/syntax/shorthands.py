@@ -1,4 +1,4 @@
-"""Expands shorthands in a raw scenario: the list of validators, ``cities``, and plain clients."""
+"""Expands shorthands in a raw scenario: validators, ``cities``, one latency, and plain clients."""
 
 from __future__ import annotations
 
@@ -38,6 +38,14 @@ def expand_validators(document: dict[str, Any]) -> None:
         for index, entry in enumerate(given):
             if isinstance(entry, str):
                 given[index] = {"id": entry, NAMED_BY_PARTY: True}
+
+
+def expand_latency(document: dict[str, Any]) -> None:
+    """Expand a duration in ``network.latency`` into a constant latency on all links."""
+    network = table_at(document, "network")
+    # Any other text names a matrix or a file, such as "2024.csv".
+    if isinstance(text := network.get("latency"), str) and re.fullmatch(r"\d+(\.\d+)? ?\w*", text):
+        network["latency"] = {"kind": "constant", "value": text}
 
 
 def default_to_clients(document: dict[str, Any]) -> None:

@@ -187,12 +187,7 @@ def _matrix(scenario: Scenario) -> CityMatrix | None:
 
 
 def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
-    latency = scenario.network.latency
-    if isinstance(latency, str) and latency[:1].isdecimal():
-        table = f'{{ kind = "constant", value = {quoted(latency)} }}'
-        yield ScenarioError("network.latency", f"for one latency on all links, write {table}")
-    else:
-        yield from unknown("network.latency", "city matrix", latency, matrix_names())
+    yield from unknown("network.latency", "city matrix", scenario.network.latency, matrix_names())
     matrix = _matrix(scenario)
     if matrix is None:
         return

@@ -53,7 +53,7 @@ REMEDIES = {
     "title = 2024": 'put it in quotes: "2024"',
     'schema = "2"': "without quotes",
     'network.loss = "0.05"': "without quotes",
-    'network.latency = "50ms"': '{ kind = "constant", value = "50ms" }',
+    'network.latency = "50"': "a duration",
     'genesis.balances.sheet = "a"': 'add file = "NAME"',
     'genesis.crowds = [{ id = "c", owner = "sbp", count = 1000001 }]': "from 1 to 1000000",
     'cpu.sign = "9999999999999999999s"': "at most 10^18",
@@ -98,3 +98,12 @@ def test_percentage_takes_a_percent_sign_and_a_fraction_is_doubted(text: str) ->
 def test_low_but_usual_coupon_is_read_without_a_warning() -> None:
     assert warnings_of(BOND + "coupon = 0.5") == []
     assert load_text(START + BOND + 'coupon = "0.5 %"').genesis.series[0].coupon == Decimal("0.5")
+
+
+def test_duration_as_latency_is_a_constant_latency_and_is_saved_in_the_long_form() -> None:
+    long = load_text(START + 'network.latency = { kind = "constant", value = "10ms" }')
+    in_file = load_text(START + 'network.latency = "10ms"')
+    as_setting = load_text(START, overrides=["network.latency=10ms"])
+    changed = load_text(START + 'network.latency = "1s"', overrides=["network.latency.value=10ms"])
+    assert in_file == as_setting == changed == long
+    assert 'kind = "constant"' in resolved_toml(as_setting)
