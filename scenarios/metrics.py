@@ -475,7 +475,10 @@ def figure_named(text: str) -> str:
 
 def unknown_figure(text: str) -> str:
     """The error message for a text that is no figure's name or label."""
-    hint = nearest(text, [*METRICS, *(metric.label for metric in METRICS.values())])
+    # Other tools call the time to finality "latency", and put the percentile first.
+    words = re.split("[ _]+", text.lower().replace("latency", "finality").replace("median", "p50"))
+    meant = (it.label for name, it in METRICS.items() if {*name.split("_")} == {*words})
+    hint = nearest(next(meant, text), [*METRICS, *(metric.label for metric in METRICS.values())])
     return f"unknown figure {quoted(text)}{hint or '; docs/reference/figures.md lists all'}"
 
 

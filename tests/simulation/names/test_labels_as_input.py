@@ -160,3 +160,19 @@ def test_limits_as_text_equal_their_tables_and_survive_saving():
     scenario = load("quick", [f"expect.metric={texts}"])
     assert scenario == load("quick", [f"expect.metric={tables}"])
     assert load_text(resolved_toml(scenario)) == scenario
+
+
+@pytest.mark.parametrize(
+    ("typed", "meant"),
+    [
+        ("p99 latency", "finality p99"),
+        ("p99 finality", "finality p99"),
+        ("latency_p99", "finality p99"),
+        ("Median latency", "finality p50"),
+        ("max latency", "slowest"),
+        ("p99 waits", "p99 wait"),
+    ],
+)
+def test_common_name_of_a_figure_leads_to_its_label_in_the_summary(typed, meant):
+    with pytest.raises(ValueError, match=f'did you mean "{meant}"'):
+        figure_named(typed)
