@@ -86,7 +86,11 @@ class Outcome:
 
 
 class Run(Outcome):
-    """A fresh or stored run. Tables are read on first use; times are virtual microseconds."""
+    """A fresh or stored run. Tables are read on first use; times are virtual microseconds.
+
+    ``summary`` has the fields of ``summary.json``, such as ``run.summary.height``. To read any
+    figure by name, use ``dict(zip(run.figures["name"], run.figures["value"]))["finality_p50"]``.
+    """
 
     def __init__(
         self,

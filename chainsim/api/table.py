@@ -7,7 +7,7 @@ from decimal import Decimal
 from html import escape
 from importlib import import_module
 from itertools import islice
-from typing import Any, Final
+from typing import Any, Final, NoReturn
 
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.columns import aligned
@@ -35,6 +35,12 @@ class Table(dict[str, list[Any]]):
             for column, value in zip(table.values(), row, strict=True):
                 column.append(value)
         return table
+
+    def __missing__(self, key: str) -> NoReturn:
+        problem = f"no column {key}; the columns are {', '.join(self)}"
+        if "name" in self and "value" in self:
+            problem += '. For values by name, use dict(zip(table["name"], table["value"]))'
+        raise KeyError(problem)
 
     def __len__(self) -> int:
         return len(next(iter(self.values()), ()))

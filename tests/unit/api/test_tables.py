@@ -93,3 +93,13 @@ def test_display_escapes_text_and_is_bounded():
         assert "<img" not in html
         assert "\x1b" not in html + repr(shown)
     assert table._repr_html_().count("<td>") == 20
+
+
+def test_figure_as_a_key_gets_an_error_that_says_how_to_read_it():
+    run = chainsim.run("quick", {"consensus.signatures": "fast"})
+    with pytest.raises(KeyError, match="no column height; the columns are name, value") as caught:
+        run.figures["height"]
+    advice = caught.value.args[0].partition(" use ")[2]
+    assert eval(advice, {"table": run.figures})["height"] == run.summary.height
+    documented = chainsim.Run.__doc__.split("``")[-2]
+    assert eval(documented, {"run": run}) == run.summary.finality_us.p50
