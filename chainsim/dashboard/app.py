@@ -44,6 +44,7 @@ class App(Controls):
         accepts no faults. The ``w`` key saves scenarios in ``folder``."""
         super().__init__(run, speed, replay, folder)
         self._keys = [(name, key.help) for name, key in KEYS.items() if not self._unavailable(name)]
+        self._keys[:0] = [(":", line) for line in command_syntax.COMMAND_LIST]
         self.leaving = False
         self.gone = False
         """Whether the terminal was closed, so that no more output is possible."""
@@ -167,7 +168,7 @@ class Key(NamedTuple):
 
 KEYS: Final[dict[str, Key]] = {
     "space": Key(lambda app: app.player.toggle_pause(), "pause or continue"),
-    ":": Key(App.ask_command, "type a command: pay, issue, sell, any fault, heal"),
+    ":": Key(App.ask_command, "type one of the commands above"),
     "r": Key(App.open_receipt, "open the block with the receipt of your last payment or verb"),
     "tab": Key(App.switch_view, "switch between the programme, the market and the consensus view"),
     ".": Key(lambda app: app.player.step_event(), "run one event"),

@@ -24,6 +24,7 @@ _GROUPS: Final = {
     "other": ("heal", "undo", "save", "help", "quit"),
 }
 COMMANDS: Final = tuple(chain(*_GROUPS.values()))
+COMMAND_LIST: Final = tuple(by_group(_GROUPS))
 SYNONYMS: Final = {
     "licence": "license",
     "reinstate": "license",
@@ -49,7 +50,7 @@ def unknown_command(word: str) -> Refused:
     """The error for an unknown command. Its further lines list the valid ones."""
     hint = for_kind(word, FAULTS) or typing_hint(word, COMMANDS)
     hint = hint or typing_hint(word, [*SYNONYMS, *BEHAVIOURS, *VERB_OF])
-    return Refused("\n".join((f"unknown command {quoted(word)}{hint}", *by_group(_GROUPS))))
+    return Refused("\n".join((f"unknown command {quoted(word)}{hint}", *COMMAND_LIST)))
 
 
 def read_verb(kind: str, words: list[str]) -> Verb:

@@ -14,6 +14,7 @@ from chainsim.dashboard.actions.command_syntax import (
 from chainsim.dashboard.actions.live_faults import FaultSwitch, kind_of
 from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.results.events.fault_lines import revived_crashes
 from chainsim.runs.live_verbs import SentVerb
 from chainsim.runs.recording import ended
 from chainsim.support.exit_codes import Refused
@@ -116,11 +117,12 @@ def _heal(run: LiveRun, name: str) -> str:
     """Ends all active faults, or those of the kind or the node ``name``."""
     name = name if name == "all" else NodeNames.of(run.scenario).selector(name)
     hit = {row.index: row.nodes for row in run.model.history.faults}
+    revived = revived_crashes(run.model.history)
     active = {}
     for index, fault in enumerate(run.scenario.faults):
         is_meant = name in ("", "all", fault.kind, *fault.selectors(), *hit.get(index, ()))
         # One microsecond later, so that it includes a fault that was typed in the same pause.
-        if is_meant and ended(fault, run.next_us + 1):
+        if is_meant and index not in revived and ended(fault, run.next_us + 1):
             active[index] = kind_of(fault)
     if not active:
         raise Refused("no such fault is active; Byzantine, triggered and repeated ones don't heal")

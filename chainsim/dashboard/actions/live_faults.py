@@ -13,6 +13,7 @@ from typing import Final
 import msgspec
 
 from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.results.events.fault_lines import revived_crashes
 from chainsim.results.story.names import city_name
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.names import shown_node
@@ -152,7 +153,7 @@ class FaultSwitch:
             known = run.scenario.faults[index]
             endless = known.until is None and known.length_us() is None
             if endless and msgspec.structs.replace(known, at=fault.at) == fault:
-                return index
+                return None if index in revived_crashes(run.model.history) else index
         return None
 
     def _start(self, node: NodeId, at_us: int) -> None:

@@ -252,6 +252,7 @@ class Display:
             breakpoint=player.breakpoint,
             recorded=self.recorded,
             real=run.REAL,
+            is_lengthened=run.saved_end_us is not None,
         )
 
 

@@ -105,6 +105,7 @@ class PlannedFault(msgspec.Struct, frozen=True, kw_only=True):
     live: bool = False
     """Whether the fault was injected from the dashboard."""
     behaviour: str = ""
+    repeats: bool = False
 
 
 class BlockRow(msgspec.Struct, frozen=True):
@@ -175,6 +176,7 @@ def _planned(fault: Fault, live: bool) -> PlannedFault:
         until_us=until_us,
         live=live,
         behaviour=fault.behaviour if isinstance(fault, ByzantineFault) else "",
+        repeats=fault.every is not None,
     )
 
 

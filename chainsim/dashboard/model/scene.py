@@ -111,6 +111,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """Whether a recorded run is being replayed."""
     real: bool = False
     """Whether the run uses real processes."""
+    is_lengthened: bool = False
+    """Whether the run goes on under a duration that ``--live`` has extended."""
 
     @lazy
     def market(self) -> Market:

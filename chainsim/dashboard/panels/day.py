@@ -25,9 +25,11 @@ def day(scene: Scene, width: int, height: int) -> list[Row]:
     progress = row(gauge, f" {part} settled of {whole} due so far")
     texts = list(sales(market))
     texts += [f"credit: {figures}" for figures in credit_wording.totals(money)]
-    for line in money.totals:
+    # Trades count in their cash, so the line of another asset must not pass for the whole run.
+    cash_first = sorted(money.totals, key=lambda line: line.asset != market.currency)
+    for number, line in enumerate(cash_first):
         outcomes = totals(market, line.asset, is_exact=False)
-        texts.append(f"whole run: {', '.join(outcomes)}")
+        texts.append(f"{'also' if number else 'whole run'}: {', '.join(outcomes)}")
         if scene.mode != "OVER" and market.standing["open"].get(line.asset):
             # The open ones come last, and the gauge omits those that are due later.
             texts[-1] += " under way or due later"

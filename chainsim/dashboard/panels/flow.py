@@ -62,7 +62,9 @@ def timeline(scene: Scene, width: int, height: int) -> list[Row]:
     label = min(34, max(16, width * 2 // 5))
     chart = max(10, width - label - len("   inactive"))
     clock, end_us = scene.info.clock, scene.axis_us
-    axis = clock.span(0, end_us) if clock.is_real else f"0 s{seconds(end_us):>{chart - 3}}"
+    axis = f"0 s{seconds(end_us):>{chart - 3}}"
+    if clock.is_real:  # The axis grows, so its end must not read as the end of the run.
+        axis = f"showing {clock.span(0, end_us)}"
     rows = [row(span(axis.rjust(label + chart + 2), "head"))]
     acted: dict[int, list[FaultLine]] = {}
     for each in scene.model.history.faults:
@@ -71,6 +73,8 @@ def timeline(scene: Scene, width: int, height: int) -> list[Row]:
     first = order if len(faults) > height - 1 else range(len(faults))
     for index in list(first)[: height - 1]:
         fault, periods = faults[index], acted.get(index, [])
+        if periods and not (_active(periods) or fault.repeats):  # a restart can end a crash early
+            fault = msgspec.structs.replace(fault, until_us=periods[-1].until_us)
         ended = [it for it in periods if it.nothing or it.touched]
         if ended and all(it.no_effect for it in ended):
             fault = msgspec.structs.replace(fault, what=f"did nothing: {fault.what}")

@@ -68,6 +68,7 @@ def header(scene: Scene, width: int) -> list[Row]:
         time = f"{scene.today:%a %F} {time}" if is_business else f"{scene.today} {time}"
     else:
         time += f" of {end_us // 1_000_000} s" + (f" ({scene.today})" if scene.today else "")
+    why = " (extended by --live)" if scene.is_lengthened else ""
     pieces = [
         f" {what}{scene.info.scenario}",
         *((time, state) if is_business else (state, time)),
@@ -75,7 +76,7 @@ def header(scene: Scene, width: int) -> list[Row]:
         scene.info.say("view {}", scene.view),
         f"stops at: {scene.breakpoint}" if scene.breakpoint else "",
         f"ledger day {day}" if day and day != scene.today else "",
-        f"until {clock.at(end_us)}" if clock.is_real else "",
+        f"until {clock.at(end_us)}{why}" if clock.is_real else "",
         f"seed {scene.info.seed}",
     ]
     text = pieces[0]

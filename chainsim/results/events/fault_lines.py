@@ -76,6 +76,15 @@ def until_restarts(line: FaultLine, history: History) -> Iterator[FaultLine]:
         yield part if line.leader in nodes else replace(part, leader=UNSET)
 
 
+def revived_crashes(history: History) -> set[int]:
+    """The indexes of the crashes that have not ended, but whose nodes restarts have all revived."""
+    return {
+        line.index
+        for line in history.faults
+        if line.until_us is None and all(part.until_us for part in until_restarts(line, history))
+    }
+
+
 def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
     """The history's fault periods. A cut that is the reason for an outage has had an effect, even
     if no message was sent across it."""

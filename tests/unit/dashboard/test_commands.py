@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 from msgspec import to_builtins
 from msgspec.structs import replace
 
 from chainsim import load as loaded
+from chainsim.dashboard.actions.command_syntax import COMMANDS
+from chainsim.dashboard.actions.live_faults import CRASH, FaultSwitch
 from chainsim.dashboard.actions.prompt import PASTE
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.scene import Statement
@@ -272,3 +276,46 @@ def test_a_typed_issue_that_shares_its_offer_says_what_arrived() -> None:
     app = App(live(loaded(offers_market([order(5050, "ivo", "ivo/cash")]))), 1_000)
     until(app.run, 5_000_000)
     assert "✗ only 500.00 USD of B0 arrived" in command(app, "issue 1000 USD B0 to ida", 2_000_000)
+
+
+def revived() -> App:
+    """A market in which a validator was crashed without an end, and then restarted."""
+    app = market(1_000_000)
+    command(app, "crash exchange-b", 500_000)
+    command(app, "restart exchange-b", 1_000_000)
+    return app
+
+
+def test_heal_leaves_a_crash_that_a_restart_has_ended() -> None:
+    app = revived()
+    command(app, SPLIT, 500_000)
+    assert "00:00:03.000001: partition" in command(app, "heal")
+    assert app.run.scenario.faults[0].until is None
+    assert "no such fault is active" in command(app, "heal crash", 100_000)
+
+
+def test_heal_ends_a_second_crash_of_a_restarted_validator() -> None:
+    app = revived()
+    command(app, "crash exchange-b", 500_000)
+    command(app, "heal", 500_000)
+    assert [fault.until for fault in app.run.scenario.faults] == [None, None, 3_000_001]
+    assert app.run.simulation.world.network.hosts["exchange-b"].up
+    assert_repeats(app)
+
+
+def test_crash_key_crashes_a_restarted_validator_again() -> None:
+    app = revived()
+    FaultSwitch(app.run).switch(CRASH, "exchange-b")
+    until(app.run, 3_000_000)
+    assert not app.run.simulation.world.network.hosts["exchange-b"].up
+
+
+def test_faults_panel_plans_no_more_of_a_crash_that_a_restart_has_ended() -> None:
+    shown = screen(in_view(revived(), "consensus"), 200, 60)
+    [bar] = re.findall(r"your crash .* (\S+) inactive", shown)
+    assert "█" in bar
+    assert "░" not in bar
+
+
+def test_help_command_lists_all_commands_on_its_first_page() -> None:
+    assert set(COMMANDS) <= set(re.split("[ ,]+", command(market(0), "help")))

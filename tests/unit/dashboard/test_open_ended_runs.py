@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import re
 from pathlib import Path
 
 import pytest
@@ -21,7 +22,16 @@ from chainsim.trace.recorder import Recorder
 from scenarios.loader import load
 from scenarios.schema import Scenario
 from tests.cases import sized
-from tests.unit.dashboard.support import arrive, finish, live, press, until, unwatched
+from tests.unit.dashboard.support import (
+    arrive,
+    finish,
+    in_view,
+    live,
+    press,
+    screen,
+    until,
+    unwatched,
+)
 
 SECOND_US = 1_000_000
 VERBS = (
@@ -118,3 +128,17 @@ def test_rewinding_frees_earlier_executions() -> None:
         gc.unfreeze()
         simulations = [each for each in gc.get_objects() if type(each) is Simulation]
     assert [each for each in simulations if each.scenario is run.scenario] == [run.simulation]
+
+
+def test_header_says_that_the_duration_was_extended() -> None:
+    app = App(LiveRun(market("--live=45m"), Recorder, is_lengthened=True), 1_000)
+    assert "until 2027-03-01 00:45:00 (extended by --live)" in screen(app, 200, 60)
+
+
+def test_totals_of_the_whole_run_begin_with_the_cash_and_not_a_commodity() -> None:
+    app = in_view(App(live(market()), 1_000), "market")
+    until(app.run, 6 * SECOND_US)
+    shown = screen(app, 200, 60)
+    [total] = re.findall(r"whole run: \d+ on time \((.*?)\)", shown)
+    assert total.endswith("USD")
+    assert "also: 1 on time (60,000.000 fine ounces of GOLD)" in shown
