@@ -15,6 +15,11 @@ from chainsim.support.output_files import ended_in_error
 
 FileCheck = Literal["quick_check", "integrity_check"] | None
 """SQLite's test of a whole file: of its pages, or also of its indexes. None tests only its size."""
+_STATES: Final = {
+    "SQLITE_BUSY": "is locked; close the program that uses it",
+    "SQLITE_READONLY_ROLLBACK": "has an unfinished edit; open it in SQLite once to undo that",
+}
+"""The errors of SQLite that an intact chain can give, with their meaning."""
 
 
 class Unreadable(Refused):
@@ -83,12 +88,9 @@ def opened(
             with closing(Database(connection)) as database:
                 yield database
     except errors as error:
-        if getattr(error, "sqlite_errorname", "").startswith("SQLITE_BUSY"):
-            raise Unreadable(
-                f"{path} is locked; close the program that uses it, or copy its folder to a "
-                "local disk"
-            ) from None
-        raise Unreadable(f"{path} is not a run's chain database: {error}") from None
+        name = getattr(error, "sqlite_errorname", "")
+        problem = _STATES.get(name, f"is not a run's chain database: {error}")
+        raise Unreadable(f"{path} {problem}") from None
 
 
 def _is_final(path: Path) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -104,7 +105,8 @@ def _export_genesis(run: str, target: Path | None) -> int:
         if has_chain and path.name == run_folder.GENESIS:
             raise Refused(f"{path} would change the run or node in that folder; write it elsewhere")
         path.parent.mkdir(parents=True, exist_ok=True)
-        write_file(path, msgspec.json.format(msgspec.json.encode(genesis)))
+        # It is ASCII, because a shell that garbles one accented name would change the chain's id.
+        write_file(path, json.dumps(msgspec.to_builtins(genesis), indent=2).encode("ascii"))
     click.echo(path)
     output.note(f"This begins chain {genesis.hash.hex()[:8]}. {DISCLOSURE}")
     return ExitCode.OK

@@ -10,7 +10,7 @@ from typing import Final
 import msgspec
 
 from chainsim.support.exit_codes import Refused
-from chainsim.support.text.json_input import decode_json
+from chainsim.support.text.json_input import decode_json, with_plain_integers
 from consensus.messages import CertifiedState, ReceiptEvidence
 from consensus.types import Digest
 from nodes import state_tree
@@ -108,7 +108,7 @@ def read_proof(path: Path) -> Proof | None:
     if len(content) > MAX_BYTES:
         raise Refused(f"{path} is larger than {MAX_BYTES:,} bytes, the limit for a proof")
     try:
-        text = content.decode(unicode_encoding(content))
+        text = with_plain_integers(content.decode(unicode_encoding(content)))
         head = decode_json(text, _Head)
         if head.format != FORMAT:
             return None  # the mark was in a nested object

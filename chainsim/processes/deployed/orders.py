@@ -222,7 +222,8 @@ def _items(path: Path, text: str) -> Iterator[tuple[str, Any]]:
             value = json.loads(part, parse_float=Decimal)
         except (ValueError, RecursionError) as error:
             line = number + getattr(error, "lineno", 1) - 1
-            raise Unusable(f"{path}, line {line}: expected one JSON object per line") from None
+            expected = "one JSON object per line, or one array"
+            raise Unusable(f"{path}, line {line}: expected {expected}") from None
         if is_array:
             yield from ((f"{path}, item {n}", item) for n, item in enumerate(value, 1))
         else:

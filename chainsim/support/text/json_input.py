@@ -2,11 +2,28 @@
 
 from __future__ import annotations
 
-from typing import TypeVar
+import re
+from decimal import Decimal
+from typing import Final, TypeVar
 
 import msgspec
 
 T = TypeVar("T")
+_STRING_OR_NUMBER: Final = re.compile(r'"(?:[^"\\]++|\\.)*+"?|([0-9][0-9.eE+-]*+)')
+_FLOAT: Final = re.compile(r"(0|[1-9][0-9]{0,30})(\.[0-9]{1,30})?([eE][+-]?[0-9]{1,2})?")
+
+
+def with_plain_integers(text: str) -> str:
+    """Rewrites whole numbers such as ``1.0`` and ``1e+17``, which many JSON libraries write."""
+
+    def plain(found: re.Match[str]) -> str:
+        if found[1] and _FLOAT.fullmatch(found[1]):
+            number = Decimal(found[1])
+            if number == int(number):
+                return str(int(number))
+        return found[0]
+
+    return _STRING_OR_NUMBER.sub(plain, text)
 
 
 def decode_json(data: bytes | str, kind: type[T]) -> T:

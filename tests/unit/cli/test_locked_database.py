@@ -1,5 +1,6 @@
 """A run's database stays readable while another program, such as a browser, has it open."""
 
+import shutil
 import sqlite3
 from contextlib import closing
 from functools import partial
@@ -45,6 +46,18 @@ def test_a_database_that_is_being_edited_is_called_locked(chainsim, chain):
         done = chainsim("verify", "last")
     assert done.returncode == 2
     assert "is locked; close the program" in " ".join(done.stderr.split())
+
+
+def test_a_copy_from_the_middle_of_an_edit_gets_a_remedy_that_works(chainsim, chain, tmp_path):
+    with browser(chain) as connection:
+        connection.executescript(
+            "PRAGMA cache_size = 1; BEGIN; CREATE TABLE notes AS SELECT zeroblob(500000);"
+        )
+        copy = shutil.copytree(chain.parent, tmp_path / "copy")
+    assert "has an unfinished edit" in " ".join(chainsim("verify", "copy").stderr.split())
+    with browser(copy / chain.name) as connection:
+        connection.execute("SELECT count(*) FROM blocks").fetchall()
+    assert chainsim("verify", "copy").returncode == 0
 
 
 def test_an_edit_that_is_only_in_the_write_ahead_log_is_not_overlooked(chainsim, chain):

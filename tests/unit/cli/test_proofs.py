@@ -13,6 +13,7 @@ from chainsim.api.chains import read_genesis
 from chainsim.chain.proofs import file
 from chainsim.chain.proofs.checking import check_proof
 from chainsim.chain.proofs.facts import Unproven
+from chainsim.support.text.json_input import with_plain_integers
 from scenarios.loader import load_text
 from tests.properties.proofs import proof_cases
 from tests.stored.runs import QUIET, RUNS
@@ -248,6 +249,7 @@ SPELLINGS = {
     "only escapes": lambda text: fully_escaped(text).encode(),
     "escaped slashes": lambda text: text.replace("/", "\\/").encode(),
     "sorted": lambda text: json.dumps(json.loads(text), indent="\t", sort_keys=True).encode(),
+    "floats": lambda text: json.dumps(json.loads(text, parse_int=float)).encode(),
     "utf-8-sig": lambda text: text.encode("utf-8-sig"),
     "utf-16": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
 }
@@ -265,6 +267,29 @@ def test_a_proof_and_its_genesis_mean_the_same_in_every_spelling(chainsim, runs)
         assert json.loads(done.stdout)["sentence"] == sentence
         Path("proof.json").write_bytes(spelled(proof)[:-101])
         assert "is damaged" in words(chainsim(*VERIFY)), name
+
+
+@pytest.mark.parametrize(
+    ("text", "plain"),
+    [
+        ("[1.0, -2.50e1, 1E+17, 0e0, 300e-2]", "[1, -25, 100000000000000000, 0, 3]"),
+        ("[1.5, 01.0, 1., 1e999999999, 1.00000000000000000000000000001]", None),
+        (
+            '["1.0", "\\" 2.0", "\\\\", 3.0, "cut 4.0',
+            '["1.0", "\\" 2.0", "\\\\", 3, "cut 4.0',
+        ),
+    ],
+)
+def test_only_whole_numbers_outside_strings_are_rewritten(text, plain):
+    assert with_plain_integers(text) == (plain or text)
+
+
+def test_an_exported_genesis_is_ascii(chainsim):
+    party = '{ id = "north", name = "Börse", role = "bank" }'
+    text = CHANGING.replace("genesis.include", f"genesis.parties = [{party}]\ngenesis.include")
+    run = api.run(load_text(text), out="runs")
+    proven(chainsim, run.folder, "bank-a#1")
+    assert b"B\\u00f6rse" in Path("genesis.json").read_bytes()
 
 
 def test_a_file_of_another_format_is_no_proof_even_if_it_quotes_one(chainsim, runs):
