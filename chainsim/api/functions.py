@@ -66,7 +66,8 @@ def load(
 ) -> Scenario:
     """Loads and validates a scenario: a shipped name, a file, TOML text, a dict or a ``Scenario``.
 
-    ``settings`` override its values like ``--set``, and ``command`` is ``--exec``.
+    ``settings`` override its values like ``--set``, and ``command`` is ``--exec``. A table is a
+    dict, as in ``{"faults": [{"kind": "crash", "node": "primary", "at": "5s"}]}``.
     """
     with commands.temporary_permissions():
         return load_with_warnings(scenario, overrides(settings), seed, command, to_run=False)[0]
