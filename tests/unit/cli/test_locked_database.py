@@ -53,7 +53,8 @@ def test_a_copy_from_the_middle_of_an_edit_gets_a_remedy_that_works(chainsim, ch
         connection.executescript(
             "PRAGMA cache_size = 1; BEGIN; CREATE TABLE notes AS SELECT zeroblob(500000);"
         )
-        copy = shutil.copytree(chain.parent, tmp_path / "copy")
+        # Wine lacks the system call behind the default function.
+        copy = shutil.copytree(chain.parent, tmp_path / "copy", copy_function=shutil.copyfile)
     assert "has an unfinished edit" in " ".join(chainsim("verify", "copy").stderr.split())
     with browser(copy / chain.name) as connection:
         connection.execute("SELECT count(*) FROM blocks").fetchall()
