@@ -143,6 +143,7 @@ def test_an_unpaid_redemption_names_its_frozen_issuer():
     assert opening(summary).endswith("because the issuer, ministry, was frozen.")
 
 
+@pytest.mark.filterwarnings("ignore:.*needs a business day")  # nothing pays a coupon here
 def test_a_late_issue_of_cash_has_no_payer():
     issue = '{ at = "2027-03-01 12:00", issue = "5 KZT", to = "lotus" }'
     crash = '{ kind = "crash", node = "cb", at = "2027-03-01 11:00", for = "8h" }'
@@ -151,6 +152,7 @@ def test_a_late_issue_of_cash_has_no_payer():
     assert [line.party for line in summary.money.payers] == [""]
 
 
+@pytest.mark.filterwarnings("ignore:.*needs a business day")  # nothing pays a coupon here
 def test_a_silent_validator_is_silent_from_the_start_of_its_fault():
     silent = (
         '{ kind = "byzantine", nodes = ["v0", "v1"], behaviour = "silent", '
