@@ -156,8 +156,7 @@ class Sync(Line, frozen=True, tag="sync"):
 
 
 class Decide(Line, frozen=True, tag="decide"):
-    """A log position is final; a null token is a no-op. The digests of the block and of its
-    parent are the protocol's own."""
+    """A log position is final; a null token is a no-op. The digests are the protocol's own."""
 
     index: Index
     token: Name | None = None

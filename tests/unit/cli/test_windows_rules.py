@@ -119,6 +119,7 @@ def test_unread_rows_do_not_keep_a_database_open(tmp_path):
     assert not open_files(tmp_path)
 
 
+@pytest.mark.filterwarnings("ignore:pathlib.PurePath.as_uri")  # only Windows has a WindowsPath
 def test_uri_of_a_database_on_a_share_has_no_host():
     uri = database._read_only_uri(PureWindowsPath(r"\\host\share\a#b"))
     assert uri == "file:////host/share/a%23b?mode=ro"

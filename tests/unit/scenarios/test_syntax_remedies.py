@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from decimal import Decimal
 
 import pytest
@@ -39,7 +40,6 @@ REMEDIES = {
     "// a": "a comment starts with #",
     "calendar.start = 05/01/2026": "like 2026-01-05",
     'network.latency = "C:\\users"': "write / in a path",
-    "network = { loss = 0,\njitter = 0 }": "must end on its line",
     'cities = ["a" "b"]': "separate the items with commas",
     'faults[0].for = "1s"': "write the whole array",
     "[faults]\n[faults]": "like [[faults]]",
@@ -58,6 +58,8 @@ REMEDIES = {
     'genesis.crowds = [{ id = "c", owner = "sbp", count = 1000001 }]': "from 1 to 1000000",
     'cpu.sign = "9999999999999999999s"': "at most 10^18",
 }
+if sys.version_info < (3, 15):  # later versions read TOML 1.1, which allows this
+    REMEDIES["network = { loss = 0,\njitter = 0 }"] = "must end on its line"
 
 
 def warnings_of(text: str) -> list[str]:
