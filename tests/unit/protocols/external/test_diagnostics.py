@@ -22,6 +22,7 @@ from chainsim.protocols.external import commands, setting
 from chainsim.report.messages import MessageLog, shown
 from chainsim.runs.build import build
 from chainsim.support import wall_clock
+from chainsim.support.stopping import Abandoned
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import Final, MessageMoved
 from consensus.external import MAX_SHOWN, Packet
@@ -131,7 +132,7 @@ def test_first_shrinking_step_removes_ineffective_faults_and_steps_after_the_vio
     def stop_after_one(step: shrinker.ShrinkStep) -> None:
         steps.append(step)
         if len(steps) > 1:
-            raise shrinker._OutOfTime
+            raise Abandoned
 
     small = shrinker.shrink(scenario("no-sync", FORK), "agreement", tell=stop_after_one)
     assert [fault.kind for fault in small.scenario.faults] == ["restart"]
