@@ -20,7 +20,7 @@ from typing import Any, Final
 import msgspec
 
 from nodes.ledger.versions import RULES_V1
-from scenarios import older_schemas
+from scenarios import lengthening, older_schemas
 from scenarios.by_hand import FAULT, OPEN_ENDED, HandChanges, Note
 from scenarios.calendar import default_times
 from scenarios.calendar.calendar_gaps import warn_of_calendar_gaps
@@ -249,10 +249,12 @@ def _load(
         scenario = scenario if errors else with_owners_resolved(scenario)
         if not errors:
             is_timed = any(override.startswith("duration=") for override in settings)
-            scenario = by_hand.fit(
-                scenario, is_open_ended=source in OPEN_ENDED, may_extend=not is_timed
+            scenario = lengthening.fit(
+                scenario, by_hand, is_open_ended=source in OPEN_ENDED, may_extend=not is_timed
             )
+            by_hand.note_fault_budget(scenario)
             errors += by_hand.problems(scenario)
+            errors += lengthening.dilution_problems(scenario, settings)
         conflicts = problems(scenario, {error.path for error in errors})
         errors += conflicts
         if not errors:

@@ -1,0 +1,79 @@
+"""Lets a run outlast the faults that ``--fault`` adds."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from msgspec.structs import replace
+
+from scenarios.by_hand import FAULT, LIMIT, HandChanges
+from scenarios.errors import ScenarioError
+from scenarios.metrics import METRICS
+from scenarios.plan.openings import real_weeks_of
+from scenarios.schema import Scenario
+from scenarios.units import CLOCK_DAY_US
+from scenarios.workload.steady import Steady
+
+_RECOVERY_US: Final = 60_000_000
+"""The least time that a run has left after a fault. It ends sooner once all work is done."""
+_LOAD_MARGIN_US: Final = 5_000_000
+"""An open-ended market has load for this long before and after each start and end of a fault."""
+
+
+def fit(
+    scenario: Scenario, changes: HandChanges, *, is_open_ended: bool, may_extend: bool
+) -> Scenario:
+    """Let the run outlast the added faults."""
+    moments: list[int] = []
+    needed_us = 0
+    for index, fault in enumerate(scenario.faults):
+        if f"faults[{index}]" in changes.lines:
+            start_us = fault.at or 0  # a triggering event is assumed to come at once
+            end_us = fault.until or start_us + (fault.length_us() or 0)
+            moments += (start_us, end_us)
+            # Time-outs double during an outage, so recovery can take as long again.
+            needed_us = max(needed_us, end_us + (end_us - start_us) + _RECOVERY_US)
+            if not is_open_ended and start_us >= scenario.duration:
+                changes.notes.append(f"The {fault.kind} comes after all of the scenario's load.")
+    # More time would dilute a share, so that a fault could turn a missed limit into a pass.
+    if may_extend and not _shares(scenario) and needed_us > scenario.duration:
+        if not is_open_ended:  # a longer run must not plan other business
+            scenario = replace(scenario, plan_until=scenario.plan_until or scenario.duration)
+        scenario = replace(scenario, duration=needed_us)
+    if is_open_ended and moments:
+        scenario = _with_load_around(scenario, moments)
+    return scenario
+
+
+def dilution_problems(scenario: Scenario, settings: list[str]) -> Iterator[ScenarioError]:
+    """Report the limits that added faults could dilute."""
+    options = {setting.partition("=")[0] for setting in settings}
+    # These runs are measured until their last event, so a late fault dilutes earlier outages.
+    has_fixed_end = scenario.meanings.one_end or scenario.calendar.day == CLOCK_DAY_US
+    if {FAULT, LIMIT} <= options and scenario.faults[1:] and not has_fixed_end:
+        for share in _shares(scenario):
+            message = f'{FAULT} may lengthen this run and dilute "{share}"; limit a duration'
+            yield ScenarioError(LIMIT, f'{message}, such as "time down", or use schema 6')
+
+
+def _shares(scenario: Scenario) -> list[str]:
+    """The shares, such as uptime, on which the scenario sets a limit."""
+    figures = (METRICS.get(limit.name) for limit in scenario.expect.metric)
+    return [figure.label for figure in figures if figure and figure.unit == "share"]
+
+
+def _with_load_around(market: Scenario, moments: list[int]) -> Scenario:
+    """Continue the load past each moment. It pauses in long gaps, which are then cheap."""
+    first = market.workload[0] if market.workload else None
+    if not isinstance(first, Steady):  # replaced with --set
+        return market
+    loads, stop_us = [first], first.stop
+    for at_us in sorted(moment for moment in moments if moment < market.duration):
+        if at_us > stop_us + _RECOVERY_US:
+            loads.append(replace(first, start=at_us - _LOAD_MARGIN_US))
+        stop_us = max(stop_us, min(at_us + _LOAD_MARGIN_US, market.duration))
+        loads[-1] = replace(loads[-1], stop=stop_us)
+    weeks = real_weeks_of(market)
+    later = [load for load in loads[1:] if load.periods(None, weeks)]  # none on closed days
+    return replace(market, workload=(loads[0], *market.workload[1:], *later))
