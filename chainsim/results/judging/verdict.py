@@ -319,7 +319,7 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             worst = service.worst_outage(LONG_OUTAGE_US)
             assert worst is not None
             since = run.clock.at(worst.from_us) + while_closed(service, worst)
-            outage = f"no service for {worst.length} from {since}"
+            outage = f"no service for {worst.length} from {since}{service.rank_of(worst)}"
             yield Phrase(concern, outage, f" ({worst.explanation})")
         elif concern == "liveness-not-judged":
             details = (check.detail for check in run.checks if check.name == "liveness")

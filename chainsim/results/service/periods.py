@@ -292,6 +292,14 @@ class Service(msgspec.Struct, frozen=True):
             default=None,
         )
 
+    def rank_of(self, worst: Outage) -> str:
+        """A clause that keeps the worst outage from passing for the only one; empty if it is."""
+        count = len(self.outages())
+        if count == 1:
+            return ""
+        measure = "" if worst == self.longest_outage() else " in opening hours"
+        return f", the longest{measure} of {count:,} outages"
+
     def longest_impaired(self, count: int) -> tuple[list[Period], int]:
         """The ``count`` longest impaired periods in time order, and the number of the others."""
         impaired = [period for period in self.periods if period.state != "serving"]
