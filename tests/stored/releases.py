@@ -19,6 +19,7 @@ RULES_VERSIONS = {
     "c971011": 7,
     "54e9525": 8,
     "696ca9d": 9,
+    "a97a702": 9,
 }
 """The latest version of the ledger's rules in each release, which its deployments use."""
 RELEASES = tuple(RULES_VERSIONS)

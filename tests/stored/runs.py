@@ -56,6 +56,9 @@ LICENSOR = "delay-freeze-1-617dbe82"
 GOVERNED = "governed-1-e324db16"
 SMALL_QUORUM = "quorum-1-7181455f"
 TRADING = "trading-1-40aae68e"
+MOVED = "moved-1-b197614b"
+UNSEATED = "unseated-1-1ea80760"
+RETIRED = "retired-1-4a12c58e"
 EXTERNALS = (EXTERNAL, PAXOS, TENDERMINT)
 """The runs that can be repeated only with ``--exec``."""
 

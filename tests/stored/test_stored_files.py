@@ -75,6 +75,17 @@ def test_a_released_sweep_journal_decodes_without_loss(release: Path) -> None:
         assert preserved_fields(stored, msgspec.json.decode(line, type=Line).chunk) == stored
 
 
+def test_the_failures_in_a_released_sweep_journal_keep_their_numbers_of_events() -> None:
+    (journal,) = STORED.glob("a97a702/failed-sweep/*/journal.jsonl")
+    events = []
+    for line in journal.read_bytes().splitlines()[1:]:
+        stored = json.loads(line)["chunk"]
+        chunk = msgspec.json.decode(line, type=Line).chunk
+        assert preserved_fields(stored, chunk) == stored
+        events += [outcome.events for outcome in chunk.outcomes]
+    assert events == [1164, 1883]
+
+
 @pytest.mark.parametrize("release", PLAIN_SWEEPS, indirect=True)
 def test_resuming_a_sweep_keeps_the_results_in_a_released_journal(chainsim, release: Path) -> None:
     (journal,) = Path(shutil.copytree(release / "sweep", "runs")).glob("*/journal.jsonl")

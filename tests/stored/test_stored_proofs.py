@@ -11,27 +11,31 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from python_calamine import CalamineWorkbook
 
 from nodes.ledger.execution import Ledger
 from tests.stored.outputs import json_keys
 from tests.stored.releases import STORED
-from tests.stored.runs import GOVERNED, RUNS, VERBS, flat
+from tests.stored.runs import GOVERNED, MOVED, RUNS, VERBS, flat
 from tests.unit.chain.edits import execute
 from tests.unit.cli.conftest import Chainsim
 
-SOURCES = {"54e9525": VERBS, "696ca9d": GOVERNED}
+SOURCES = {"54e9525": VERBS, "696ca9d": GOVERNED, "a97a702": MOVED}
 """The run from which each release made its samples."""
 PROOFS = {
     ("54e9525", "payment"): "invoice-1",
     ("54e9525", "holding"): "bob",
     ("696ca9d", "payment"): "invoice-1",
     ("696ca9d", "asset"): "BILL",
+    ("a97a702", "payment"): "reçu-1",
 }
 """The argument of ``show`` for each stored proof."""
 PAGES = {
     ("54e9525", "payment"): "invoice-1",
     ("696ca9d", "statement"): "ann",
     ("696ca9d", "programme"): "programme",
+    ("a97a702", "programme"): "programme",
+    ("a97a702", "custodian"): "exchange-a",
 }
 """The argument of ``show`` for each stored JSON output."""
 PROSE = frozenset({"sentence", "notes", "line", "text"})
@@ -55,6 +59,16 @@ def json_output(chainsim: Chainsim, *arguments: str) -> Any:
     done = chainsim(*arguments, "--json")
     assert done.returncode == 0, done.stderr
     return json.loads(done.stdout)
+
+
+def workbook_columns(file: Path) -> dict[tuple[str, object], list[Any]]:
+    """The cells of each column, by its sheet and heading."""
+    workbook = CalamineWorkbook.from_path(file)
+    columns = {}
+    for sheet in workbook.sheet_names:
+        for heading, *cells in zip(*workbook.get_sheet_by_name(sheet).to_python(), strict=True):
+            columns[sheet, heading] = cells
+    return columns
 
 
 def assert_keeps_fields_and_values(current: Any, commit: str, sample: str) -> None:
@@ -112,7 +126,7 @@ def test_show_gives_the_released_json_for_a_stored_run(
     assert_keeps_fields_and_values(shown, commit, f"{kind}-shown.json")
 
 
-@pytest.mark.parametrize("commit", ["696ca9d"])
+@pytest.mark.parametrize("commit", ["696ca9d", "a97a702"])
 def test_show_reads_a_released_final_state_without_executing_a_block(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch, run: str, commit: str
 ) -> None:
@@ -137,3 +151,15 @@ def test_verify_finds_an_edit_of_the_tables_that_it_relies_on(
 ) -> None:
     execute(tmp_path / run, edit)
     assert json.loads(chainsim("verify", run, "--json").stdout)["intact"] is False
+
+
+@pytest.mark.parametrize("commit", ["a97a702"])
+def test_a_stored_run_exports_every_column_of_its_released_workbook(
+    chainsim: Chainsim, run: str, commit: str
+) -> None:
+    done = chainsim("export", run, "--format", "xlsx", "-o", "new.xlsx")
+    assert done.returncode == 0, done.stderr
+    released = workbook_columns(STORED / commit / "moved.xlsx")
+    exported = workbook_columns(Path("new.xlsx"))
+    assert ("units", "unit") in released
+    assert {name: exported.get(name) for name in released} == released

@@ -31,6 +31,7 @@ ARGUMENTS = {
     "c971011": "standby-day.toml --targets city:islamabad,bank-a",
     "54e9525": "standby-day.toml --targets city:islamabad,bank-a",
     "696ca9d": "standby-day.toml --targets city:islamabad,bank-a",
+    "a97a702": "standby-day.toml --targets city:islamabad,bank-a",
 }
 """The scenario and the targets of each release's test."""
 RELEASES = releases_with(INTERRUPTED)

@@ -8,8 +8,10 @@ from pathlib import Path
 import pytest
 
 import chainsim as api
+from chainsim.trace.recorder import read_trace
+from chainsim.trace.records import AccessChanged, LaneEnded
 from tests.stored.releases import STORED
-from tests.stored.runs import GOVERNED, OUTSIDER, RUNS, TRADING, VERBS
+from tests.stored.runs import GOVERNED, MOVED, OUTSIDER, RETIRED, RUNS, TRADING, UNSEATED, VERBS
 
 SAMPLES = STORED / "54e9525"
 LATER_SAMPLES = STORED / "696ca9d"
@@ -77,3 +79,48 @@ def test_a_released_outsider_is_still_rejected_for_the_recorded_reasons() -> Non
     recorded, repeated = api.open_run(RUNS[OUTSIDER]).summary, api.run(file).summary
     assert recorded.rejected
     assert (repeated.exit_code, repeated.rejected.keys()) == (0, recorded.rejected.keys())
+
+
+@pytest.mark.parametrize(
+    ("file", "name", "exit_code"),
+    [
+        ("moved.toml", MOVED, 0),
+        (f"{MOVED}/scenario.toml", MOVED, 0),
+        ("unseated.toml", UNSEATED, 0),  # the run missed a limit of its command line
+        (f"{UNSEATED}/scenario.toml", UNSEATED, 1),
+        ("retired.toml", RETIRED, 1),
+    ],
+    ids=["moved", "moved-resolved", "unseated", "unseated-resolved", "retired"],
+)
+def test_released_moves_admissions_and_travel_data_end_with_their_recorded_balances(
+    tmp_path: Path, file: str, name: str, exit_code: int
+) -> None:
+    repeated = api.run(STORED / "a97a702" / file, out=tmp_path)
+    assert repeated.exit_code == exit_code
+    assert holdings(repeated) == holdings(api.open_run(RUNS[name]))
+
+
+def test_a_released_trace_keeps_the_access_of_a_candidate_and_the_leftovers_of_a_move() -> None:
+    records = list(read_trace(RUNS[MOVED] / "trace.jsonl.gz"))
+    access = [(each.node, each.granted) for each in records if isinstance(each, AccessChanged)]
+    assert access == [("exchange-c", True), ("exchange-c", False)]
+    frozen, complete = (each for each in records if isinstance(each, LaneEnded))
+    assert [(each.account, each.amount) for each in frozen.leftovers] == [("ann/cash", 700_00)]
+    assert complete.leftovers == ()
+
+
+def test_a_released_move_leaves_a_frozen_customer_at_the_revoked_custodian() -> None:
+    for run in (api.open_run(RUNS[MOVED]), api.run(RUNS[MOVED] / "scenario.toml")):
+        (old,) = run.summary.highlights.custody
+        (new,) = run.summary.highlights.taken_over
+        assert (old.custodian, old.customers, old.is_stranded) == ("exchange-a", 1, True)
+        assert (new.custodian, new.customers, new.is_stranded) == ("exchange-c", 1, False)
+
+
+def test_released_faults_keep_their_nodes_their_rejected_votes_and_their_root_cause() -> None:
+    for run in (api.open_run(RUNS[RETIRED]), api.run(RUNS[RETIRED] / "scenario.toml")):
+        (link,) = (fault for fault in run.summary.faults if fault.kind == "link")
+        assert set(link.nodes) == {"exchange-a", "exchange-b"}
+        assert set(run.summary.rejected) == {"bad-signature"}
+        cause = next(each.root_cause for each in run.summary.expectations if not each.ok)
+        assert (cause.kind, cause.party) == ("absent", "bank-a")

@@ -19,7 +19,16 @@ MIXED = (
     runs.NODE,
     runs.MIXED,
 )
-COMPLETE = (runs.VERBS, runs.OUTSIDER, runs.LICENSOR, runs.GOVERNED, runs.TRADING)
+COMPLETE = (
+    runs.VERBS,
+    runs.OUTSIDER,
+    runs.LICENSOR,
+    runs.GOVERNED,
+    runs.TRADING,
+    runs.MOVED,
+    runs.UNSEATED,
+    runs.RETIRED,
+)
 """The runs since 0.12.0, which store their origin, signed requests and checkpoints."""
 INCOMPLETE = [name for name in runs.RUNS if name not in (*COMPLETE, runs.SMALL_QUORUM)]
 
