@@ -1,8 +1,9 @@
 """Finds out whether the threads of trio's default limiter work, or wait for trio.
 
-It relies on what trio documents: ``to_thread.run_sync`` calls its limiter's
-``acquire_on_behalf_of``, and ``from_thread.run`` runs its function in a copy of the thread's
-context, either in the task that started the thread or in a system task.
+Trio documents that ``to_thread.run_sync`` calls its limiter's
+``acquire_on_behalf_of``, and that ``from_thread.run`` runs its function in a copy of the thread's
+context, either in the task that started the thread or in a system task. Each thread is judged on
+its own, so that no other waiting task or thread can make up for one that works.
 """
 
 from __future__ import annotations
@@ -11,6 +12,8 @@ from contextvars import Context
 from typing import Final
 
 import trio
+
+from chainsim.testing.trio_seed import ThreadCall, thread_calls
 
 
 class DefaultThreads:
@@ -33,11 +36,17 @@ class DefaultThreads:
         """Whether a thread does anything but wait in ``from_thread.run``."""
         borrowers = self._limiter.statistics().borrowers
         self._hosts = {key: host for key, host in self._hosts.items() if key in borrowers}
-        waiting = sum(task.context is not own for task, own in self._hosts.values())
-        # A system task inherits no context, unless it serves a thread. Its thread's limiter is
-        # unknown; assuming the default one avoids a hang.
-        root = trio.lowlevel.current_root_task()
-        assert root is not None
-        for nursery in root.child_nurseries:
-            waiting += sum(task.context != root.context for task in nursery.child_tasks)
-        return len(borrowers) > waiting
+        if not borrowers:
+            return False
+        waiting = {call.borrower for call in thread_calls() if self._is_being_served(call)}
+        return not waiting.issuperset(borrowers)
+
+    def _is_being_served(self, call: ThreadCall) -> bool:
+        if call.has_system_task:
+            return True
+        if call.borrower not in self._hosts:  # the thread has another limiter
+            return False
+        if call.is_abandoned:  # its task has gone on, and may be serving a later thread
+            return False
+        task, own_context = self._hosts[call.borrower]
+        return task.context is not own_context

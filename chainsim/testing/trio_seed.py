@@ -4,9 +4,11 @@
 
 from __future__ import annotations
 
+import inspect
 import math
 import sys
-from collections.abc import Iterator
+import traceback
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, NamedTuple
 
@@ -21,6 +23,16 @@ class Timer(NamedTuple):
     task: trio.lowlevel.Task
     scope: trio.CancelScope
     left_us: int
+
+
+class ThreadCall(NamedTuple):
+    """A call of ``trio.from_thread`` by a thread of ``to_thread.run_sync``."""
+
+    borrower: object
+    """What stands for the thread at its limiter."""
+    is_abandoned: bool
+    has_system_task: bool
+    """Whether a system task is serving the call."""
 
 
 def _tasks(task: Any) -> Iterator[Any]:
@@ -45,6 +57,35 @@ def timers() -> Iterator[Timer]:
 def has_idle_waiters() -> bool:
     """Whether a task waits in ``trio.testing.wait_all_tasks_blocked``."""
     return bool(sys.modules["trio._core._run"].GLOBAL_RUN_CONTEXT.runner.waiting_for_idle)
+
+
+def thread_calls() -> Iterator[ThreadCall]:
+    """Yields the calls on the threads' stacks, also those that trio hasn't begun or has ended.
+
+    Trio has no public link from a system task to the thread that it serves. The task's context is
+    no such link, because any task or thread may copy, change or replace its context.
+    """
+    root: Any = trio.lowlevel.current_root_task()
+    served = []
+    for nursery in root.child_nurseries:
+        for task in nursery.child_tasks:
+            served.append(inspect.getcoroutinelocals(task.coro).get("self"))
+    for top in sys._current_frames().values():
+        variables: dict[str, Any] = {}
+        for frame, _ in traceback.walk_stack(top):
+            if frame.f_globals.get("__name__") in ("trio._threads", "trio._core._thread_cache"):
+                variables.update(frame.f_locals)
+        if variables.keys() >= {"message_to_trio", "task_register", "deliver"}:
+            report = _closure(variables["deliver"])["report_back_in_trio_thread_fn"]
+            yield ThreadCall(
+                borrower=_closure(report)["placeholder"],
+                is_abandoned=variables["task_register"][0] is None,
+                has_system_task=any(each is variables["message_to_trio"] for each in served),
+            )
+
+
+def _closure(function: Any) -> Mapping[str, Any]:
+    return inspect.getclosurevars(function).nonlocals
 
 
 @contextmanager

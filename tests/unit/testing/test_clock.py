@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 import threading
 from contextlib import aclosing, nullcontext
+from contextvars import Context, ContextVar, copy_context
 from functools import partial
 
 import pytest
@@ -106,6 +107,11 @@ async def with_a_token(function, *arguments):
     return await trio.to_thread.run_sync(call, function, *arguments)
 
 
+async def in_another_context(function, *arguments):
+    call = partial(Context().run, trio.from_thread.run, function, *arguments)
+    return await trio.to_thread.run_sync(call, abandon_on_cancel=True)
+
+
 ROUTES = {
     "generator": through_a_generator,
     "nested": partial(in_thread, in_thread),
@@ -113,6 +119,8 @@ ROUTES = {
         through_a_generator, partial(in_thread, abandon_on_cancel=True)
     ),
     "token": with_a_token,
+    "nested in a system task": partial(with_a_token, in_thread),
+    "another context": in_another_context,
 }
 
 
@@ -142,6 +150,75 @@ async def test_a_thread_holds_the_clock_after_its_call_and_beside_a_system_task(
     trio.lowlevel.spawn_system_task(trio.sleep, 100)
     await trio.to_thread.run_sync(call_and_work)
     assert trio.current_time() == 5
+
+
+LABEL = ContextVar("label")
+
+
+async def system_task_with_a_variable(function):
+    async def labelled():
+        LABEL.set("logger")
+        await function()
+
+    trio.lowlevel.spawn_system_task(labelled)
+
+
+async def system_task_with_a_threads_context(function):
+    context = await trio.to_thread.run_sync(copy_context)
+    trio.lowlevel.spawn_system_task(function, context=context)
+
+
+async def call_under_own_limiter(function):
+    await in_thread(function, limiter=trio.CapacityLimiter(1), abandon_on_cancel=True)
+
+
+async def call_from_a_plain_thread(function):
+    def call(token):
+        LABEL.set("plain")
+        trio.from_thread.run(function, trio_token=token)
+
+    threading.Thread(target=call, args=[trio.lowlevel.current_trio_token()]).start()
+
+
+@pytest.mark.timeout(60)
+@pytest.mark.parametrize(
+    "start",
+    [
+        system_task_with_a_variable,
+        system_task_with_a_threads_context,
+        call_under_own_limiter,
+        call_from_a_plain_thread,
+        with_a_token,
+    ],
+)
+async def test_a_working_thread_holds_the_clock_whatever_else_waits(network, start):
+    started = trio.Event()
+
+    async def wait():
+        started.set()
+        await trio.sleep(5)
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(start, wait)
+        await started.wait()
+        await trio.to_thread.run_sync(threading.Event().wait, WORK_S)
+        assert trio.current_time() == 0
+        await trio.sleep(6)  # lets the wait end
+
+
+@pytest.mark.timeout(60)
+async def test_an_abandoned_thread_holds_the_clock_while_its_task_serves_another_thread(network):
+    finished = threading.Event()
+
+    def work():
+        trio.from_thread.run_sync(scope.cancel)
+        threading.Event().wait(WORK_S)
+        finished.set()
+
+    with trio.CancelScope() as scope:
+        await trio.to_thread.run_sync(work, abandon_on_cancel=True)
+    await in_thread(trio.sleep, 5)
+    assert finished.is_set()
 
 
 async def test_a_call_from_another_event_loop_is_refused(network):
