@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlite3
 from collections.abc import Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from typing import Final, Literal
 from weakref import WeakSet
@@ -20,6 +20,10 @@ _STATES: Final = {
     "SQLITE_READONLY_ROLLBACK": "has an unfinished edit; open it in SQLite once to undo that",
 }
 """The errors of SQLite that an intact chain can give, with their meaning."""
+_WAL_HEADER_BYTES: Final = 32
+_FRAME_HEADER_BYTES: Final = 24
+_LOCK_BYTE: Final = 2**30
+"""SQLite never writes the page at this offset."""
 
 
 class Unreadable(Refused):
@@ -115,14 +119,30 @@ def _check_intact(connection: sqlite3.Connection, path: Path, check: FileCheck) 
     a last page as zeros, and returns wrong rows."""
     [(pages,)] = connection.execute("PRAGMA page_count")
     [(page_size,)] = connection.execute("PRAGMA page_size")
+    # The log is read first, because a checkpoint may move its pages into the file meanwhile.
+    logged = _logged_pages(path, page_size)
     size = path.stat().st_size
-    if size < pages * page_size:
+    beyond_the_end = range(size // page_size + 1, pages + 1)
+    lock_page = _LOCK_BYTE // page_size + 1
+    if any(page not in logged and page != lock_page for page in beyond_the_end):
         problem = f"it is cut short at {size:,} of {pages * page_size:,} bytes"
     elif check and connection.execute(f"PRAGMA {check}(1)").fetchone() != ("ok",):
         problem = "it is damaged"
     else:
         return
     raise sqlite3.DatabaseError(f"{problem}; copy it again, or run its scenario.toml again")
+
+
+def _logged_pages(path: Path, page_size: int) -> set[int]:
+    """The numbers, from 1, of the pages in a database's write-ahead log. While a program has the
+    database open in WAL mode, its new pages are only there."""
+    pages = set()
+    with suppress(FileNotFoundError), Path(f"{path.resolve()}-wal").open("rb") as log:
+        log.seek(_WAL_HEADER_BYTES)
+        # Each frame holds one page, and begins with that page's number.
+        while frame := log.read(_FRAME_HEADER_BYTES + page_size):
+            pages.add(int.from_bytes(frame[:4], "big"))
+    return pages
 
 
 def locking_problem(path: Path) -> str:

@@ -65,3 +65,31 @@ def test_an_edit_that_is_only_in_the_write_ahead_log_is_not_overlooked(chainsim,
     with browser(chain) as connection:
         connection.executescript("PRAGMA journal_mode = WAL; DELETE FROM blocks WHERE height = 2;")
         assert chainsim("verify", "last").returncode == 1
+
+
+GROWTH = "PRAGMA journal_mode = WAL; CREATE INDEX mine ON transactions (sender);"
+FREED_PAGES = "BEGIN; CREATE TABLE notes AS SELECT zeroblob(500000); DROP TABLE notes; COMMIT;"
+
+
+@pytest.mark.parametrize(
+    "edit",
+    ["", FREED_PAGES, f"PRAGMA wal_checkpoint; {FREED_PAGES}", "VACUUM;"],
+    ids=["index", "freed pages", "reused log", "vacuum"],
+)
+def test_a_database_whose_new_pages_are_in_the_write_ahead_log_is_read(chainsim, chain, edit):
+    with browser(chain) as connection:
+        connection.executescript(GROWTH + edit)
+        for command in ("verify last", "show last", "export last --format csv"):
+            done = chainsim(*command.split())
+            assert done.returncode == 0, (command, done.stderr)
+
+
+@pytest.mark.parametrize("lost_bytes", [1, 4096])
+def test_a_write_ahead_log_does_not_hide_that_a_copy_is_cut_short(chain, tmp_path, lost_bytes):
+    copy = tmp_path / "copy.sqlite"
+    with browser(chain) as connection:
+        connection.executescript(GROWTH)
+        shutil.copyfile(f"{chain}-wal", f"{copy}-wal")
+        copy.write_bytes(chain.read_bytes()[:-lost_bytes])
+    with pytest.raises(database.Unreadable, match="cut short"), database.opened(copy, check=None):
+        pass
