@@ -81,6 +81,7 @@ def command(
     from chainsim.cli import recovery
     from chainsim.processes.deployed.deploy import deploy
     from chainsim.processes.local.feasibility import ignored_hardware
+    from nodes.ledger.versions import LATEST_RULES
     from scenarios.market.genesis import rules_version
 
     machines = hosts.replace(",", " ").split()
@@ -118,7 +119,7 @@ def command(
         output.note(note)
     recovery.warn_of_old_rules(
         rules_version(loaded),
-        "Set genesis.rules_version = 8 and deploy again, or upgrade the rules",
+        f"Set genesis.rules_version = {LATEST_RULES} and deploy again, or upgrade the rules",
     )
     if loaded.expect.checks:
         output.note(recovery.WITHOUT_CHECKS)

@@ -18,7 +18,7 @@ from chainsim.support.exit_codes import Refused
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.store.kinds import RULES_VERSION
 from nodes.ledger.succession import first_state
-from nodes.ledger.versions import RULES_V1
+from nodes.ledger.versions import LATEST_RULES, RULES_V1
 
 WITHOUT_CHECKS: Final = "expect.checks is not applied to a deployed network, nor by collect."
 
@@ -64,11 +64,20 @@ def apply(file: Path, folder: Path) -> None:
 
 
 def warn_of_old_rules(version: int, remedy: str) -> None:
-    """Warns if a new network starts under rules that let one authority take it over."""
-    if not RuleSet(version).joint_admission:
+    """Warns of each way in which a party can abuse the rules under which a new network starts."""
+    rules = RuleSet(version)
+    risks = []
+    if not rules.joint_admission:
+        risks.append(
+            "the licensor or the central bank can register its own co-signer and take over the "
+            "ledger"
+        )
+    if not rules.protected_names:
+        risks.append("a bank can open an account that receives money meant for another party")
+    if risks:
         output.note(
-            f"warning: under rules version {version}, the licensor or the central bank can "
-            f"register its own co-signer and take over the ledger. {remedy}; see docs/upgrading.md."
+            f"warning: under rules version {version}, {'. Also, '.join(risks)}. "
+            f"{remedy}; see docs/upgrading.md."
         )
 
 
@@ -96,4 +105,4 @@ def _describe(found: Definition) -> None:
     lines.append("Later blocks may be lost: the destroyed validators may have committed more.")
     output.write("".join(f"{line}\n" for line in lines))
     version = first_state(found.genesis).values.get(RULES_VERSION) or RULES_V1
-    warn_of_old_rules(version, "Send RULES_UPGRADE with version = 8")
+    warn_of_old_rules(version, f"Send RULES_UPGRADE with version = {LATEST_RULES}")

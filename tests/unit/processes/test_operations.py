@@ -23,6 +23,7 @@ from chainsim.processes.deployed.folder import Folder, Unusable, address
 from chainsim.processes.deployed.monitoring import Monitor
 from chainsim.processes.deployed.submit import OperatorClient, Result, operation_of
 from chainsim.support import standard_streams
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.loader import load, load_text
 
 
@@ -45,10 +46,20 @@ def edit(path: str, old: str, new: str) -> None:
     Path(path).write_text(Path(path).read_text().replace(old, new))
 
 
-@pytest.mark.parametrize("version", [7, 8])
-def test_deploy_warns_of_rules_that_allow_a_takeover(chainsim, version: int) -> None:
+@pytest.mark.parametrize("version", [7, 8, LATEST_RULES])
+def test_deploy_names_the_risks_of_old_rules_and_advises_the_latest(chainsim, version: int) -> None:
     code, text = chainsim("deploy", "quick", "--out=x", f"--set=genesis.rules_version={version}")
-    assert (code, "Set genesis.rules_version = 8" in text) == (0, version == 7)
+    assert (code, f"Set genesis.rules_version = {LATEST_RULES}" in text) == (0, version < 9)
+    assert ("take over the ledger" in text) == (version < 8)
+    assert ("meant for another party" in text) == (version < 9)
+
+
+@pytest.mark.parametrize("version", [7, 8, LATEST_RULES])
+def test_deploy_advises_the_latest_rules_for_a_successor(chainsim, version: int) -> None:
+    rules = f"--set=genesis.rules_version={version}"
+    assert chainsim("run", "quick", rules)[0] == 0
+    code, text = chainsim("deploy", "--recover=last", "--out=successor")
+    assert (code, f"RULES_UPGRADE with version = {LATEST_RULES}" in text) == (0, version < 9)
 
 
 def test_deploy_creates_unique_private_keys_and_defaults_to_loopback(chainsim) -> None:
