@@ -7,8 +7,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from scenarios.by_hand import FAULT, LIMIT, HandChanges
-from scenarios.errors import ScenarioError
+from scenarios.by_hand import FAULT, HandChanges
 from scenarios.metrics import METRICS
 from scenarios.plan.openings import real_weeks_of
 from scenarios.schema import Scenario
@@ -36,31 +35,29 @@ def fit(
             needed_us = max(needed_us, end_us + (end_us - start_us) + _RECOVERY_US)
             if not is_open_ended and start_us >= scenario.duration:
                 changes.notes.append(f"The {fault.kind} comes after all of the scenario's load.")
-    # More time would dilute a share, so that a fault could turn a missed limit into a pass.
-    if may_extend and not _shares(scenario) and needed_us > scenario.duration:
+    if not may_extend:  # The user has chosen the window, perhaps anew for a saved run.
+        scenario = replace(scenario, lengthened_from=None)
+    elif needed_us > scenario.duration:
         if not is_open_ended:  # a longer run must not plan other business
             scenario = replace(scenario, plan_until=scenario.plan_until or scenario.duration)
-        scenario = replace(scenario, duration=needed_us)
+        stated_us = scenario.lengthened_from or scenario.duration
+        scenario = replace(scenario, duration=needed_us, lengthened_from=stated_us)
     if is_open_ended and moments:
         scenario = _with_load_around(scenario, moments)
     return scenario
 
 
-def dilution_problems(scenario: Scenario, settings: list[str]) -> Iterator[ScenarioError]:
-    """Report the limits that added faults could dilute."""
-    options = {setting.partition("=")[0] for setting in settings}
-    # These runs are measured until their last event, so a late fault dilutes earlier outages.
+def dilution_warnings(scenario: Scenario, changes: HandChanges) -> Iterator[str]:
+    """Warn of a limit on uptime in a run that is measured only until its last event. There, even a
+    fault within the duration widens the window, as it would in the file."""
     has_fixed_end = scenario.meanings.one_end or scenario.calendar.day == CLOCK_DAY_US
-    if {FAULT, LIMIT} <= options and scenario.faults[1:] and not has_fixed_end:
-        for share in _shares(scenario):
-            message = f'{FAULT} may lengthen this run and dilute "{share}"; limit a duration'
-            yield ScenarioError(LIMIT, f'{message}, such as "time down", or use schema 6')
-
-
-def _shares(scenario: Scenario) -> list[str]:
-    """The shares, such as uptime, on which the scenario sets a limit."""
-    figures = (METRICS.get(limit.name) for limit in scenario.expect.metric)
-    return [figure.label for figure in figures if figure and figure.unit == "share"]
+    if changes.lines and scenario.faults[1:] and not has_fixed_end:
+        for limit in scenario.expect.metric:
+            if limit.name in ("uptime_ppm", "availability_ppm"):
+                yield (
+                    f"this run is measured until its last event, so a late {FAULT} can dilute "
+                    f'"{METRICS[limit.name].label}"; limit "time down", or use schema 6'
+                )
 
 
 def _with_load_around(market: Scenario, moments: list[int]) -> Scenario:

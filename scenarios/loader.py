@@ -254,7 +254,6 @@ def _load(
             )
             by_hand.note_fault_budget(scenario)
             errors += by_hand.problems(scenario)
-            errors += lengthening.dilution_problems(scenario, settings)
         conflicts = problems(scenario, {error.path for error in errors})
         errors += conflicts
         if not errors:
@@ -303,6 +302,7 @@ def _load(
         read += (*lock_warnings(scenario), *rate_warnings(scenario), *upgrade_warnings(scenario))
         read += (*market_warnings(scenario), *placement_warnings(scenario))
         read += city_warnings(scenario)
+        read += lengthening.dilution_warnings(scenario, by_hand)
         if not _is_shipped_business(parsed, settings):
             read += backlog_warnings(scenario)
         read += (*collateral_warnings(scenario), *permission_warnings(scenario))

@@ -15,7 +15,6 @@ from chainsim.report import backdrop, style
 from chainsim.report.observed import Observed
 from chainsim.report.style import seconds
 from chainsim.results.service.periods import OUTAGE_STATES, State
-from chainsim.results.story.recovery import is_start_up
 
 MAX_CURVES: Final = 12
 """More validators than this are drawn as a band between the lowest and the highest."""
@@ -53,7 +52,7 @@ def waits(observed: Observed) -> Any:
     top = 1.4 * longest_us / unit_us  # with room for the faults' names
     drawn = style.timed(230, f"wait ({unit})", summary, y_range=(-top / 30, top), name="waits")
     impaired, _ = summary.service.longest_impaired(style.MAX_BOXES)
-    start_up = [it for it in summary.service.outages() if is_start_up(summary, it)]
+    start_up = [it for it in summary.service.outages() if it.is_start_up(summary.faults)]
     impaired = [it for it in impaired if not any(it in one.periods for one in start_up)]
     for label, states in IMPAIRMENTS.items():
         if spans := [(it.from_us, it.until_us) for it in impaired if it.state in states]:

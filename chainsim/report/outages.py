@@ -26,9 +26,10 @@ class Day(NamedTuple):
 
 
 def days_with_outages(summary: RunSummary) -> Iterator[Day]:
-    """Yields each day with an interruption; none without dates, or if service is partly unknown."""
+    """Yields each day with an interruption; none without dates, if service is partly unknown, or if
+    the run was lengthened, since the added time would dilute a day's uptime."""
     service = summary.service
-    if summary.clock.first is None or service.unknown_us:
+    if summary.clock.first is None or service.unknown_us or service.lengthened_from_us:
         return
     days = summary.clock.timetable
     touched = {day for it in interruptions(summary) for day in days.dates(it.from_us, it.until_us)}

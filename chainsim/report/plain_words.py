@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from chainsim.results.measuring.window import stated_window
 from chainsim.results.story import alarms
 from chainsim.results.summary import RunSummary
 from scenarios.faults import FAULTS
@@ -27,4 +28,6 @@ IN_HOURS: Final = {
 
 def plain(summary: RunSummary, name: str) -> str:
     """The plain-language description of the figure ``name``, shown after its value."""
+    if name == "uptime_ppm" and summary.service.lengthened_from_us:
+        return f"was the uptime in {stated_window(summary.service)}"
     return (IN_HOURS.get(name) if summary.service.hours else None) or METRICS[name].plain

@@ -10,14 +10,12 @@ import trio
 
 from chainsim.processes.deployed.intents import Result
 from chainsim.processes.deployed.reading import Balance, Lookup
-from chainsim.results.measuring.window import window_end_us
 from chainsim.testing.base import make_scenario
 from chainsim.testing.control import Cluster, Duration, duration_us
 from chainsim.testing.party import Business, PartySession, Transactions
 from chainsim.testing.pending import Pending
 from chainsim.testing.statements import StatementPage
 from chainsim.testing.task_driver import TaskDriver
-from scenarios.metrics import METRICS
 from scenarios.schema import Scenario
 
 T = TypeVar("T")
@@ -51,11 +49,9 @@ class Network(Cluster):
 
         if (base.workload or base.faults) and not is_played():
             self._run(max(self.now_us, base.duration), stop=is_played)
-        if any(METRICS[limit.name].unit == "share" for limit in base.expect.metric):
-            # The scenario's limit on uptime is for its whole window, including the idle rest.
-            self._run(window_end_us(base, self._simulation.measurement.service.hours, self.now_us))
         if not world.settled():
             self._run(self.now_us + SETTLING_US, stop=world.settled)
+        self._simulation.measurement.is_played = True
         self.check()
 
 

@@ -40,6 +40,7 @@ from chainsim.results.fork.wording import scope, side
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.judging.verdict import RESOURCES, counted, notes, result_line, verdict
 from chainsim.results.measuring.measures import REASONS
+from chainsim.results.measuring.window import lengthening
 from chainsim.results.story.business import refusals
 from chainsim.results.story.cost import held_back, worst_setbacks
 from chainsim.results.story.facts import story_of
@@ -246,7 +247,9 @@ def _heading(summary: RunSummary) -> Text:
     time = long_duration(summary.service.length_us or summary.virtual_time_us)
     if summary.world == "processes":
         time += " of real processes"
-    elif summary.clock.is_real:
+    if lengthened := lengthening(summary.service):  # The date would make the line too long.
+        time += f" ({lengthened})"
+    elif summary.clock.is_real and summary.world != "processes":
         time += f" from {summary.clock.date(0)}"
     facts = f": {size} under {protocol}, {time}, seed {summary.seed}"
     return Text.assemble((summary.scenario, "bold"), facts)
@@ -282,6 +285,8 @@ def _opening(
         yield Text(summary.title, style="italic", justify="center")
     if summary.clock.is_real:
         yield Text(summary.clock.span(0, summary.virtual_time_us), style="dim", justify="center")
+    if lengthened := lengthening(summary.service):
+        yield Text(f"{lengthened} to outlast the added faults", style="dim", justify="center")
     if story.fork:
         yield fork_view(story.fork, console)
         yield Text()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, get_args
 
-from chainsim.results.service.periods import OUTAGE_STATES
+from chainsim.results.service.periods import LONG_OUTAGE_US, OUTAGE_STATES
 from chainsim.results.summary_parts.node_values import Censored
 from chainsim.results.summary_parts.outcome_values import Concern, Failure, Outcome, Tone
 from chainsim.support.exit_codes import ExitCode
@@ -31,8 +31,6 @@ __all__ = [
 SAFETY_KINDS: Final = ("safety", "money")
 CHECK_GROUPS: Final = {"safety": SAFETY_KINDS, "money": ("money",)}
 """The kinds of checks that each group covers. "liveness" is no group, but the name of a check."""
-LONG_OUTAGE_US: Final = 10_000_000
-"""Downtime of this length is a concern, in one outage or in several."""
 
 
 def outcome_of(run: RunResult | RunSummary) -> Outcome:

@@ -19,7 +19,7 @@ from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.measuring.tables import Tables
 from chainsim.results.money.figures import MONEY_FORMULAS, money_figure
 from chainsim.results.money.summary.subjects import late_coupon_days
-from chainsim.results.service.periods import OUTAGE_STATES, Service, State
+from chainsim.results.service.periods import OUTAGE_STATES, UP_STATES, Service, State
 from chainsim.results.transactions.request_log import RequestRow
 from scenarios.units import CLOCK_DAY_US, HOUR_US, PPM
 
@@ -174,7 +174,7 @@ def _of_service(formula: Callable[[Service], Value]) -> Formula:
 
 def _share(*states: State) -> Formula:
     """Build a formula for the share of time spent in the given service states."""
-    return _of_service(lambda it: it.share_ppm(*states) if it.totals_us() else None)
+    return _of_service(lambda it: it.share_ppm(*states) if it.window_us(*states) else None)
 
 
 def _time_down(service: Service) -> Value:
@@ -254,7 +254,7 @@ FORMULAS: Final[dict[str, Formula]] = {
     "submit_to_final_p50": partial(_wait, 50),
     "submit_to_final_p99": partial(_wait, 99),
     "longest_wait": _longest_wait,
-    "uptime_ppm": _share("serving", "saturated"),
+    "uptime_ppm": _share(*UP_STATES),
     "time_down": _of_service(_time_down),
     "time_slow": _of_service(lambda it: it.time_us("saturated")),
     "time_no_quorum": _of_service(lambda it: it.time_us("no-quorum")),

@@ -13,8 +13,8 @@ from datetime import date
 
 from chainsim.results.measuring.measured import Measured
 from chainsim.results.money.clock import starts_of
-from chainsim.results.service.periods import Service
-from chainsim.support.text.quantities import seconds
+from chainsim.results.service.periods import UP_STATES, Service
+from chainsim.support.text.quantities import long_duration, seconds
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.plan.openings import hours_of, planned_days
 from scenarios.schema import Scenario
@@ -58,11 +58,26 @@ def window_end_us(scenario: Scenario, hours: OpeningHours | None, stopped_us: in
     return max(stopped_us, min(end_us, scenario.duration))
 
 
+def lengthening(service: Service) -> str:
+    """The words with which a heading says that a run outlasted its scenario; else empty."""
+    stated_us = service.lengthened_from_us
+    return f"lengthened from {long_duration(stated_us)}" if stated_us else ""
+
+
+def stated_window(service: Service) -> str:
+    """Describes the time that the shares and totals of a lengthened run cover."""
+    length = long_duration(service.counted_us(0, service.lengthened_from_us or 0))
+    hours = " of opening hours" if service.hours else ""
+    return f"the scenario's {length}{hours} and any time lost later"
+
+
 def labelled(figure: Measured, service: Service, stopped_us: int) -> str:
-    """A figure after its label. Uptime also names its window if over 1 % of that follows the
-    simulation's stop at ``stopped_us``, since readers would take it for a share of the run."""
+    """A figure after its label. Uptime also names its window if the run was lengthened, or if over
+    1 % of it follows the stop at ``stopped_us``. Readers would take it for a share of the run."""
     text = f"{figure.metric.label} {figure}"
-    if figure.name == "uptime_ppm" and stopped_us < service.length_us:
+    if figure.name == "uptime_ppm" and service.lengthened_from_us:
+        text += f" of {seconds(service.window_us(*UP_STATES))}"
+    elif figure.name == "uptime_ppm" and stopped_us < service.length_us:
         window_us = service.counted_us(0, service.length_us)
         idle_us = service.counted_us(stopped_us, service.length_us)
         if 100 * idle_us > window_us:

@@ -14,6 +14,7 @@ from chainsim.results.measuring.spans import Spans
 from chainsim.results.service.reasons import NO_REASON, Reason, recorded_reason
 from chainsim.results.service.triggers import Trigger
 from chainsim.results.service.voters import Voters
+from chainsim.results.summary_parts.node_values import FaultLine
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.quantities import long_duration, seconds
 from chainsim.trace.entry_access import ObstacleKind, Troubles
@@ -32,6 +33,9 @@ LABELS: Final[dict[State, str]] = {
 """Display names of the states, from best to worst."""
 OUTAGE_STATES: Final[tuple[State, ...]] = ("stalled", "changing-leader", "no-quorum")
 DECISIVE: Final = ("clients-cut-off", "messages-lost", "day-not-opened")
+UP_STATES: Final[tuple[State, ...]] = ("serving", "saturated")
+LONG_OUTAGE_US: Final = 10_000_000
+"""Downtime of this length is a concern, in one outage or in several."""
 MAX_CAUSES: Final = 3
 """The number of causes that the explanation of an outage names."""
 BRIEF_US: Final = 1_000_000
@@ -106,6 +110,19 @@ class Outage(msgspec.Struct, frozen=True):
         """The longest period in which validators only waited for a doubled time-out."""
         waits = (period for period in self.periods if period.reason.timeout_us)
         return max(waits, key=lambda period: period.length_us, default=None)
+
+    def is_start_up(self, faults: Iterable[FaultLine]) -> bool:
+        """Whether this is a brief first election that none of the run's faults can have
+        prolonged."""
+        reasons = [period.reason for period in self.periods]
+        is_troubled = any(reason.elections or reason.outlasted_us for reason in reasons)
+        effective = (fault.as_carried_out() for fault in faults if not fault.no_effect)
+        is_disturbed = any(fault.began and fault.from_us < self.until_us for fault in effective)
+        return (
+            self.length_us < LONG_OUTAGE_US
+            and all(reason.kind == "first-election" for reason in reasons)
+            and not (is_troubled and is_disturbed)
+        )
 
     def cause_between(self, from_us: int, until_us: int) -> Period:
         """The whole outage as one period, with the causes of the part that a wait overlaps."""
@@ -216,7 +233,8 @@ class Service(msgspec.Struct, frozen=True):
     clients: tuple[ClientDowntime, ...] = ()
     """The clients with the most downtime, the longest first."""
     resumed_us: int | None = None
-    """The first result after the end of the timeline. Only releases up to 0.12.0 recorded it."""
+    """When service resumed, if the last period is an outage that is known to be over. Only
+    releases up to 0.12.0 recorded a time after the end of that period."""
     hours: OpeningHours | msgspec.UnsetType = msgspec.UNSET
     """If set, totals and shares count only these hours. Periods and outages keep their lengths."""
     down_and_cut_off: dict[str, list[tuple[int, int]]] | msgspec.UnsetType = msgspec.UNSET
@@ -226,6 +244,8 @@ class Service(msgspec.Struct, frozen=True):
     presumed_us: int | msgspec.UnsetType = msgspec.UNSET
     """The time that counts as serving under a user's attack. Such an attack shows as an outage only
     while requests wait, so the downtime may be longer by this much."""
+    lengthened_from_us: int | msgspec.UnsetType = msgspec.UNSET
+    """The scenario's own duration, if the periods go beyond it because of ``--fault``."""
 
     @property
     def length_us(self) -> int:
@@ -261,8 +281,21 @@ class Service(msgspec.Struct, frozen=True):
         periods = (period for period in self.periods if period.state in states)
         return sum(self.counted_us(period.from_us, period.until_us) for period in periods)
 
+    def window_us(self, *states: State) -> int:
+        """The time of which the share of ``states`` is taken. Time that ``--fault`` added counts
+        only against them, or else a harmless late fault would raise the uptime."""
+        return self.counted_us(0, self.length_us) - self._added_us(*states)
+
     def share_ppm(self, *states: State) -> int:
-        return PPM * self.time_us(*states) // max(1, self.counted_us(0, self.length_us))
+        time_us = self.time_us(*states) - self._added_us(*states)
+        return PPM * time_us // max(1, self.window_us(*states))
+
+    def _added_us(self, *states: State) -> int:
+        """The time in these states after the scenario's own duration."""
+        if not self.lengthened_from_us:
+            return 0
+        added = self.spans(*states).between(self.lengthened_from_us, self.length_us)
+        return sum(self.counted_us(*span) for span in added)
 
     def totals_us(self) -> dict[State, int]:
         """The time in each service state that occurred, within opening hours; best state first."""

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from chainsim.results.judging.outcome import LONG_OUTAGE_US, Outcome
+from chainsim.results.judging.outcome import Outcome
 from chainsim.results.judging.verdict import while_closed
 from chainsim.results.legacy import recorded_completion
 from chainsim.results.service.periods import Outage, Period, State
@@ -193,17 +193,6 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
 
 
 def interruptions(summary: RunSummary) -> list[Outage]:
-    """The run's outages, except the ordinary election of its first leader."""
-    return [it for it in summary.service.outages() if not is_start_up(summary, it)]
-
-
-def is_start_up(summary: RunSummary, outage: Outage) -> bool:
-    """Whether an outage is a brief first election that no fault can have prolonged."""
-    reasons = [period.reason for period in outage.periods]
-    is_troubled = any(reason.elections or reason.outlasted_us for reason in reasons)
-    is_disturbed = any(it.began and it.from_us < outage.until_us for it in summary.effective_faults)
-    return (
-        outage.length_us < LONG_OUTAGE_US
-        and all(reason.kind == "first-election" for reason in reasons)
-        and not (is_troubled and is_disturbed)
-    )
+    """The run's outages, except the ordinary election of its first leader, which releases up to
+    0.14.0 recorded as one."""
+    return [it for it in summary.service.outages() if not it.is_start_up(summary.faults)]

@@ -51,10 +51,17 @@ def test_a_limit_from_the_file_is_named_by_its_label():
 
 
 def test_a_network_judges_the_scenarios_uptime_over_its_whole_duration():
-    network = make_network(scenario=TEXT + 'expect.metric = ["uptime >= 90%"]')
-    network.crash("v0", "v1", at="10s", for_="5s")
-    network.finish()
-    assert network.now_us == 120_000_000
+    def finished(text):
+        network = make_network(scenario=text)
+        network.crash("v0", "v1", at="10s", for_="5s")
+        network.finish()
+        return network.result()
+
+    plain, limited = finished(TEXT), finished(TEXT + 'expect.metric = ["uptime >= 90%"]')
+    assert (limited.digest, limited.metrics) == (plain.digest, plain.metrics)
+    down_us = limited.metrics["time_down"]
+    assert down_us >= 5_000_000
+    assert limited.metrics["uptime_ppm"] == pytest.approx(1_000_000 - down_us / 120, abs=1)
 
 
 def test_the_saved_run_fails_the_same_limit(tmp_path, monkeypatch):

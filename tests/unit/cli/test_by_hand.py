@@ -152,15 +152,15 @@ def test_added_fault_does_not_dilute_a_share_that_has_a_limit(chainsim: Chainsim
     done = chainsim("run", "outage.toml", "--limit", "uptime >= 85%", LATE_CRASH, "--json")
     assert done.returncode == 1
     assert 790_000 < json.loads(done.stdout)["figures"]["uptime_ppm"] < 840_000  # 10 to 12 of 60 s
-    for other in ([], ["--limit=time down <= 1s"]):
+    for other in ([], ["--limit=time down <= 1s"], ["--limit=uptime >= 85%"]):
         assert load("outage.toml", [LATE_CRASH, *other]).duration == 92_000_000
 
 
-def test_limit_on_a_share_is_refused_if_an_added_fault_would_move_the_end(
+def test_limit_on_a_share_gets_a_warning_if_an_added_fault_would_move_the_end(
     chainsim: Chainsim,
 ) -> None:
     done = chainsim("run", "primary-crash", "--limit", "uptime >= 85%", LATE_CRASH)
-    assert done.returncode == 2
+    assert done.returncode == 0
     assert 'dilute "uptime"' in done.stderr
 
 

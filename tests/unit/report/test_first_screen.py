@@ -248,7 +248,7 @@ def test_uptime_is_that_of_the_opening_hours_of_each_day_with_an_outage(market: 
 
 def test_the_election_at_start_up_is_not_given_as_a_cause(tmp_path: Path) -> None:
     observed = run(tmp_path, REQUESTS.replace("500ms", "0s"), "consensus.protocol=raft")
-    assert observed.summary.service.outages()
+    assert observed.summary.figures["longest_wait"] > 100_000  # for the election
     assert cause(observed) == "Nothing went wrong."
 
 

@@ -1,0 +1,81 @@
+"""The service at the edges of a run: its first election, its last outage, and added time."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from chainsim import run
+from chainsim.report.tables import key_figures
+from scenarios.loader import load_text, resolved_toml
+
+TEXT = """
+schema = 6
+name = "edges"
+validators = 4
+duration = "60s"
+consensus.signatures = "fast"
+workload = [{ kind = "requests", rate = "2/s", arrivals = "even", start = "0s", stop = "2s" }]
+"""
+
+
+def halt(at_s, for_s):
+    return f"--fault=crash nodes=v2,v3 at={at_s}s for={for_s}s"
+
+
+def run_with(*options):
+    return run(load_text(TEXT, overrides=options))
+
+
+@pytest.mark.parametrize(("at_s", "up_s", "window_s"), [(10, 40, 60), (50, 50, 70), (200, 60, 80)])
+def test_only_time_down_is_added_to_the_window_of_a_lengthened_run(at_s, up_s, window_s):
+    summary = run_with(halt(at_s, 20)).summary
+    share = 1_000_000 * up_s // window_s
+    assert summary.figures["uptime_ppm"] == summary.figures["availability_ppm"] == share
+    assert summary.figures["time_down"] == 20_000_000
+    (shown,) = [figure for figure in key_figures(summary) if "uptime" in figure.label]
+    assert shown.value == share
+
+
+def test_a_saved_run_keeps_its_window_until_a_duration_is_set():
+    saved = resolved_toml(load_text(TEXT, overrides=[halt(10, 20)]))
+    windows = {(): 666_666, ("--fault=crash v3 at=5m",): 666_666, ("duration=200s",): 900_000}
+    for options, share in windows.items():
+        assert run(load_text(saved, overrides=options)).summary.figures["uptime_ppm"] == share
+
+
+@pytest.mark.parametrize("is_brief", [True, False])
+def test_the_heading_says_that_a_run_was_lengthened(chainsim, monkeypatch, is_brief):
+    monkeypatch.setattr("chainsim.cli.options.is_brief", lambda: is_brief)
+    Path("edges.toml").write_text(TEXT)
+    assert "lengthened from 60 s" in chainsim("run", "edges.toml", halt(10, 20)).stdout
+    assert "lengthened" not in chainsim("run", "edges.toml").stdout
+
+
+@pytest.mark.parametrize(("length", "code"), [("for=20s", 0), ("", 4)])
+def test_an_outage_whose_end_stops_the_run_is_over(chainsim, length, code):
+    fault = f"--fault=crash nodes=mof,sbp at=10s {length}"
+    done = chainsim("run", "quick", fault, "--limit", "longest outage <= 100s")
+    assert done.returncode == code
+    assert ("time down at least" in done.stdout) == (not length)
+
+
+def test_the_first_election_is_no_outage(chainsim):
+    raft = run_with("consensus.protocol=raft")
+    raft.check("longest wait > 300ms", "uptime == 100%", "transactions in outages == 0")
+    assert not len(raft.outages)
+    Path("edges.toml").write_text(TEXT)
+    varied = chainsim("run", "edges.toml", "--protocol", "pbft,raft", "--jobs", "1", "--json")
+    assert json.dumps(json.loads(varied.stdout)).count('"uptime_ppm": 1000000') == 2
+
+
+@pytest.mark.parametrize(
+    "cause", [[halt(0, 3)], ["--fault=crash v0 at=0s", "consensus.view_change_timeout=25s"]]
+)
+def test_a_delayed_or_long_first_election_is_an_outage(cause):
+    run_with("consensus.protocol=raft", *cause).check("longest outage >= 3s")
+
+
+def test_the_verdict_calls_one_of_several_outages_the_longest():
+    assert ", the longest of 2 outages (" in run_with(halt(5, 12), halt(30, 15)).verdict
+    assert "longest" not in run_with(halt(5, 12)).verdict
