@@ -76,9 +76,10 @@ from scenarios.validation.closed_days import closed_day_warnings
 from scenarios.validation.collateral import collateral_warnings
 from scenarios.validation.country_codes import code_warnings
 from scenarios.validation.even_load import lock_warnings
-from scenarios.validation.expect import placement_warnings
+from scenarios.validation.expect import limit_warnings, placement_warnings
 from scenarios.validation.issue_rates import rate_warnings, verb_warnings
 from scenarios.validation.old_rules import upgrade_warnings
+from scenarios.validation.opening_holdings import holding_warnings
 from scenarios.validation.permissions import permission_warnings
 from scenarios.validation.placement import city_warnings
 from scenarios.validation.replaced_keys import replaced_key_warnings
@@ -293,6 +294,10 @@ def _load(
             read.append(Advisory(f'{problem}; add a workload of kind = "days"'))
         if not stored:
             read += price_warnings(document, imported, origin)
+            read += limit_warnings(scenario)
+            # A user can't act on advice about a shipped genesis.
+            if not parsed.is_shipped or any(each.startswith("genesis") for each in settings):
+                read += holding_warnings(scenario)
         if not (stored or is_day_stated) and scenario.calendar.day == Calendar().day:
             clock_paths = map(short.written_path, notation.times_of_day())
             typed = (path for path in clock_paths if (origin(path) or parsed).is_by_user)

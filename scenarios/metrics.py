@@ -5,7 +5,9 @@
 
 from __future__ import annotations
 
+import operator
 import re
+from collections.abc import Callable
 from typing import Final, Literal, NamedTuple
 
 from scenarios.errors import nearest, quoted
@@ -14,6 +16,14 @@ from scenarios.units import UNITS, UnitError, parse_percentage, show_duration, s
 Unit = Literal["count", "duration", "rate", "share", "money"]
 """Values are integers: durations in microseconds, rates per hour, shares in millionths, and money
 in minor units."""
+OPERATORS: Final[dict[str, Callable[[int, int], bool]]] = {
+    "==": operator.eq,
+    "!=": operator.ne,
+    "<": operator.lt,
+    "<=": operator.le,
+    ">": operator.gt,
+    ">=": operator.ge,
+}
 
 
 class Metric(NamedTuple):

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from math import inf
 
 from consensus.errors import ConfigurationError
 from consensus.protocol import is_withheld
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import BODIES
 from nodes.ledger.values.receipts import SYSTEM_TYPES
-from scenarios.errors import ScenarioError, did_you_mean, quoted, unknown
+from scenarios.errors import Advisory, ScenarioError, did_you_mean, quoted, unknown
 from scenarios.expect_spec import (
     MILESTONES,
     SOMETIMES,
@@ -20,12 +21,14 @@ from scenarios.expect_spec import (
 )
 from scenarios.faults import FAULTS
 from scenarios.market.exchange_rates import stated_rates
-from scenarios.metrics import METRICS, comparable, unknown_figure
+from scenarios.market.genesis import decimals_of
+from scenarios.metrics import METRICS, OPERATORS, comparable, unknown_figure
 from scenarios.plan.context import planned_names
 from scenarios.plan.owners import named_owners, owner_of
+from scenarios.rng import PPM
 from scenarios.schema import Scenario, declared, ledger_nodes, seats
 from scenarios.syntax.conversion import entries, whole
-from scenarios.units import UnitError, parse_amount
+from scenarios.units import UnitError, parse_amount, show_duration
 from scenarios.users_checks import reads_consensus
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import VerbError
@@ -130,6 +133,41 @@ def limit_problems(
     elif comparable(metric.name, metric.value) is None:
         message = f"expected {METRICS[metric.name].value}, got {quoted(metric.value)}"
         yield ScenarioError(f"{path}.value", message)
+
+
+def limit_warnings(scenario: Scenario) -> Iterator[Advisory]:
+    """Warn of limits that no value of their figure can meet, alone or together."""
+    by_figure: dict[tuple[str, str], dict[ExpectMetric, int]] = {}
+    for limit in scenario.expect.metric:
+        if METRICS[limit.name].unit == "money":
+            amount = parse_amount(limit.value, dict(decimals_of(scenario)))
+            by_figure.setdefault((limit.name, amount.asset), {})[limit] = amount.minor
+        elif (bound := comparable(limit.name, limit.value)) is not None:
+            by_figure.setdefault((limit.name, ""), {})[limit] = bound
+    for (name, _), bounds in by_figure.items():
+        highest, possible = _range_of(name, scenario)
+        # If any value meets all the limits, then 0 or a value next to a bound does.
+        values = {0, *(bound + step for bound in bounds.values() for step in (-1, 0, 1))}
+        for limit, bound in bounds.items():
+            values = {value for value in values if OPERATORS[limit.op](value, bound)}
+        if not any(0 <= value <= highest for value in values):
+            label = METRICS[name].label
+            texts = " and ".join(f'"{label} {limit.op} {limit.value}"' for limit in bounds)
+            reason = f"this figure is {possible}" if values else "they contradict each other"
+            yield Advisory(f"no run can meet {texts}, because {reason}")
+    for path, row in entries("expect.receipts", scenario.expect.receipts, ExpectReceipts):
+        if row.max is not None and (row.min or 0) > row.max:
+            yield Advisory(f"no run can meet {path}, because its min is above its max")
+
+
+def _range_of(name: str, scenario: Scenario) -> tuple[float, str]:
+    """The highest value that a figure can have, and its range in words."""
+    metric = METRICS[name]
+    if metric.unit == "share" and not metric.needs_baseline:  # A ratio of two runs may be higher.
+        return PPM, "between 0% and 100%"
+    if name in ("time_down", "time_slow", "time_no_quorum", "longest_recovery", "virtual_time"):
+        return scenario.duration, f"between 0 and the duration, {show_duration(scenario.duration)}"
+    return inf, "never negative"
 
 
 def _amount(

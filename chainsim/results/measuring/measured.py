@@ -2,22 +2,13 @@
 
 from __future__ import annotations
 
-import operator
 from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
 from chainsim.support.text.quantities import per_second, ppm_percent, seconds
 from nodes.ledger.conventions.currencies import Units
-from scenarios.metrics import ESCAPED, METRICS, Metric, Unit
+from scenarios.metrics import ESCAPED, METRICS, OPERATORS, Metric, Unit
 
-OPERATORS: Final[dict[str, Callable[[int, int], bool]]] = {
-    "==": operator.eq,
-    "!=": operator.ne,
-    "<": operator.lt,
-    "<=": operator.le,
-    ">": operator.gt,
-    ">=": operator.ge,
-}
 FORMATS: Final[dict[Unit, Callable[[int], str]]] = {
     "count": "{:,}".format,
     "duration": seconds,
