@@ -158,8 +158,8 @@ def test_maintenance_on_the_weekend_is_named_as_such_and_hides_no_shorter_outage
     assert "from 2027-03-13 06:00, while the market was closed" in full_verdict(alone)
     second = outage("2027-03-16T10:00:00", "1h").removeprefix("faults=[")
     both = chainsim.run(week(COUPONS, HOURS, f"{maintenance[:-1]},{second}")).summary
-    outage = "no service for 1 h from 2027-03-16 10:00"
-    assert f"{outage}, the longest in opening hours of 2 outages (" in full_verdict(both)
+    worst = "no service for 1 h from 2027-03-16 10:00"
+    assert f"{worst}, the longest in opening hours of 2 outages (" in full_verdict(both)
 
 
 def test_a_step_on_saturday_is_refused_by_its_date_and_reported_by_its_time():
