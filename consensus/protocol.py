@@ -166,8 +166,8 @@ class Environment(msgspec.Struct, frozen=True, kw_only=True):
     next_signer: Signer | None = None
     """The key to rotate to, used once the committee lists it (rule 27)."""
     observers: Set[NodeId] = frozenset()
-    """Nodes outside the committee that may ask what was decided (rule 29). It changes while a
-    replica runs, as candidates for a seat come and go, so don't copy it."""
+    """Nodes outside the committee that may ask what was decided (rule 29). ``in`` tells who may
+    ask now. A copy also has the candidates for a seat that the scenario plans."""
     later_signers: tuple[Signer, ...] = ()
     """Keys added while ``next_signer`` was still pending. Any one rotation may be rejected."""
     directory: tuple[NodeId, ...] = ()
@@ -179,6 +179,11 @@ class Environment(msgspec.Struct, frozen=True, kw_only=True):
     """The time that this machine takes to execute a transaction; 0 if unknown."""
     reject: Callable[[Rejection], None] = ignore
     """Tells the host that the message being handled is a forgery; used only for statistics."""
+    is_candidate: Callable[[NodeId], bool] = frozenset[NodeId]().__contains__
+    """Tells whether a node waits for a seat, and so may ask even if ``observers`` lacks it."""
+    quick_handover: bool = True
+    """False only to repeat a run of a release before 0.14.0, whose changes of the committee had
+    none of the shortcuts that spare a time-out."""
 
 
 class ConsensusProtocol(Protocol):

@@ -76,6 +76,10 @@ class ChainSpec(msgspec.Struct, frozen=True, kw_only=True):
     """A replica factory for an external protocol or an old run; None: look up ``protocol``."""
     clients: Clients = Clients()
     entry_nodes: EntryNodes = EntryNodes()
+    candidates: Set[NodeId] = frozenset()
+    """The nodes that follow the chain while they wait for a seat; a simulation edits the set."""
+    quick_handover: bool = True
+    """See ``Environment.quick_handover``."""
 
     @property
     def declared(self) -> Declaration:

@@ -10,6 +10,12 @@ from typing import Any, Final
 from scenarios.syntax.raw import tables
 
 _UNORDERED_RELEASES: Final = ("0.1.0", "0.2.0", "0.3.0", "0.4.0")
+_KEPT_RELEASES: Final = {
+    # Finds of 0.9.0 and later must still fail, and 0.13.0 repeated all of them.
+    **dict.fromkeys(("0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0"), "0.13.0"),
+    "0.14.0": "0.14.0",
+}
+"""By the release that saved a file: its ``as_release``."""
 _COMMENTS: Final = re.compile(r"(?:\s*+#.*+)*+")
 _HEADER: Final = re.compile(r"^# Violated \S+, version ([0-9.]+)\.\s*$", re.MULTILINE)
 """The comment with which ``explore --save-regressions`` begins a file."""
@@ -43,6 +49,8 @@ def keep_behaviour(document: dict[str, Any], text: str, path: Path) -> None:
     release = header[1] if header else _release_of_run(path)
     if release in _UNORDERED_RELEASES:
         document.setdefault("ordered", False)
+    if kept := _KEPT_RELEASES.get(str(release)):
+        document.setdefault("as_release", kept)
     if release == "0.13.0":  # No earlier release has the verb.
         for table in (document, *tables(document, "workload")):
             for step in tables(table, "steps"):

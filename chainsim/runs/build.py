@@ -183,7 +183,7 @@ class Simulation(Setup):
         client_of = cache(self.nodes.client_of)  # so that a client's steps share one string
         workloads = enumerate(self.scenario.workload)
         random = {index for index, workload in workloads if isinstance(workload, Dvp | Trades)}
-        if self.legacy.continues_refused_trades:
+        if self.legacy.continues_refused_trades or self.scenario.as_release == "0.13.0":
             random.clear()
         proposals: dict[str, DispatchStep] = {}
         for index, (item, place) in enumerate(zip(self.plan, self.places, strict=True)):

@@ -23,6 +23,7 @@ from consensus.crypto import Signer
 from consensus.cycles import break_cycles
 from consensus.effects import Effect
 from consensus.events import Event
+from consensus.observers import Observers
 from consensus.protocol import PROTOCOLS
 from consensus.types import NodeId
 from nodes.chain_spec import ChainSpec
@@ -111,7 +112,10 @@ class NodeFactories:
         self._configured_observers: Final = spec.observers
         self._observers: Final = set(spec.observers)
         """The list in every validator's configuration, which ``set_access`` edits."""
-        self._spec: Final = replace(spec, directory=self.directory, observers=self._observers)
+        self._candidates: Final[set[NodeId]] = set()
+        self._planned_candidates: Final[set[NodeId]] = set()
+        """The nodes that the file admits, for a user's replica that copies its observers."""
+        self._spec: Final = replace(spec, directory=self.directory, candidates=self._candidates)
         self._machines: Final = world_settings(scenario)
         self._cities: Final = investor_cities(scenario) | client_cities(scenario)
         self._default_city: Final = default_city(scenario)
@@ -172,6 +176,8 @@ class NodeFactories:
         for verb in (step.verb.spec for step in steps if step.verb):
             if verb.admit:
                 self._council_keys[verb.admit] = self._keys.party(verb.admit)
+                if not (verb.typed or verb.at_once or self._spec.protocol in PROTOCOLS):
+                    self._planned_candidates.add(verb.admit)
             name = verb.onboard or verb.admit
             if name not in self.newcomers.parties:
                 continue
@@ -191,10 +197,14 @@ class NodeFactories:
 
     def set_access(self, change: AccessChanged) -> None:
         """Adds a candidate to the nodes that the validators give blocks to, or removes it."""
+        if change.node in self._configured_observers:
+            return
         if change.granted:
             self._observers.add(change.node)
-        elif change.node not in self._configured_observers:
+            self._candidates.add(change.node)
+        else:
             self._observers.remove(change.node)
+            self._candidates.remove(change.node)
 
     def client_of(self, party: str) -> NodeId:
         return client_id(party, self._operators)
@@ -204,7 +214,7 @@ class NodeFactories:
         create = partial(
             Validator if self.observe is None else _ObservedValidator,
             id_,
-            self._spec,
+            replace(self._spec, observers=Observers(self._observers, self._planned_candidates)),
             self.key_rings[id_].held,
             memo=self._memo_of(id_),
             rewrite_after=self._scenario.disk.rewrite_after,

@@ -32,6 +32,7 @@ def chain_spec(scenario: Scenario, genesis: Genesis, verifier: Verifier) -> Chai
         directory=tuple(node.id for node in schema.ledger_nodes(scenario)),
         clients=scenario.clients or Clients(),
         entry_nodes=entry_nodes(scenario),
+        quick_handover=scenario.as_release != "0.13.0",
     )
 
 

@@ -103,7 +103,8 @@ class Membership:
         core.epoch_entered()
         self.replay_early()
         # Blocks have overtaken a state transfer, which would keep this replica from voting.
-        core.transfer.due |= core.transferring
+        if core.transferring and core.quick_handover:
+            core.transfer.due = True
 
     def replay_early(self) -> None:
         """Handle the buffered messages if their epoch has begun, and drop them if it is over."""
@@ -124,6 +125,8 @@ class Membership:
         if state.epoch > core.committee.epoch:
             core.configurations.learn(certified)
             self.enter(state.committee)
+            if not core.quick_handover:
+                self.early.clear()
             core.epoch_left()
             core.milestone(
                 "epoch-entered", 0, state.sequence, state.digest, self._describe_committee()
@@ -160,6 +163,8 @@ class Membership:
             core.reject("not-a-member")
 
     def _keep_early(self, message: Message) -> None:
+        if self._coming is None and not self.core.quick_handover:
+            return
         coming = self._coming or self._presumed()
         if message.epoch != coming.epoch or message.sender not in coming:
             return
@@ -201,10 +206,11 @@ class Membership:
         return committee is not None and core.authentic_of(committee)(message)
 
     def is_known(self, id_: NodeId) -> bool:
-        """Whether ``id_`` is a configured observer, or was or will be a member."""
+        """Whether ``id_`` is an observer or a candidate, or was or will be a member."""
         core = self.core
         return (
             id_ in core.observers
+            or core.is_candidate(id_)
             or id_ in core.committee
             or (self._coming is not None and id_ in self._coming)
             or id_ in core.configurations.all_members

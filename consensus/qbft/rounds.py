@@ -87,7 +87,9 @@ class Rounds:
         turns would cost a time-out. The chain shows who is absent, so the validators skip alike.
         """
         core = self.core
-        if not (core.membership.must_fill and core.options.adaptive_timeout):
+        if not (
+            core.membership.must_fill and core.options.adaptive_timeout and core.quick_handover
+        ):
             return False
         if len(self.absent) > core.committee.n - core.committee.quorum:
             return False  # so many can't be down while blocks are decided: the network was at fault

@@ -22,6 +22,7 @@ from nodes.ledger.request_checks.access import row_for
 from nodes.ledger.values.records import Account, Series
 from scenarios.market.genesis_spec import plain_role
 from scenarios.units import UnitError, show_duration, ten_thousandths
+from scenarios.verbs.cash_accounts import CashAccounts
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import Part, authority
 from scenarios.verbs.prices import MAX_COMMODITY_PRICE, MAX_DEBT_PRICE, PAR
@@ -33,12 +34,17 @@ class Issues:
     """Expands the issues of one run, in the order in which they are planned."""
 
     def __init__(
-        self, surroundings: Surroundings, names: Names, notes: list[tuple[Verb, str]]
+        self,
+        surroundings: Surroundings,
+        names: Names,
+        cash_accounts: CashAccounts,
+        notes: list[tuple[Verb, str]],
     ) -> None:
         """The choices that the author of a verb may not expect are appended to ``notes``."""
         self._surroundings: Final = surroundings
         self._days: Final = surroundings.days
         self._names: Final = names
+        self._cash_accounts: Final = cash_accounts
         self._notes: Final = notes
         self._deposits: Final[dict[str, list[tuple[int, int]]]] = defaultdict(list)
         """By commodity series: the time and the weight of each issue so far."""
@@ -170,7 +176,7 @@ class Issues:
             amount=size,
             price_e4=None if by_rate else quote_e4,
             rate_e4=quote_e4 if by_rate else None,
-            cash_account=names.cash_account(str(verb.to), series.currency, "to").id,
+            cash_account=self._cash_accounts.choose(verb, "to", series.currency, at_us).id,
             securities_account=account.id,
         )
         allotment = tx.Allotment(account.owner, bid.reference, size)
@@ -232,7 +238,7 @@ class Issues:
         order = tx.Subscribe(
             offer=id_,
             amount=face,
-            cash_account=names.cash_account(str(verb.to), series.currency, "to").id,
+            cash_account=self._cash_accounts.choose(verb, "to", series.currency, at_us).id,
             securities_account=account.id,
         )
         cash = self._surroundings.cost(series, face.amount, offer.price_e4, date)

@@ -135,7 +135,7 @@ class Names:
         Workloads may plan moves out of order, so they are replayed for each question."""
         if self.roles.get(party) != "investor":
             return {}, ""
-        kept = {id_: min(self._custodians_of(id_)) for id_ in self._all_accounts[party]}
+        kept = {id_: min(self.custodians_of(id_)) for id_ in self._all_accounts[party]}
         home, current, opened = "", set(kept.values()), set[str]()
         for move in moves:
             # A former custodian has only leftovers, which don't take the investor's name along.
@@ -241,24 +241,20 @@ class Names:
         is_funded = (name, currency) in self._funded
         return self.account(name if is_funded else self.owner(name, field), currency, field)
 
-    def cash_account(self, name: str, currency: str, field: str) -> Account:
-        """The account for the cash side of a deal in which ``name`` trades another asset. If
-        ``name`` is an account, the cash stays at its custodian."""
-        usual = self.usual_cash_account(name, currency, field)
-        if name in self.roles or self._share_custodian(name, usual.id):
-            return usual
+    def cash_account_beside(self, name: str, currency: str) -> Account | None:
+        """The account that genesis provides for the cash of the account ``name``, if any."""
         named = self._accounts[name]
         if named.cash_account:
             return self._accounts[named.cash_account]
         for id_ in self._owned[named.owner]:
-            if (id_, currency) in self._funded and self._share_custodian(name, id_):
+            if (id_, currency) in self._funded and self.share_custodian(name, id_):
                 return self._accounts[id_]
-        return named
+        return None
 
-    def _share_custodian(self, first: str, second: str) -> bool:
-        return not self._custodians_of(first).isdisjoint(self._custodians_of(second))
+    def share_custodian(self, first: str, second: str) -> bool:
+        return not self.custodians_of(first).isdisjoint(self.custodians_of(second))
 
-    def _custodians_of(self, id_: str) -> set[str]:
+    def custodians_of(self, id_: str) -> set[str]:
         # An investor's account that states no custodian is covered by the investor's own.
         keepers = self.keepers(self._accounts[id_])
         return {self._first_custodians.get(keeper) or keeper for keeper in keepers}

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.units import ten_thousandths
+from scenarios.verbs.cash_accounts import CashAccounts
 from scenarios.verbs.names import Names
 from scenarios.verbs.prices import PAR
 from scenarios.verbs.spec import DEADLINE_US, Lane, Need, Verb, VerbError
@@ -49,7 +50,14 @@ def travel_hash(travel_data: str) -> bytes:
     return sha256(travel_data.encode(errors="surrogatepass")).digest()
 
 
-def sale(surroundings: Surroundings, names: Names, verb: Verb, id_: str, at_us: int) -> list[Part]:
+def sale(
+    surroundings: Surroundings,
+    names: Names,
+    accounts: CashAccounts,
+    verb: Verb,
+    id_: str,
+    at_us: int,
+) -> list[Part]:
     """The proposal, the acceptance and the settlement of a trade."""
     goods = names.money(verb.subject, "sell")
     if verb.for_ is None:
@@ -60,8 +68,8 @@ def sale(surroundings: Surroundings, names: Names, verb: Verb, id_: str, at_us: 
         raise VerbError("for", "expected cash, and in another currency if cash is sold")
     source = names.account(str(verb.from_), goods.asset, "from", "DVP_PROPOSE")
     target = names.account(str(verb.to), goods.asset, "to", "DVP_ACCEPT")
-    payer = names.cash_account(str(verb.to), cash.asset, "to")
-    payee = names.cash_account(str(verb.from_), cash.asset, "from")
+    payer = accounts.choose(verb, "to", cash.asset, at_us)
+    payee = accounts.choose(verb, "from", cash.asset, at_us)
     seller, buyer = source.owner, target.owner
     proposal = tx.DvpPropose(
         id=id_,

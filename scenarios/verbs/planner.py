@@ -23,6 +23,7 @@ from msgspec.structs import replace
 from nodes.ledger import transactions as tx
 from scenarios.units import show_duration
 from scenarios.verbs import parts
+from scenarios.verbs.cash_accounts import CashAccounts
 from scenarios.verbs.governance import Governance
 from scenarios.verbs.issues import Issues
 from scenarios.verbs.names import Names
@@ -52,7 +53,8 @@ class Planner:
         self.names: Final = Names(surroundings.genesis, surroundings.series)
         self.notes: Final[list[tuple[Verb, str]]] = []
         """The choices that the author of a verb may not expect."""
-        self._issues: Final = Issues(surroundings, self.names, self.notes)
+        self._cash_accounts: Final = CashAccounts(surroundings, self.names)
+        self._issues: Final = Issues(surroundings, self.names, self._cash_accounts, self.notes)
         self.governance: Final = Governance(surroundings, self.names)
         self._foreseen: Final[list[Verb]] = []
         """The timed governance verbs of later workloads that are still ahead, the latest first."""
@@ -83,8 +85,10 @@ class Planner:
 
     def note(self, at_us: int, sender: str, body: tx.Body) -> None:
         """Take account of a transaction that is added to a running network outside any verb."""
+        change = PlannedChange(at_us, sender, body)
+        self._cash_accounts.note(change)
         if tx.TYPES[type(body)] in REGISTERED_TYPES:
-            self.governance.note(PlannedChange(at_us, sender, body))
+            self.governance.note(change)
 
     def plan(self, verb: Verb, default_us: int = 0) -> Expansion:
         """The transactions of a verb, from its ``at`` or else from ``default_us``.
@@ -138,6 +142,8 @@ class Planner:
             planned = replace(planned, newcomers=self._newcomers(verb, timed))
         if verb.is_governance:
             self.governance.on_planned(verb, timed, at_us)
+        for part in timed:
+            self._cash_accounts.note(PlannedChange(at_us, part.sender, part.body))
         return Expansion(planned, timed)
 
     def _parts(self, verb: Verb, id_: str, at_us: int) -> list[Part]:
@@ -147,7 +153,9 @@ class Planner:
             case "pay":
                 return parts.payment(self.names, verb)
             case "sell":
-                return parts.sale(self._surroundings, self.names, verb, id_, at_us)
+                return parts.sale(
+                    self._surroundings, self.names, self._cash_accounts, verb, id_, at_us
+                )
             case "issue":
                 return self._issues.parts(verb, id_, at_us)
             case "redeem":

@@ -32,7 +32,7 @@ REGISTERED_TYPES: Final = frozenset(tx.TYPES[body] for body in _BODIES)
 
 
 class PlannedChange(NamedTuple):
-    """A planned transaction that changes the register."""
+    """A planned transaction that changes the register, or the use of an account."""
 
     at_us: int
     sender: str

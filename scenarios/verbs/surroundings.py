@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from decimal import Decimal
 from fractions import Fraction
 from typing import Final
@@ -16,6 +16,7 @@ from nodes.ledger.values.records import Series
 from scenarios.calendar.business_days import Timetable
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.keys import Keys
+from scenarios.meanings import KeptRelease
 from scenarios.verbs.prices import cost
 from scenarios.verbs.register import PlannedChange
 
@@ -57,6 +58,11 @@ class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
     country: str
     """The country of a new party that states none."""
     topology: Topology
+    as_release: KeptRelease | None
+    foreseen_steps: Callable[[], Iterable[PlannedChange]]
+    """Lists the transactions of the file's verbs, faults and ordered scripted steps."""
+    unordered_steps: Callable[[], Iterable[PlannedChange]]
+    """Lists the scripted transactions with ``wait = false``."""
 
     def cost(
         self, series: Series, quantity: int, price_e4: Fraction | int, day: datetime.date

@@ -23,7 +23,7 @@ from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.errors import ScenarioError, did_you_mean, unknown
 from scenarios.keys import Keys
 from scenarios.market.genesis_spec import PartySpec, plain_role
-from scenarios.meanings import Meanings
+from scenarios.meanings import KeptRelease, Meanings
 from scenarios.rng import Stream
 from scenarios.units import HOUR_US, show_duration
 from scenarios.verbs.register import PlannedChange
@@ -76,6 +76,7 @@ class Context(msgspec.Struct, frozen=True):
     topology: Topology = Topology()
     fault_changes: tuple[PlannedChange, ...] = ()
     """The changes of licences and seats that faults plan."""
+    as_release: KeptRelease | None = None
 
     @property
     def end_us(self) -> int:

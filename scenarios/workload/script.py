@@ -141,6 +141,15 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
             if (body := _body_of(step, keys, lambda *_: None)) is not None:
                 yield PlannedChange(step.at, step.from_, body, f"a scripted {step.tx}")
 
+    def planned(self, keys: Keys, *, are_ordered: bool) -> Iterator[PlannedChange]:
+        """Yield the ordered or the unordered steps, whatever results they expect. May be called
+        before validation."""
+        for _, step in entries("steps", self.steps, Step):
+            if not whole(step) or (step.wait is not False) != are_ordered:
+                continue
+            if (body := _body_of(step, keys, lambda *_: None)) is not None:
+                yield PlannedChange(step.at, step.from_, body)
+
     def serviced(self) -> Iterator[object]:
         for step in self._accepted("COUPON_DECLARE", "COUPON_PAY", "REDEEM"):
             yield step.body.get("series")

@@ -1,4 +1,4 @@
-"""A failure that a release before 0.5.0 saved sends its steps as it did then."""
+"""A failure that an earlier release saved runs as it did then."""
 
 import json
 
@@ -88,3 +88,19 @@ def test_a_regression_that_an_older_release_saved_still_finds_its_bug():
     saved = load(str(STORED.parents[1] / FOLDER / "vote-forgotten-in-a-restart.toml"))
     with planted(Planted("tests.mutants", 4)):
         assert "one-signed-digest" in {it.check for it in run_scenario(saved).found}
+
+
+@pytest.mark.parametrize(
+    ("version", "kept"),
+    [("0.9.0", "0.13.0"), ("0.13.0", "0.13.0"), ("0.14.0", "0.14.0"), ("0.15.0", None)],
+)
+def test_a_find_keeps_the_behaviour_of_its_release_when_it_is_saved_again(version, kept):
+    assert load_text(brief_toml(load_text(saved_by(version)))).as_release == kept
+
+
+def test_a_find_with_a_change_of_validators_repeats_exactly_and_passes_once_repaired():
+    path = str(STORED / "696ca9d/unstored-proof-find.toml")
+    flawed = build(load(path, ["consensus.protocol=tests.known_bugs.unstored_proofs:Qbft"])).run()
+    assert flawed.digest.startswith("d1735df563a32854")  # as in release 0.13.0
+    assert [check.name for check in flawed.checks if not check.ok] == ["one-signed-digest"]
+    assert not run_scenario(load(path, ["consensus.protocol=qbft"])).found

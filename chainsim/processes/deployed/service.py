@@ -30,6 +30,7 @@ from consensus.effects import Broadcast, Effect, Send
 from consensus.encoding import encode
 from consensus.events import Event
 from consensus.messages import Message, Status
+from consensus.observers import Observers
 from consensus.records import MutedRecord
 from consensus.types import NodeId
 from nodes.ledger.request_checks.unknown_rules import UnknownRules
@@ -59,7 +60,7 @@ def role_of(folder: Folder) -> Role:
         is_muted_by_earlier_release=is_muted and releases.is_muted_by_earlier_release(folder)
     )
     signers, rewrite_after = folder.signers(NODE_KEY), folder.scenario.disk.rewrite_after
-    spec = msgspec.structs.replace(folder.spec, observers=folder.observers.keys())  # a live view
+    spec = msgspec.structs.replace(folder.spec, observers=Observers(folder.observers))
     validator = Validator(folder.id, spec, signers, rewrite_after=rewrite_after, repair=repair)
     return Role(validator, signers, spec, folder.observers)
 

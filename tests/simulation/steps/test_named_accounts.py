@@ -8,12 +8,12 @@ from tests.simulation.steps.verb_market import market
 OPEN = 'at = "20s", tx = "ACCOUNT_OPEN", expect_code = "OK"'
 
 
-def balances(steps, accounts=()):
+def balances(steps, accounts=(), **settings):
     """Ida's and Ann's balances in major units, after steps that must all succeed."""
-    document = market(f'duration = "2m"\nsteps = [{steps}]') | {"schema": 6}
+    document = market(f'duration = "2m"\nsteps = [{steps}]') | {"schema": 6} | settings
     document["genesis"]["accounts"] = [{"owner": "ida", **account} for account in accounts]
     run = chainsim.run(chainsim.load(document))
-    assert run.ok
+    run.check()
     rows = zip(*(run.balances[key] for key in ("account", "asset", "amount_minor")), strict=True)
     return {
         (account, asset): minor // 100
@@ -39,12 +39,12 @@ def test_a_new_account_at_another_custodian_pays_and_is_paid_after_a_revocation(
     [
         ("bourse", None, "ida/cash", 1090),
         ("", None, "ida/cash", 1090),
-        ("north", None, "ida/safe", 90),
+        ("north", None, "ida/cash", 1090),
         ("north", {"custodian": "north", "balance": ["5 USD"]}, "ida/other", 95),
-        ("north", {"custodian": "west", "balance": ["5 USD"]}, "ida/safe", 90),
+        ("north", {"custodian": "west", "balance": ["5 USD"]}, "ida/cash", 1090),
     ],
 )
-def test_the_price_goes_to_the_cash_at_the_named_accounts_custodian(
+def test_the_price_goes_to_the_named_accounts_custodian_only_if_the_owner_has_cash_there(
     custodian, further, paid, total
 ):
     accounts = [{"id": "ida/safe", "balance": ["100 USD BOND"]}]
@@ -65,3 +65,58 @@ def test_a_verb_names_a_further_account_of_an_onboarded_party_whose_name_keeps_i
     """
     expected = {("ida/cash", "USD"): 1000, ("ann/cash", "USD"): 300, ("ann/new", "USD"): 200}
     assert balances(steps) == expected
+
+
+SAFE = [{"id": "ida/safe", "custodian": "north", "balance": ["100 USD BOND"]}]
+STEPS = {
+    "sell": 'sell = "100 USD BOND", from = "ida/safe", to = "south", for = "90 USD"',
+    "buy": 'issue = "100 USD BOND", to = "ida/safe"',
+    "deposit": 'pay = "20 USD", from = "south", to = "ida/safe"',
+    "mint": 'issue = "150 USD", to = "ida/safe"',
+    "spend": 'pay = "30 USD", from = "ida/safe", to = "south"',
+    "typed-spend": 'pay = "30 USD", from = "ida/safe", to = "south", typed = true, wait = false, '
+    'expect_code = "any"',
+    "raw-mint": 'from = "cb", tx = "CASH_MINT", body = {account = "ida/safe", amount = "150 USD"}',
+    "suspend": 'suspend = "bourse"',
+    # Only a new account releases an investor from a custodian that has no licence.
+    "rehouse": 'from = "north", tx = "ACCOUNT_OPEN", cosigners = ["ida"], '
+    'body = { id = "ida/new", owner = "ida" }',
+    "license": 'license = "bourse"',
+    "freeze": 'freeze = "ida/cash"',
+    "unfreeze": 'unfreeze = "ida/cash"',
+}
+
+
+def cash_after(script, **settings):
+    """The cash in Ida's usual account and in her securities account."""
+    steps = (f'{{ at = "{5 * n}s", {STEPS[word]} }}' for n, word in enumerate(script.split(), 1))
+    held = balances(", ".join(steps), SAFE, **settings)
+    return held["ida/cash", "USD"], held.get(("ida/safe", "USD"), 0)
+
+
+@pytest.mark.parametrize(
+    ("script", "usual", "named"),
+    [
+        ("buy", 900, 0),
+        ("sell buy", 990, 0),
+        ("mint buy", 1000, 50),
+        ("raw-mint buy", 1000, 50),
+        ("buy raw-mint spend", 900, 120),
+        ("sell deposit", 1090, 20),
+        ("sell spend", 1000, 60),
+        ("sell typed-spend", 1090, 0),
+        ("sell deposit buy", 1000, 10),
+        ("suspend rehouse sell", 1000, 90),
+        ("suspend license sell", 1090, 0),
+        ("sell suspend", 1090, 0),
+        ("freeze sell", 1000, 90),
+        ("freeze unfreeze sell", 1090, 0),
+    ],
+)
+def test_a_deal_uses_a_securities_account_for_cash_only_if_the_plan_needs_it(script, usual, named):
+    assert cash_after(script) == (usual, named)
+
+
+def test_a_saved_run_keeps_the_cash_accounts_of_its_release():
+    assert cash_after("mint sell", as_release="0.13.0") == (1090, 150)
+    assert cash_after("sell", as_release="0.14.0") == (1000, 90)

@@ -1,0 +1,37 @@
+"""The value of ``Environment.observers`` on a host whose observers change while a replica runs."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator
+from typing import Self
+
+from consensus.types import NodeId
+
+
+class Observers(frozenset[NodeId]):
+    """A frozenset of the nodes that are expected to ask for blocks, which also follows the host.
+
+    Protocols use it in two ways. Some copy or hash it once, and then have all ``expected`` nodes,
+    even before these get access. Others ask it each time, and ``in`` tells who has access now.
+    """
+
+    _current: Collection[NodeId]
+
+    def __new__(cls, current: Collection[NodeId], expected: Iterable[NodeId] = ()) -> Self:
+        """``current`` is the host's own list, which it edits in place."""
+        self = super().__new__(cls, (*current, *expected))
+        self._current = current
+        return self
+
+    def __contains__(self, node: object) -> bool:
+        return node in self._current
+
+    def __iter__(self) -> Iterator[NodeId]:
+        return iter(sorted(self.union(self._current)))
+
+    def __len__(self) -> int:
+        return len(self.union(self._current))
+
+    def __reduce__(self) -> tuple[type[frozenset[NodeId]], tuple[list[NodeId]]]:
+        """A deep copy can't follow the host, so every copy is a plain frozenset."""
+        return frozenset, (list(self),)
