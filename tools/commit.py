@@ -1,8 +1,9 @@
-"""Finds the git commit of this checkout, to label saved measurements."""
+"""Finds the git commit of this checkout, to label saved measurements, and unpacks earlier ones."""
 
 from __future__ import annotations
 
 import subprocess
+from pathlib import Path
 
 from chainsim.cli.selftest import ROOT
 
@@ -15,6 +16,20 @@ def commit() -> str:
     name = _git("rev-parse", "--short=10", "HEAD")
     changes = _git("status", "--porcelain", "--untracked-files=no", "--", ":!tests/measured")
     return name + "+" if name and changes else name
+
+
+def sources_of(commit: str, parent: Path) -> Path:
+    """Unpacks a commit into a folder in ``parent``, unless it is there already."""
+    sources = parent / commit
+    if sources.exists():
+        return sources
+    archive = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True, check=False)
+    if archive.returncode:
+        raise SystemExit(f"This clone lacks the commit {commit}; run git fetch --unshallow.")
+    unfinished = parent / f"{commit}.part"  # An interrupted run must not leave half a release.
+    unfinished.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["tar", "-x"], cwd=unfinished, input=archive.stdout, check=True)
+    return unfinished.rename(sources)
 
 
 def _git(*arguments: str) -> str:

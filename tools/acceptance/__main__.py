@@ -40,6 +40,7 @@ from tools.acceptance import (
     outages,
     overload,
     pbft,
+    previous,
     qbft,
     real,
     scenarios,
@@ -93,6 +94,7 @@ AREAS: dict[str, Area] = {
     "operators": (operators.steps, operators.verdicts),
     "real": (real.steps, real.verdicts),
     "tcp": (tcp.steps, tcp.verdicts),
+    "previous": (previous.steps, previous.verdicts),
     "suite": (suite.steps, suite.verdicts),
 }
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import shutil
-import subprocess
 import tempfile
 import traceback
 from collections import Counter
@@ -26,7 +25,8 @@ from nodes.ledger.versions import LATEST_RULES
 from tests.live.pilot.commands import eventually
 from tests.live.pilot.machine import Operators, run_sequence
 from tests.live.pilot.network import FOUNDERS, Network
-from tools.acceptance.command import ROOT, Scale, Verdict
+from tools.acceptance.command import Scale, Verdict
+from tools.commit import sources_of
 from tools.journal import Journal, Step
 
 SEQUENCES: Final = 15
@@ -71,17 +71,10 @@ def sequence(seed: int, root: Path) -> dict[str, Any]:
     return {"steps": run_sequence(root, seed, STEPS)}
 
 
-def _sources(commit: str, root: Path) -> Path:
-    (sources := root / commit).mkdir()
-    archive = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True, check=True)
-    subprocess.run(["tar", "-x"], cwd=sources, input=archive.stdout, check=True)
-    return sources
-
-
 def upgrade(commit: str, root: Path) -> dict[str, Any]:
     """A release deploys and pays. Its nodes then change to this code one at a time, the rules are
     upgraded, but not before the last has changed, and the payer repeats a payment from a backup."""
-    operators, network = Operators(root, []), Network(root, release=_sources(commit, root))
+    operators, network = Operators(root, []), Network(root, release=sources_of(commit, root))
     try:
         operators.operate(network, RELEASES[commit])
         payment = operators.payer.account.new("TRANSFER")
@@ -107,7 +100,7 @@ def upgrade(commit: str, root: Path) -> dict[str, Any]:
 def split(stale: int, payments: int, root: Path, protocol: str = "pbft") -> dict[str, Any]:
     """Release 0.4.0, which asks no validator, sends an upgrade while ``stale`` validators run
     0.3.0. Restarted with this code, they must repair themselves and vote."""
-    old, sender = _sources("8c7a066", root), _sources("835668c", root)
+    old, sender = sources_of("8c7a066", root), sources_of("835668c", root)
     network = Network(root, f"consensus.protocol={protocol}", release=old)
     operators, names = Operators(root, []), FOUNDERS[-stale:]
 

@@ -1,0 +1,142 @@
+"""Generates markets without faults, in which investors keep accounts at several custodians.
+
+Earlier releases run them too (``tools/acceptance/previous.py``). So their steps keep one order, and
+no result depends on the timing of a release. Most steps succeed; none states an expectation.
+"""
+
+from __future__ import annotations
+
+from datetime import date
+
+from scenarios.rng import Stream
+
+LONG_NAMES = {
+    "east": "east-digital-asset-exchange",
+    "north": "national-bank-of-the-north",
+    "ida": "teachers-provident-fund",
+}
+EXCHANGES = ("east", "west")
+BANKS = ("north", "south")
+INVESTORS = ("ida", "joe", "kim")
+STEPS = 12
+SECONDS_APART = 4
+
+
+class _Market:
+    def __init__(self, seed: int) -> None:
+        self.draw = draw = Stream(seed, "custody")
+        self.schema = draw.pick((5, 6, 6))
+        self.may_move = draw.below(4) == 0  # Release 0.13.0 refuses such a market.
+        names = draw.pick(({}, LONG_NAMES))
+        self.exchanges = [names.get(id_, id_) for id_ in EXCHANGES]
+        self.banks = [names.get(id_, id_) for id_ in BANKS]
+        self.investors = [names.get(id_, id_) for id_ in INVESTORS]
+        self.custodians = {investor: draw.pick(self.exchanges) for investor in self.investors}
+
+    def parties(self) -> list[dict]:
+        rich = ["9000000 USD", "900000 USD BOND"]
+        exchange = {"role": "exchange", "licence": "LICENSED", "balance": rich}
+        parties = [
+            {"id": "ministry", "role": "ministry", "balance": rich[:1]},
+            {"id": "cb", "role": "central-bank"},
+            {"id": "regulator", "role": "licensor"},
+            {"id": "registrar", "role": "registrar"},
+            *({"id": id_} | exchange for id_ in self.exchanges),
+            *({"id": id_, "role": "bank", "balance": rich} for id_ in self.banks),
+        ]
+        for id_, custodian in self.custodians.items():
+            balance = ["200000 USD", "50000 USD BOND"]
+            parties.append(
+                {"id": id_, "role": "investor", "custodian": custodian, "balance": balance}
+            )
+        return parties
+
+    def second_accounts(self, investor: str) -> list[dict]:
+        custodian = self.draw.pick((*self.banks, *self.banks, *self.exchanges))
+        kept = {"owner": investor, "custodian": custodian}
+        safe = kept | {"id": f"{investor}/safe", "balance": ["50000 USD BOND"]}
+        till = kept | {"id": f"{investor}/till", "balance": ["90000 USD"]}
+        return self.draw.pick(
+            (
+                *[[safe]] * 4,  # Only for this one do the steps decide where the cash goes.
+                [safe | {"balance": ["50000 USD BOND", "90000 USD"]}],
+                [safe | {"cash_account": till["id"]}, till],
+                [safe, till],
+            )
+        )
+
+    def business(self) -> dict:
+        draw = self.draw
+        investor, bank = draw.pick(self.investors), draw.pick(self.banks)
+        name = draw.pick((investor, f"{investor}/safe", f"{investor}/safe"))
+        face = f"{draw.between(1, 5)}000 USD BOND"
+        price = {"for": f"{draw.between(900, 5000)} USD"}
+        sale = {"sell": face, "from": name, "to": bank} | price
+        purchase = {"sell": face, "from": bank, "to": name} | price
+        deposit = f"{draw.pick((100, 30_000, 30_000))} USD"
+        return draw.pick(
+            (
+                *[sale, purchase] * 3,
+                {"issue": face, "to": name},
+                {"pay": face, "from": bank, "to": name},
+                draw.pick(({"pay": deposit, "from": bank}, {"issue": deposit})) | {"to": name},
+                draw.pick(({"pay": "50 USD", "to": bank}, {"redeem": "50 USD"})) | {"from": name},
+            )
+        )
+
+    def orders(self, number: int) -> list[dict]:
+        """Steps of the authorities, with the business that they affect."""
+        draw = self.draw
+        investor, exchange = draw.pick(self.investors), draw.pick(self.exchanges)
+        frozen, new = draw.pick((investor, f"{investor}/cash")), f"new{number}"
+        # Only a new account releases an investor from a custodian that has lost its licence.
+        opening = {"tx": "ACCOUNT_OPEN", "from": draw.pick(self.banks), "cosigners": [investor]}
+        opening["body"] = {"id": f"{investor}/{new}", "owner": investor}
+        choices = [
+            [{"freeze": frozen}, self.business(), {"unfreeze": frozen}],
+            [{"suspend": exchange}, self.business(), {"license": exchange}],
+            [{"revoke": self.custodians[investor]}, opening],
+            [{"onboard": new, "by": exchange}, {"pay": "9 USD", "from": investor, "to": new}],
+            [{"admit": new}, self.business(), {"expel": new}],
+        ]
+        if self.may_move and draw.below(2):
+            subject = draw.pick((investor, self.custodians[investor]))
+            return [{"move": subject, "to": draw.pick(self.banks)}]
+        return draw.pick(choices)
+
+    def steps(self) -> list[dict]:
+        steps: list[dict] = []
+        count = self.draw.between(2, STEPS)
+        while len(steps) < count:
+            steps += self.orders(len(steps)) if self.draw.below(6) == 0 else [self.business()]
+        # Without times, a verb may overtake an order against its custodian.
+        is_timed = self.draw.below(2) or any({"suspend", "revoke"} & set(it) for it in steps)
+        if is_timed:
+            for number, step in enumerate(steps):
+                step["at"] = f"{2 + SECONDS_APART * number}s"
+        return steps
+
+
+def custody_market(seed: int) -> dict:
+    """The scenario file of a seed, as tables. A coupon is paid on its third business day."""
+    market = _Market(seed)
+    dates = {"issue_date": date(2025, 9, 15), "maturity_date": date(2030, 9, 15)}
+    return {
+        "schema": market.schema,
+        "name": "generated-custody",
+        "seed": seed,
+        "duration": "200s",
+        "validators": 4,
+        "calendar": {"start": date(2027, 3, 11), "day": "40s"},
+        "consensus": {"protocol": ("pbft", "qbft")[seed % 2], "signatures": "fast"},
+        "genesis": {
+            "include": "none",
+            "regulations_commenced": True,
+            "currencies": ["USD"],
+            "parties": market.parties(),
+            "accounts": [it for id_ in market.investors for it in market.second_accounts(id_)],
+            "series": [{"id": "BOND", "instrument": "bond", "coupon": "6%"} | dates],
+        },
+        "steps": market.steps(),
+        "workload": [{"kind": "days"}, {"kind": "coupons"}],
+    }

@@ -1,0 +1,69 @@
+"""The comparison with earlier releases reports every difference that no correction explains."""
+
+import pytest
+
+from scenarios.syntax.toml_writer import to_toml
+from tests.properties.custody_markets import custody_market
+from tests.sources import ROOT
+from tests.stored.releases import RELEASES
+from tools.acceptance import previous
+from tools.acceptance.command import Scale
+from tools.acceptance.previous_corrections import CORRECTIONS
+from tools.acceptance.previous_probe import results_of
+from tools.journal import Journal
+
+SALE = {"sell": "1000 USD BOND", "from": "ida/safe", "to": "north", "for": "900 USD"}
+
+
+@pytest.fixture(scope="module")
+def sale(tmp_path_factory):
+    """A market with one sale from a securities account, and its results under both releases."""
+    market = custody_market(0) | {"schema": 6, "steps": [SALE], "duration": "10s", "workload": []}
+    market["genesis"]["parties"][4:] = [
+        {"id": "east", "role": "exchange"},
+        {"id": "north", "role": "bank", "balance": ["900 USD"]},
+        {"id": "ida", "role": "investor", "custodian": "east", "balance": ["1 USD"]},
+    ]
+    safe = {"id": "ida/safe", "owner": "ida", "custodian": "north", "balance": ["1000 USD BOND"]}
+    market["genesis"]["accounts"] = [safe]
+    path = tmp_path_factory.mktemp("previous") / "sale.toml"
+    path.write_text(to_toml(market), "utf-8")
+    return market, *(results_of(str(path), {"as_release": it}) for it in ("0.13.0", "0.14.0"))
+
+
+def test_cash_in_a_securities_account_is_an_unexplained_difference(sale):
+    market, usual, named = sale
+    assert usual["steps"] == named["steps"] == ["OK"]
+    reported = previous.judge_market(market, "0.13.0", usual, named, usual)
+    assert reported == ("unexplained", "balances, cash in ida/safe instead of ida/cash")
+
+
+def test_a_correction_explains_neither_a_new_failure_nor_a_further_difference(sale):
+    market, usual, named = sale
+
+    def judged(today, uncorrected):
+        return previous.judge_market(market, "0.14.0", named, today, uncorrected)[0]
+
+    assert judged(usual, named) == "No cash in a securities account"
+    assert judged(usual | {"exit code": 1}, named) == "unexplained"
+    assert judged(usual, named | {"steps": ["E_FUNDS"]}) == "unexplained"
+    assert judged({"refused": "an error"}, named) == "unexplained"
+
+
+def test_a_comparison_of_nothing_fails():
+    journal, scale = Journal(), Scale(1)
+    refused = {release: {"1": (previous.REFUSED, "")} for release in previous.RELEASES}
+    for step in previous.steps(scale):
+        journal.add(step.name, refused if step.name.startswith("markets") else {})
+    assert [row.ok for row in previous.verdicts(journal, scale) if row.wanted] == [False] * 4
+
+
+def test_the_last_two_releases_are_compared():
+    assert tuple(previous.RELEASES.values()) == RELEASES[-2:]
+
+
+@pytest.mark.parametrize("correction", CORRECTIONS, ids=lambda correction: correction.name)
+def test_the_upgrade_notes_name_each_correction_under_its_release(correction):
+    notes = (ROOT / "docs/upgrading.md").read_text("utf-8")
+    section = notes.partition(f"## From {correction.release}")[2].partition("\n## ")[0]
+    assert correction.name in section
