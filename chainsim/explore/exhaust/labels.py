@@ -45,6 +45,7 @@ SKIPPED: Final = frozenset(
         # Constant, or a reference to an object that is labelled separately.
         "core", "chain", "id", "parameters", "store", "observers", "configurations", "committee",
         "directory", "others", "position", "votes", "route", "cap", "pool", "__orig_class__",
+        "is_candidate",
         # Left over from the last event.
         "out", "_signatures", "_verifications", "_delivery", "_kinds",
         # Evidence, statistics and rate limits.
