@@ -18,6 +18,7 @@ import msgspec
 from chainsim.api.table import Table
 from chainsim.chain import queries
 from chainsim.chain.database import Database, opened
+from chainsim.chain.freezes import balances_with_freezes
 from chainsim.chain.schema import Row
 from chainsim.results.transactions.log_table import LogLine
 from chainsim.support.exit_codes import Refused
@@ -61,10 +62,10 @@ class Ledger:
 
     def balances(self) -> Table:
         """One row per account, asset and partition whose final balance isn't zero."""
-        rows = self._rows("balances")
+        rows = self._read(balances_with_freezes)
         return Table.of(
-            ("account", "asset", "partition", *_AMOUNT),
-            ((*row[:-1], *self._amount(row[-1], row[1])) for row in rows),
+            ("account", "asset", "partition", *_AMOUNT, "freeze"),
+            ((*key, *self._amount(minor, key[1]), freeze) for *key, minor, freeze in rows),
         )
 
     def obligations(self) -> Table:

@@ -10,6 +10,7 @@ import msgspec
 
 from chainsim.chain import lookup
 from chainsim.chain.database import Database, opened
+from chainsim.chain.freezes import balances_with_freezes
 from chainsim.chain.origin import read_origin
 from chainsim.chain.queries import decoded_body
 from chainsim.support.text.transactions import stored_transaction
@@ -61,6 +62,8 @@ class Chain(msgspec.Struct, frozen=True):
     taxed: tuple[Taxed, ...] = ()
     party_names: dict[str, str] = {}
     """By id, the names that the ids of parties don't spell."""
+    freezes: dict[tuple[str, str, str], str] = {}
+    """The scope of the freeze on each final balance; empty text if there is none."""
 
     def opening(self) -> dict[tuple[str, str, str], int]:
         """Balances at genesis: the final balances minus all postings."""
@@ -82,6 +85,7 @@ def read_chain(path: Path | None) -> Chain:
             lookup.balances(database),
             _taxed(database),
             _names(database),
+            {row[:3]: row[-1] for row in balances_with_freezes(database)},
         )
 
 

@@ -61,6 +61,8 @@ def journal(
         number, commodity = names.parts(key[1], chain.balances.get(key, 0))
         tolerance = TOLERANCE if places_of(key[1], decimals) < 3 else "~ 0"
         lines.append(f"{after} balance {names.account(key)}  {number} {tolerance} {commodity}")
+        if scope := chain.freezes.get(key):
+            lines.append(f'  freeze: "{scope}"')
     return "\n".join(lines) + "\n"
 
 

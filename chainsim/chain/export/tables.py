@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from chainsim.chain.database import Database, opened
+from chainsim.chain.freezes import balances_with_freezes
 from chainsim.chain.schema import RUN_TABLES, Row
 from chainsim.support.output_files import replacing
 from chainsim.support.text.foreign import as_cell
@@ -35,7 +36,9 @@ def tables(database: Database) -> Iterator[tuple[str, tuple[str, ...], Iterator[
     """The name, header and rows of each table that a chain is exported as."""
     for name in TABLES:
         header = database.columns(name)
-        if header or name not in ("obligations", *RUN_TABLES):  # not every run has those
+        if name == "balances":
+            yield name, (*header, "freeze"), balances_with_freezes(database)
+        elif header or name not in ("obligations", *RUN_TABLES):  # not every run has those
             yield name, header, database.rows(name)
 
 
