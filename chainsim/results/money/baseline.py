@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from chainsim.results.changes.causes import Causes
 from chainsim.results.changes.values import Cause, joint
 from chainsim.results.money.ending import Ending
-from chainsim.results.money.harm import Match, harms
+from chainsim.results.money.harm import Match, business_of, harms
 from chainsim.results.money.movement import Lateness, Leg, Movement, Plan
 from chainsim.results.money.summary.obligations import BREACHES, Comparison, Effect
 from chainsim.results.money.table import SettlementTable
@@ -45,6 +45,7 @@ class Join:
         self.extra_credit.subtract(baseline.lent)
         twins = dict(_keyed(baseline))
         matches = [Match(*row, twins.pop(key, (None,))[0]) for key, row in _keyed(table)]
+        matches = list(self._across_accounts(matches, twins))
         shares, positions, rows = harms(matches, twins.values()), count(), []
         for row in table.rows:
             own = {account: next(positions) for account in row.amounts}
@@ -58,6 +59,25 @@ class Join:
             rows.append(replace(shown, comparisons=comparisons) if comparisons else shown)
         rows += [self._missing(*it) for it in twins.values() if it[0].settled_us is not None]
         self.table: Final = replace(table, rows=rows, baseline_liquidity=baseline.liquidity)
+
+    def _across_accounts(
+        self, matches: Iterable[Match], unmatched: dict[Hashable, Row]
+    ) -> Iterator[Match]:
+        """Yield the matches, and take the twin of a holder's income out of ``unmatched`` if only
+        the account differs, as it does after a delayed move."""
+        income = {
+            (business_of(row, 0), self._owner(account)): key
+            for key, (row, account) in unmatched.items()
+            if row.kind in ("coupon", "redemption")
+        }
+        for match in matches:
+            row, account, twin = match
+            if twin or not (key := income.pop((business_of(row, 0), self._owner(account)), None)):
+                yield match
+                continue
+            twin, other = unmatched.pop(key)
+            twin = replace(twin, amounts={account: twin.amounts[other]}, payout=row.payout)
+            yield Match(row, account, twin)
 
     def _compared(
         self, row: Movement, account: str, twin: Movement | None, share: Fraction | int = 0

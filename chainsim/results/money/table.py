@@ -183,6 +183,7 @@ class SettlementLog:
         self._weeks: Final = None if plan is None else real_weeks_of(scenario)
         self._tolerance_us: Final = tolerance_us
         self.register: Final = Register(suite, planned_us)
+        self.register.blocking.follow_moves(plan or ())
         self._requested: Final = Requested(books)
         clock = None if plan is None else clock_of(scenario)
         day_at = (lambda _at_us: books.today) if clock is None else clock.business_date

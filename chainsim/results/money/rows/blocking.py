@@ -3,11 +3,14 @@
 A receipt's code doesn't suffice: a barred party is refused like an unknown one, seized cash is
 simply missing, and a queued payment waits without any refusal. So the audit's books are consulted
 at the moment when a row is refused or ends, and at the end for a row that still waits.
+
+After a ``move``, the plan names an investor's new account. An order that keeps the holdings from
+reaching that account, or the account from being opened, stops that business too.
 """
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Final
 
@@ -26,9 +29,11 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.claims import APPROVAL, IDENTITY
 from nodes.ledger.values import codes
 from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import Account
+from scenarios.workload import Submission
 
 _REFUSALS: Final = {
-    "FREEZE": (codes.E_FROZEN,),
+    "FREEZE": (codes.E_FROZEN, codes.E_FUNDS, codes.E_FREE_BAL),
     "FORCED_TRANSFER": (codes.E_FUNDS, codes.E_FREE_BAL),
     "PARTY_BAR": (codes.E_UNVERIFIED,),
     "LICENCE_SET": (codes.E_LICENCE,),
@@ -55,12 +60,27 @@ class Blocking:
         """The latest revocation by (subject, topic, scope), unless the claim was made again."""
         self._matches: Final = set[Digest]()
         """The requests that put a trade into the queue."""
+        self._planned: Final[dict[str, Account]] = {}
+        """The accounts that moves are to open."""
+        self._former: Final = defaultdict[str, set[str]](set)
+        """For each of those, the accounts whose holdings are to reach it."""
+        self._former_freezes: Final = defaultdict[str, dict[int, AuthorityOrder | None]](dict)
+        """For each of those, a freeze on the former accounts, by the time since which it holds."""
+
+    def follow_moves(self, plan: Iterable[Submission]) -> None:
+        """Note the moves of a plan, before the first receipt."""
+        for step in plan:
+            if step.lane and step.type == "ACCOUNT_OPEN":
+                *sources, id_ = step.lane.accounts
+                self._planned[id_] = Account(id=id_, owner=step.lane.customer, custodian=step.party)
+                for source in sources:
+                    self._former[id_] |= {source, *self._former.get(source, ())} - {id_}
 
     @property
     def _has_orders(self) -> bool:
         return bool(self._latest or self._books.orders or self._books.full_freezes)
 
-    def on_receipt(self, receipt: Receipt, request: Request) -> None:
+    def on_receipt(self, receipt: Receipt, request: Request, at_us: int) -> None:
         """Note an order, or a refusal that an order explains."""
         if receipt.code == codes.OK:
             if receipt.type in ORDER_NOUNS:
@@ -69,6 +89,8 @@ class Blocking:
                 self._revoked.pop((claim.subject, claim.topic, claim.scope), None)
             elif receipt.type == "DVP_MATCH":
                 self._matches.add(request.digest)
+            if receipt.type in ("FREEZE", "UNFREEZE"):
+                self._note_freezes(at_us)
         elif self._has_orders:
             self._note_refusal(receipt, request)
 
@@ -88,6 +110,15 @@ class Blocking:
             if any(party.id == target and party.public_key != body.public_key for party in parties):
                 self._lockouts[target] = order
         self._latest[receipt.type, target] = self._latest[receipt.type, ""] = order
+
+    def _note_freezes(self, at_us: int) -> None:
+        in_part = {id_: orders for (id_, _), orders in self._books.orders.items() if orders}
+        for id_, former in self._former.items():
+            freezes: list[AuthorityOrder] = []
+            for account in sorted(former):
+                freezes += self._full_freezes(account)
+                freezes += (AuthorityOrder("FREEZE", *key) for key in in_part.get(account, ()))
+            self._former_freezes[id_][at_us] = next(iter(freezes), None)
 
     def _note_refusal(self, receipt: Receipt, request: Request) -> None:
         body = body_in(request)
@@ -142,37 +173,67 @@ class Blocking:
         # Validators drop a request under a replaced key, unless they have already ordered it.
         if origin and origin.plan and origin.digest and origin.code in ("", codes.E_SIG):
             order = order or self._lockouts.get(origin.plan.party)
+        if origin and origin.reason == codes.E_FROZEN and origin.refused_us:
+            order = order or self._withholding(row, origin.refused_us)
         return replace(row, blocked_by=dict.fromkeys(row.amounts, order)) if order else row
+
+    def _withholding(self, row: Movement, at_us: int) -> AuthorityOrder | None:
+        """The freeze on a giver's former accounts when a row was given up. No receipt shows it,
+        since business on an account that a frozen customer did not get is never sent."""
+        for leg in (leg for account in row.amounts for leg in row.legs(account)):
+            freezes = self._former_freezes.get(leg.source, {})
+            earlier = [order for since_us, order in freezes.items() if since_us <= at_us]
+            if earlier and earlier[-1]:
+                return earlier[-1]
+        return None
+
+    def _account(self, id_: str) -> Account | None:
+        """An account of the ledger, or else one that a move is to open for registered parties."""
+        planned = self._planned.get(id_)
+        if planned and self._books.parties.keys() >= {planned.owner, planned.custodian}:
+            return self._books.accounts.get(id_, planned)
+        return self._books.accounts.get(id_)
 
     def _order_against(self, legs: Iterable[Leg], code: str) -> AuthorityOrder | None:
         """The first order that forbids one of the legs now, and explains any refusal ``code``."""
         for leg in legs:
+            # The refusal of an unopened account comes first, and hides any order's own code.
+            planned = self._planned.keys() & {leg.source, leg.target}
+            is_hidden = not self._books.accounts.keys() >= planned
             for order in (*self._on_funds(leg), *self._on_parties(leg), *self._on_claims(leg)):
-                if order and (not code or code in _REFUSALS[order.type]):
+                if order and (is_hidden or not code or code in _REFUSALS[order.type]):
                     return order
         return None
 
+    def _full_freezes(self, id_: str) -> Iterator[AuthorityOrder]:
+        if account := self._account(id_):
+            for target in ((account.id, ""), ("", account.owner)):
+                for freeze in sorted(self._books.full_freezes.get(target, ())):
+                    yield AuthorityOrder("FREEZE", *freeze)
+
     def _on_funds(self, leg: Leg) -> Iterator[AuthorityOrder]:
-        books = self._books
-        if not (account := books.accounts.get(leg.source)):
-            return
-        for target in ((account.id, ""), ("", account.owner)):
-            for freeze in sorted(books.full_freezes.get(target, ())):
-                yield AuthorityOrder("FREEZE", *freeze)
-        # An order on an amount is the obstacle only if that amount would have covered the leg.
-        holding = account.id, leg.asset
-        lacking = leg.amount - books.balances.get((*holding, "free"), 0)
-        freezes = books.orders.get(holding, {})
-        frozen = sum(freezes.values())
-        if 0 < lacking <= frozen:
-            yield AuthorityOrder("FREEZE", *next(iter(freezes)))
-        elif 0 < lacking <= frozen + self._seized[holding]:
-            yield self._latest["FORCED_TRANSFER", account.id]
+        yield from self._full_freezes(leg.source)
+        # Other orders are the obstacle only if what they keep back would have covered the leg.
+        lacking = leg.amount - self._books.balances.get((leg.source, leg.asset, "free"), 0)
+        for amount, order in self._kept_back(leg.source, leg.asset):
+            if 0 < lacking <= amount:
+                yield order
+            lacking -= amount
+
+    def _kept_back(self, source: str, asset: str) -> Iterator[tuple[int, AuthorityOrder]]:
+        """The amounts that orders keep from being free in an account, also in its former ones."""
+        for id_ in (source, *sorted(self._former.get(source, ()))):
+            if id_ != source and (freeze := next(self._full_freezes(id_), None)):
+                yield self._books.balances.get((id_, asset, "free"), 0), freeze
+            if freezes := self._books.orders.get((id_, asset)):
+                yield sum(freezes.values()), AuthorityOrder("FREEZE", *next(iter(freezes)))
+            if seized := self._seized[id_, asset]:
+                yield seized, self._latest["FORCED_TRANSFER", id_]
 
     def _on_parties(self, leg: Leg) -> Iterator[AuthorityOrder | None]:
         """Yields None for a state that no order of this chain has brought about."""
         books = self._books
-        for account in filter(None, map(books.accounts.get, (leg.source, leg.target))):
+        for account in filter(None, map(self._account, (leg.source, leg.target))):
             if account.owner in books.barred:
                 yield self._latest.get(("PARTY_BAR", account.owner))
             firm = books.keeper_of(account)
@@ -184,7 +245,7 @@ class Blocking:
     def _on_claims(self, leg: Leg) -> Iterator[AuthorityOrder]:
         """The revocations of claims that a leg needs, and that no other issuer has made."""
         books = self._books
-        source, target = books.accounts.get(leg.source), books.accounts.get(leg.target)
+        source, target = self._account(leg.source), self._account(leg.target)
         owners = (account.owner for account in (source, target) if account)
         needed = [(owner, IDENTITY, "") for owner in owners if not books.party(owner).verified]
         if security := books.securities.get(leg.asset):
