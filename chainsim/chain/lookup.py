@@ -106,6 +106,7 @@ class RequestRow(NamedTuple):
     payment_minor: int | None = None
     asset: str | None = None
     ticket: int | None = None
+    start_us: int | None = None
 
 
 def headers(database: Database) -> dict[int, HeaderRow]:

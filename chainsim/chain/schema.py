@@ -73,7 +73,7 @@ RUN_TABLES: Final = {
     client_down_us INTEGER, window_us INTEGER, client_cpu_us INTEGER, pool_us INTEGER,
     consensus_us INTEGER, reply_us INTEGER, outage_us INTEGER, uncounted_us INTEGER,
     finality_us INTEGER, due_at TEXT, final_at TEXT, held_us INTEGER, payee TEXT, payment_minor,
-    asset TEXT, cut_off_at TEXT, cut_off_outcome TEXT, settled_at TEXT""",
+    asset TEXT, cut_off_at TEXT, cut_off_outcome TEXT, settled_at TEXT, start_us INTEGER""",
     "service": """
     state TEXT NOT NULL, from_us INTEGER NOT NULL, until_us INTEGER NOT NULL,
     length_us INTEGER NOT NULL, cause TEXT NOT NULL, from_at TEXT, until_at TEXT""",
@@ -85,7 +85,7 @@ RUN_TABLES: Final = {
     outcome TEXT NOT NULL, reason TEXT NOT NULL, planned_us INTEGER, due_us, settled_us INTEGER,
     late_us INTEGER NOT NULL, delay_us INTEGER, planned_at TEXT, due_at TEXT, settled_at TEXT,
     source TEXT NOT NULL, effect TEXT, cause TEXT, baseline_outcome TEXT, baseline_value,
-    baseline_settled_us INTEGER, urgent INTEGER NOT NULL""",
+    baseline_settled_us INTEGER, urgent INTEGER NOT NULL, waited_us INTEGER""",
     "liquidity": """
     date TEXT, party TEXT NOT NULL, currency TEXT NOT NULL, used NOT NULL, baseline_used,
     lower_bound, upper_bound""",

@@ -44,8 +44,8 @@ MARKERS: Final = {
 def waits(observed: Observed) -> Any:
     """Plots each request's wait at its due time, in front of the faults and service states."""
     requests, summary = observed.requests, observed.summary
-    rows = sorted(requests.rows, key=requests.own_wait_us)
-    longest_us = max(1000, requests.own_wait_us(rows[-1]) if rows else 0)
+    rows = sorted(requests.rows, key=requests.wait_us)
+    longest_us = max(1000, requests.wait_us(rows[-1]) if rows else 0)
     if len(rows) > MAX_DOTS:
         rows = [*requests.rows[:: -(-len(rows) * 4 // (MAX_DOTS * 3))], *rows[-MAX_DOTS // 4 :]]
     unit, unit_us = style.time_unit(longest_us)
@@ -77,7 +77,7 @@ def waits(observed: Observed) -> Any:
     dots = defaultdict(list)
     for row in rows:
         label = unanswered if row.open else answered if row.code in ("OK", "REPEAT") else refused
-        dots[label].append((seconds(row.due_us), requests.own_wait_us(row) / unit_us))
+        dots[label].append((seconds(row.due_us), requests.wait_us(row) / unit_us))
     for label, (marker, colour) in MARKERS.items():
         if dots[label]:
             x, y = np.array(dots[label]).T

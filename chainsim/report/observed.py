@@ -9,12 +9,14 @@ than a page can draw, so it is read from the recording too, and only its start i
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Final
 
 import msgspec
 
+from chainsim.chain.database import Unreadable, opened
 from chainsim.protocols.external.commands import flag, may_run
 from chainsim.report.messages import MessageLog
 from chainsim.report.recording import Recording, recording_of
@@ -28,7 +30,7 @@ from chainsim.results.summary import RunSummary, from_json
 from chainsim.results.transactions.request_log import RequestLog
 from chainsim.results.transactions.requests import Requests, read_requests
 from chainsim.runs.replay import REAL, UNREADABLE, replay
-from chainsim.runs.settings import world_settings
+from chainsim.runs.settings import parameters, world_settings
 from chainsim.simulation.status import Progress
 from chainsim.support.exit_codes import Interrupted, Refused
 from chainsim.support.output_files import ended_in_error
@@ -94,8 +96,10 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
 
     @lazy
     def requests(self) -> Requests:
-        summary = self.summary
-        return read_requests(self.log, summary.virtual_time_us, summary.service, self.plan)
+        end_us, service = self.summary.virtual_time_us, self.summary.service
+        late_us = parameters(self.scenario).answer_us
+        requests = read_requests(self.log, end_us, service, self.plan, tolerance_us=late_us)
+        return _with_stored_starts(requests, self.folder)
 
     @lazy
     def names(self) -> Names:
@@ -146,7 +150,19 @@ def recorded_requests(folder: Path, summary: RunSummary) -> Requests:
             recorder.take(record)
     except UNREADABLE as error:
         raise NoSummary(f"{folder} has no trace that can be read: {error}") from error
-    return read_requests(log, summary.virtual_time_us, summary.service)
+    return _with_stored_starts(read_requests(log, summary.virtual_time_us, summary.service), folder)
+
+
+def _with_stored_starts(requests: Requests, folder: Path) -> Requests:
+    """Lets each wait start as in the run's table, if it has one. A trace doesn't show the lists."""
+    with suppress(Unreadable), opened(folder / run_folder.CHAIN, check=None) as chain:
+        stored = chain.rows("requests", ("client", "due_us", "sent_us", "start_us"))
+        starts_us = {row[:-1]: row[-1] for row in stored}
+        for row in requests.rows:
+            start_us = starts_us.get((row.client, row.due_us, row.sent_us))
+            if isinstance(start_us, int) and start_us != row.start_us:
+                row.prompt = ((row.due_us, start_us),)
+    return requests
 
 
 def observe(

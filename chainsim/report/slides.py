@@ -164,13 +164,13 @@ def _rates(axes: Any, runs: Sequence[Run]) -> None:
 
 def _waits(axes: Any, runs: Sequence[Run]) -> None:
     bin_us = _over_time(axes, runs)
-    waits_us = (run.requests.own_wait_us(row) for run in runs for row in run.requests.rows)
+    waits_us = (run.requests.wait_us(row) for run in runs for row in run.requests.rows)
     unit, unit_us = time_unit(max(waits_us, default=0))
     for run, look in _lines(runs, "longest wait"):
         longest = [0.0] * BINS
         for row in run.requests.rows:
             place = min(row.due_us // bin_us, BINS - 1)
-            longest[place] = max(longest[place], run.requests.own_wait_us(row) / unit_us)
+            longest[place] = max(longest[place], run.requests.wait_us(row) / unit_us)
         axes.step(*_step_points(bin_us, longest), where="post", **look)
     axes.set_ylabel(f"longest wait, in {unit},\nof the requests made at this time")
 

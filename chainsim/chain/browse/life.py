@@ -80,7 +80,7 @@ class Lives:
         start_us = request.due_us if request.due_us is not None else request.sent_us or 0
         if request.wait_us is None and self._source.summary:
             return start_us, self._source.summary.virtual_time_us
-        return start_us, start_us + (request.wait_us or 0)
+        return start_us, (request.start_us or start_us) + (request.wait_us or 0)
 
     def _transaction(
         self,

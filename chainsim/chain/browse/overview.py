@@ -122,7 +122,7 @@ def _suggestions(value: Blocks, entries: Entries) -> Iterator[TableRow]:
     if slowest := entries.slowest():
         wait = seconds(total_wait_us(slowest[0]))
         # The summary's "slowest" is the longest time to finality, and can be less.
-        scope = "including waits that finality omits, such as for earlier steps"
+        scope = "including waits that finality omits, such as in the queue"
         yield entry_link(slowest[0]), f"the slowest transaction: {wait}, {scope}"
         yield link("slowest", "list"), "the transactions that waited longest"
     else:

@@ -82,7 +82,7 @@ class ShownEntry(msgspec.Struct, frozen=True, kw_only=True):
     time_us: int | None = None
     """The time of its block."""
     wait_us: int | None = None
-    """The time from when it was due until its client had a result, or until the run's end."""
+    """The time from its start until its client had a result, or until the run's end."""
     queued_us: int | None = None
     """The time that it then spent in the ledger's queue, at most until the end of the run."""
 

@@ -137,7 +137,7 @@ def _attack_waits(result: RunResult) -> AttackWaits | None:
         # Faults can add steps to the plan, so a request is recognised by its client and time.
         planned, others = {(row.client, row.due_us) for row in rows}, tables.baseline.requests
         same = (row for row in others.rows if (row.client, row.due_us) in planned)
-        usual_us = list(map(others.own_wait_us, same))
+        usual_us = list(map(others.wait_us, same))
     are_over = not any(row.open for row in rows)
     return AttackWaits(wait_of(during_us), are_over, wait_of(usual_us) if usual_us else None)
 
@@ -161,7 +161,7 @@ def _held_up(attacks: Spans, requests: Requests) -> Iterator[RequestRow]:
     one act can stop the ledger for a whole time-out."""
     backlog_until_us = 0
     for row in requests.rows:
-        end_us = row.due_us + requests.wait_us(row)
+        end_us = requests.ended_us(row)
         if attacks.within(row.due_us, end_us):
             backlog_until_us = max(backlog_until_us, end_us)
             yield row

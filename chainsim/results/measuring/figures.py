@@ -89,7 +89,7 @@ def _finality(percent: int, tables: Tables) -> Value:
 def _wait(percent: int, tables: Tables, also_us: Iterable[int] = ()) -> Value:
     requests = tables.requests
     business = (row for row in requests.open if not row.is_credit)
-    waiting = [(requests.own_wait_us(row), requests.later_us(row)) for row in business]
+    waiting = [(requests.wait_us(row), requests.later_us(row)) for row in business]
     return _percentile(percent, [*requests.waits_us, *also_us], waiting)
 
 
@@ -97,7 +97,7 @@ def _longest_wait(tables: Tables) -> Value:
     """The longest wait of any business, including requests that will never get a result."""
     requests = tables.requests
     refused = (row for row in requests.rows if row.refused_us is not None and not row.is_credit)
-    return _wait(100, tables, map(requests.own_wait_us, refused))
+    return _wait(100, tables, map(requests.wait_us, refused))
 
 
 def _mean_finality(tables: Tables) -> Value:

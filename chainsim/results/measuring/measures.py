@@ -112,7 +112,7 @@ class Measures:
                 id=client,
                 offered=len(own),
                 open=sum(row.open for row in own),
-                longest_us=max(map(requests.own_wait_us, own)),
+                longest_us=max(map(requests.wait_us, own)),
             )
             for client, own in requests.by_client().items()
         )

@@ -38,7 +38,7 @@ class Deadlines(NamedTuple):
     foresees_us: int = 0
     """The end of an idle run's last day. A row that is due by then has failed already if its
     parties have given it up, because no further attempt is planned."""
-    turns_us: Mapping[int | None, int] = {}
+    starts_us: Mapping[int | None, int] = {}
     """By position in the plan: when the delay of a verb without ``at`` begins to count."""
 
     def judge(self, row: Movement) -> Movement:
@@ -47,8 +47,8 @@ class Deadlines(NamedTuple):
         if row.kind == "trade" and due.date and plan.at_us is not None:
             # It may have been matched days before it could settle.
             plan = replace(plan, at_us=max(plan.at_us, self.clock.start_of(due.date) or 0))
-        if turn_us := self.turns_us.get(plan.step):
-            plan = replace(plan, turn_us=turn_us)
+        if start_us := self.starts_us.get(plan.step):
+            plan = replace(plan, step_start_us=start_us)
         outcome, settled_us = self._outcome(row, due), row.settled_us
         end_us = self.end_us if settled_us is None else settled_us
         is_timed = outcome not in ("failed", "unsold", "void")

@@ -89,13 +89,13 @@ class Plan(msgspec.Struct, frozen=True, gc=False):
     """The step that a limit on issuance refused, or else the first that failed to pay it."""
     agreement_refusal: str = ""
     """For a trade that was never agreed: the code with which the ledger refused the agreement."""
-    turn_us: int = 0
-    """For a verb without ``at``: when it would have begun behind prompt verbs."""
+    step_start_us: int = 0
+    """For a verb without ``at``: the start of the wait of ``step``."""
 
     @property
     def start_us(self) -> int | None:
         """The time from which a delay counts. The sequence of a list of verbs is no delay."""
-        return None if self.at_us is None else max(self.at_us, self.turn_us)
+        return None if self.at_us is None else max(self.at_us, self.step_start_us)
 
 
 class Lateness(msgspec.Struct, frozen=True, gc=False):

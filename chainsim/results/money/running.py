@@ -20,7 +20,7 @@ from chainsim.results.money.summary.values import COLUMNS, Line, Part, Settlemen
 from chainsim.results.money.table import SettlementLog, SettlementTable
 from chainsim.results.transactions.request_log import RequestLog, RequestRow, waited_for
 from chainsim.results.transactions.requests import Requests
-from chainsim.results.transactions.sequence import set_turns
+from chainsim.results.transactions.sequence import set_starts
 
 LOOK_AHEAD: Final = 20
 """The number of payments that have a row before they are due."""
@@ -64,12 +64,12 @@ class RunningTable:
         """Reads the table at the present time. The audit must have caught up with the chain."""
         self._admit(now_us)
         verbs = {position: self._step(position) for position in self._verbs}
-        rows = list(verbs.values())  # A verb's turn depends on finished payments too.
-        set_turns(rows, rows, self._log.seated_us, Spans())
+        rows = list(verbs.values())  # A verb's start depends on finished payments too.
+        set_starts(rows, (), self._log.seated_us, Spans(), self._settlements.tolerance_us)
         steps = {n: verbs.get(n) or self._step(n) for n in sorted(self._current)}
         planned = list(steps.values())
         requests = replace(self._requests, rows=planned, planned=planned, end_us=now_us)
-        table = self._settlements.read(requests, is_idle=False, ended=self._ended, verbs=rows)
+        table = self._settlements.read(requests, is_idle=False, ended=self._ended)
         finished = [row for row in table.rows if _is_finished(row)]
         digests = {row.opened_by for row in finished}
         self._ended = [row for row in self._ended if row.opened_by not in digests]

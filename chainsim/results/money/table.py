@@ -39,9 +39,7 @@ from chainsim.results.money.summary.values import (
     TotalHarm,
     Valued,
 )
-from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
-from chainsim.results.transactions.sequence import delay_starts
 from chainsim.support.text.amounts import tokens_of, unit_of
 from chainsim.support.text.moments import clock_of
 from consensus.lazy import lazy
@@ -181,7 +179,7 @@ class SettlementLog:
         self._openings: Final = None if plan is None else planned_openings(plan)
         self._hours: Final = None if plan is None else hours_of(scenario)
         self._weeks: Final = None if plan is None else real_weeks_of(scenario)
-        self._tolerance_us: Final = tolerance_us
+        self.tolerance_us: Final = tolerance_us
         self.register: Final = Register(suite, planned_us)
         self.register.blocking.follow_moves(plan or ())
         self._requested: Final = Requested(books)
@@ -206,14 +204,12 @@ class SettlementLog:
         is_idle: bool,
         wanted: Callable[[Movement], bool] | None = None,
         ended: Sequence[Movement] | None = None,
-        verbs: Sequence[RequestRow] | None = None,
     ) -> SettlementTable:
         """The table at the end of ``requests``, which must be the present time. The run
         ``is_idle`` if nothing more would happen before its duration ends.
-        ``wanted`` selects the rows, and ``ended`` is the part of ``self.ended`` to include.
-        ``verbs`` has the steps of all verbs, if ``requests`` lacks some."""
-        starts_us = delay_starts(verbs or requests.planned, self._tolerance_us)
-        deadlines = self._deadlines(requests, is_idle)._replace(turns_us=starts_us)
+        ``wanted`` selects the rows, and ``ended`` is the part of ``self.ended`` to include."""
+        starts_us = {step.step: step.start_us for step in requests.planned if step.prompt}
+        deadlines = self._deadlines(requests, is_idle)._replace(starts_us=starts_us)
         books, steps, clock = self._books, requests.planned, deadlines.clock
         intentions = Intentions(requests, self._scenario)
         sales = Sales(steps, books, intentions)
@@ -246,7 +242,7 @@ class SettlementLog:
                 for row in filter(wanted, rows)
             ],
             clock=clock,
-            tolerance_us=self._tolerance_us,
+            tolerance_us=self.tolerance_us,
             until_us=max(deadlines.until_us, deadlines.foresees_us),
             end_us=max(requests.end_us, self._scenario.duration if is_idle else 0),
             sales_us=planned_sales(steps),
@@ -296,7 +292,7 @@ class SettlementLog:
             books.closed,
             end_us,
             until_us,
-            self._tolerance_us,
+            self.tolerance_us,
             scenario.duration,
             is_cut=is_cut(scenario),
             first_fault_us=min((it.from_us for it in requests.history.faults), default=None),

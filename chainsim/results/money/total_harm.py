@@ -115,7 +115,7 @@ def _harms(
         column = COLUMN_OF.get(row.outcome)
         if column is None:
             continue
-        delay_us = _delay_us(table, row)
+        delay_us = waited_us(table, row)
         # Only a plan can show that an open row was not to settle yet, and a deployment has none.
         waits = column == "open" and (delay_us is not None or not table.clock.timed)
         for account in row.amounts:
@@ -136,19 +136,19 @@ def _harms(
     return tuple(tallies[unit].harm(unit, valuation) for unit in valuation.ordered(tallies))
 
 
-def _delay_us(table: SettlementTable, row: Movement) -> int | None:
-    """The time from a row's planned settlement to its actual one, or else to the scenario's end.
+def waited_us(table: SettlementTable, row: Movement) -> int | None:
+    """The time from a row's start to its settlement, or else to the scenario's end.
     None if it was not to settle within the scenario."""
-    planned_us = planned_time(table, row)
-    if planned_us is None:
+    start_us = row.plan.start_us or planned_time(table, row)
+    if start_us is None or row.outcome not in COLUMN_OF:
         return None
     if (settled_us := row.settled_us) is not None:
-        return max(0, settled_us - planned_us)
+        return max(0, settled_us - start_us)
     if row.outcome == "open" and row.due.date and table.clock.start_of(row.due.date) is None:
         # A trade was matched for a day that the scenario doesn't reach.
         return None
     # A failure counts until the end too. Otherwise refusing a payment would shorten the delay.
-    return table.end_us - planned_us if planned_us <= table.end_us else None
+    return table.end_us - start_us if start_us <= table.end_us else None
 
 
 def planned_time(table: SettlementTable, row: Movement) -> int | None:

@@ -19,6 +19,7 @@ from chainsim.results.money.summary.obligations import Comparison, business_minu
 from chainsim.results.money.summary.totals import usage
 from chainsim.results.money.summary.value_date import cut_off_outcome
 from chainsim.results.money.table import SettlementTable
+from chainsim.results.money.total_harm import waited_us
 from chainsim.results.service.periods import Service
 from chainsim.support.text.moments import Clock
 from nodes.ledger.transactions import Money
@@ -68,12 +69,12 @@ def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
             *(requests.wait_us(row), *later_us),
             *(requests.outage_us(row), requests.uncounted_us(row), requests.finality_us(row)),
             *(stamp(row.due_us), stamp(row.final_us), held_us),
-            *(*_payment(plan), stamp(close_us), outcome, stamp(settled_us)),
+            *(*_payment(plan), stamp(close_us), outcome, stamp(settled_us), row.start_us),
         )
     for row in requests.planned:
         if row.plan and requests.outcome(row) == "not-due":
             head = row.client, row.plan.party, None, None, row.type, row.plan.path.rstrip(".")
-            yield (*head, "not-due", "", "", row.plan.at_us, *[None] * 23)
+            yield (*head, "not-due", "", "", row.plan.at_us, *[None] * 24)
 
 
 def _payment(plan: Submission | None) -> Row:
@@ -117,7 +118,7 @@ def settlement_rows(table: SettlementTable, stamp: Stamp) -> Iterator[Row]:
                 *(*map(table.owner, batch.sides(account)), payer, payee, amount, batch.currency),
                 *(*leg, tax, batch.payout.tax_account if tax else "", *result, source),
                 *_comparison(batch.comparisons.get(account)),
-                int(batch.is_urgent),
+                *(int(batch.is_urgent), waited_us(table, batch)),
             )
 
 

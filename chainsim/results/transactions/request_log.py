@@ -58,7 +58,7 @@ class RequestRow(msgspec.Struct, gc=False):
     client: NodeId
     ticket: int
     due_us: int
-    """The request's planned time, from which its wait counts."""
+    """The request's planned time."""
     offered_us: int | None = None
     """When the client got the request: later than ``due_us`` if it waited for earlier steps."""
     step: int | None = None
@@ -91,8 +91,15 @@ class RequestRow(msgspec.Struct, gc=False):
     """The receipt of the agreed chain that is the request's result."""
     chain_code: str = ""
     """The code of that receipt. After a fork, the client may have got another one."""
-    turn_us: int = 0
-    """For a verb without ``at``, or a vote on a seat: when it could begin; see ``sequence``."""
+    prompt: tuple[tuple[int, int], ...] = ()
+    """The intervals in which it only followed the prompt steps of its list; see ``sequence``."""
+
+    @property
+    def start_us(self) -> int:
+        """The time from which its wait, its finality and the delay of its settlement count."""
+        if not self.prompt:
+            return self.due_us
+        return self.due_us + sum(until_us - from_us for from_us, until_us in self.prompt)
 
     @property
     def open(self) -> bool:

@@ -1,8 +1,8 @@
 """The table of requests: a row for each planned transaction, with its waiting time by cause.
 
 A wait runs from the planned time, so that a step that is sent late can't hide its delay
-(coordinated omission), and to the end of the run if there is no result. The figures leave out
-the time before the turn of a verb without ``at`` (``sequence``).
+(coordinated omission), and to the end of the run if there is no result. For a verb without ``at``,
+it leaves out the prompt steps above it (``sequence``).
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from chainsim.results.transactions.request_log import (
     Ticket,
     waited_for,
 )
-from chainsim.results.transactions.sequence import set_turns
+from chainsim.results.transactions.sequence import set_starts
 from consensus.lazy import lazy
 from consensus.types import Digest, NodeId
 from nodes.ledger.values.receipts import Receipt
@@ -97,37 +97,36 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """Whether another receipt is the result of this receipt's request."""
         return (receipt.height, receipt.index) in self.copies
 
-    def wait_us(self, row: RequestRow) -> int:
-        """The time from when a request was due until its result, its refusal or the end."""
+    def ended_us(self, row: RequestRow) -> int:
+        """The time of a request's result or refusal, or else the end."""
         ended_us = row.refused_us if row.final_us is None else row.final_us
-        return (self.end_us if ended_us is None else ended_us) - row.due_us
+        return self.end_us if ended_us is None else ended_us
 
-    def own_wait_us(self, row: RequestRow) -> int:
-        """A request's wait without the time before its turn in a list of verbs."""
-        return max(0, self.wait_us(row) - max(0, row.turn_us - row.due_us))
+    def wait_us(self, row: RequestRow) -> int:
+        """The time from a request's start until its result, its refusal or the end."""
+        return self.ended_us(row) - row.start_us
 
     def client_down_us(self, row: RequestRow) -> int:
         """The part of a request's wait in which its client was down or paused."""
-        return self._during(self.downtime.get(row.client), row)
+        return self.during(self.downtime.get(row.client), row)
 
     def uncounted_us(self, row: RequestRow) -> int:
         """The part of a request's wait in which the network served, but a user's machine was down:
         its own client, or one that it was held for. Time in which that was also cut off counts.
-        The time before the request's turn is uncounted too."""
+        """
         down = self._machines.of(row) if self.downtime else ()
         if self.downtime and row.plan and row.plan.ordering == "day-end":
             # A repayment of credit is held for all absent parties, not for one step of theirs.
             held = Spans.merged([(row.due_us, row.offered_us or self.end_us)])
             for spans in self._only_down.values():
                 down = Spans.merged((*down, *(held & spans)))
-        before_turn_us = self.wait_us(row) - self.own_wait_us(row)
-        if before_turn_us and down:
-            down = Spans.merged(down).between(row.turn_us, NEVER_US)
-        return before_turn_us + sum(self._serving.within(*span) for span in down)
+        if row.prompt and down:
+            down = Spans(down) & ~Spans(row.prompt)
+        return sum(self._serving.within(*span) for span in down)
 
     def outage_us(self, row: RequestRow) -> int:
         """The part of a request's wait in which the network gave no service."""
-        return self._during(self._outages, row)
+        return self.during(self._outages, row)
 
     def in_outages(self) -> int:
         """The number of requests that waited while the network gave no service."""
@@ -163,14 +162,14 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """The sorted times to finality of the final requests."""
         final = (row for row in self.rows if row.final_us is not None)
         if not self.downtime:
-            return sorted(map(self.own_wait_us, final))
+            return sorted(map(self.wait_us, final))
         return sorted(self.wait_us(row) - self.uncounted_us(row) for row in final)
 
     @lazy
     def waits_us(self) -> list[int]:
         """The sorted waits of the requests that are final, except those of credit."""
         rows = (row for row in self.rows if not row.is_credit)
-        return sorted(self.own_wait_us(row) for row in rows if row.final_us is not None)
+        return sorted(self.wait_us(row) for row in rows if row.final_us is not None)
 
     def later_us(self, row: RequestRow) -> int:
         """The time from the run's end to an open request's result; ``NEVER_US`` without one."""
@@ -213,7 +212,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
                 earlier = queued[first]
                 room_us = max(room_us, earlier.final_us or earlier.refused_us or NEVER_US)
                 first += 1
-            end_us = row.due_us + self.wait_us(row)
+            end_us = self.ended_us(row)
             due_us = end_us if row.offered_us is None else row.offered_us
             sent_us = proposed_us = executed_us = end_us
             if row.sent_us is not None:
@@ -226,14 +225,18 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             window_us = full_us - due_us - down.within(due_us, full_us)
             sending = down_us, window_us, sent_us - due_us - down_us - window_us
             ordering = proposed_us - sent_us, executed_us - proposed_us, end_us - executed_us
-            yield row, Parts(due_us - row.due_us, *sending, *ordering)
+            yield row, Parts(due_us - row.start_us, *sending, *ordering)
 
-    def _during(self, spans: Spans | None, row: RequestRow) -> int:
-        return spans.within(row.due_us, row.due_us + self.wait_us(row)) if spans else 0
+    def during(self, spans: Spans | None, row: RequestRow) -> int:
+        """The part of a request's wait that lies in ``spans``."""
+        if not spans:
+            return 0
+        prompt_us = sum(spans.within(*span) for span in row.prompt)
+        return spans.within(row.due_us, self.ended_us(row)) - prompt_us
 
     def _is_stranded(self, row: RequestRow, down: Spans) -> bool:
         """Whether a request was due while the network served, and all its wait is in ``down``."""
-        is_covered = row.due_us in down and self._during(down, row) == self.wait_us(row)
+        is_covered = row.due_us in down and self.during(down, row) == self.wait_us(row)
         return is_covered and row.due_us in self._serving
 
     @lazy
@@ -268,9 +271,11 @@ def read_requests(
     plan: Iterable[tuple[Submission, NodeId]] = (),
     window: int = 64,
     positions: Iterable[int] | None = None,
+    tolerance_us: int = 0,
 ) -> Requests:
     """Build the table of requests at ``end_us`` from the request log and the ``plan``, a list of
-    (planned transaction, client). If that is only a part of the plan, it has ``positions``."""
+    (planned transaction, client). If that is only a part of the plan, it has ``positions``.
+    ``tolerance_us`` is the longest time that a prompt step of the plan takes."""
     later = {ticket: row for ticket, row in log.rows.items() if row.open}
     rows = log.rows | {ticket: copy(row) for ticket, row in later.items()} if later else log.rows
     held = {
@@ -290,7 +295,7 @@ def read_requests(
         if row.is_superseded and row.step is not None:
             row.plan = rows[log.steps[row.step]].plan
     due.sort(key=attrgetter("due_us"))
-    set_turns(planned, due, log.seated_us, service.spans(*OUTAGE_STATES))
+    set_starts(planned, due, log.seated_us, service.spans(*OUTAGE_STATES), tolerance_us)
     clients = dict.fromkeys((*log.tickets, *(row.client for row in held.values())))
     downtime = {client: log.history.downtime(client) for client in clients}
     return Requests(

@@ -23,13 +23,13 @@ def unserved_parties(requests: Requests) -> tuple[Unserved, ...]:
     for row in requests.rows:
         if row.client not in absent or not row.plan or row.type in ROUTINE or row.is_credit:
             continue
-        if absent[row.client].within(row.due_us, row.due_us + requests.wait_us(row)) > LONG_WAIT_US:
+        if requests.during(absent[row.client], row) > LONG_WAIT_US:
             waiting[row.client, row.plan.party].append(row)
     parties = (
         Unserved(
             party=party,
             absent_us=absent[client].within(0, requests.service.length_us),
-            longest_wait_us=max(map(requests.own_wait_us, rows)),
+            longest_wait_us=max(map(requests.wait_us, rows)),
             still_waits=any(row.open for row in rows),
         )
         for (client, party), rows in waiting.items()

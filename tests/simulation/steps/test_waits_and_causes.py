@@ -1,4 +1,4 @@
-"""A step waits only from its turn, fails only once it is due, and names its root cause."""
+"""A step waits only from its start, fails only once it is due, and names its root cause."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import tomllib
 import pytest
 
 import chainsim
+from chainsim.report.observed import recorded_requests
 from chainsim.results.money.running import RunningTable
 from chainsim.results.money.summary.totals import condense
 from chainsim.results.story.facts import story_of
@@ -28,8 +29,10 @@ def programme(text):
     return chainsim.load(base | tomllib.loads(text))
 
 
-def sales(count, fault=""):
-    return chainsim.run(programme(f"steps = [{', '.join([SALE] * count)}]\nfaults = [{fault}]"))
+def sales(count, fault="", out=None):
+    return chainsim.run(
+        programme(f"steps = [{', '.join([SALE] * count)}]\nfaults = [{fault}]"), out=out
+    )
 
 
 def outage(end=""):
@@ -46,14 +49,36 @@ def test_untimed_list_does_not_count_its_sequence_as_waiting():
     assert figures["submit_to_final_p99"] <= figures["longest_wait"]
 
 
-def test_outage_counts_for_the_step_that_it_hits_and_a_longer_one_improves_no_figure():
+def test_outage_counts_for_every_step_behind_it_and_a_longer_one_improves_no_figure():
     runs = [sales(12, outage(end)) for end in (', for = "5s"', ', for = "20s"', "")]
     short, long, endless = (run.summary.figures for run in runs)
-    assert short["finality_p50"] < 0.3 * SECOND
+    assert 0 <= short["finality_max"] - short["finality_p50"] < 0.5 * SECOND
     assert short["finality_max"] == short["longest_wait"] > 5 * SECOND
     for name in ("finality_p50", "finality_p99", "finality_max", "longest_wait"):
         assert 0.9 * short[name] < long[name] < endless[name]
     assert "finality_p50" in runs[-1].summary.at_least
+
+
+def test_verbs_of_several_slow_blocks_are_no_standstill():
+    text = f'steps = [{", ".join([SALE] * 5)}]\nconsensus.block_interval = "3s"'
+    assert chainsim.run(programme(text)).summary.figures["longest_wait"] < 10 * SECOND
+
+
+@pytest.mark.parametrize("at", ["1s", "2500ms"])
+def test_client_that_is_down_lengthens_the_waits_behind_it_but_not_finality(at):
+    onward = '{ pay = "1 USD", from = "south", to = "west" }'
+    run = ran(f"""
+        steps = [{", ".join([PAY, onward] * 15)}]
+        faults = [{{ kind = "crash", node = "north", at = "{at}", for = "20s" }}]""")
+    figures = run.summary.figures
+    assert 19 * SECOND < figures["submit_to_final_p50"] <= figures["longest_wait"] < 21 * SECOND
+    assert figures["finality_max"] < 0.5 * SECOND
+
+
+def test_charts_from_a_trace_have_the_waits_of_the_table(tmp_path):
+    run = sales(6, outage(', for = "5s"'), out=tmp_path)
+    requests = recorded_requests(run.folder, run.summary)
+    assert list(map(requests.wait_us, requests.rows)) == run.requests["wait_us"]
 
 
 def test_step_that_overtakes_an_absent_party_counts_an_outage_in_its_wait():

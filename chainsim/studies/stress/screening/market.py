@@ -140,6 +140,7 @@ class Market:
             service,
             ((step.plan, step.client) for step in self._logged),
             positions=(step.index for step in self._logged),
+            tolerance_us=self.settlements.tolerance_us,
         )
         planned = [*requests.planned, *more_steps]
         requests = replace(requests, away=self._schedule.away, planned=planned)
