@@ -72,7 +72,8 @@ class Join:
         }
         for match in matches:
             row, account, twin = match
-            if twin or not (key := income.pop((business_of(row, 0), self._owner(account)), None)):
+            key = None if twin else income.pop((business_of(row, 0), self._owner(account)), None)
+            if key is None:
                 yield match
                 continue
             twin, other = unmatched.pop(key)
