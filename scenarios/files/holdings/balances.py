@@ -58,13 +58,15 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     """Read the rows of ``genesis.balances``; add new holders. Raises ``FileError``."""
     columns = (*COLUMNS, city_column(options))
     found = table.read(find(sheets, columns, options), columns, options)
-    if _EXPORTED.items() <= found.headers.items() and "amount" not in found.units:
+    is_export = _EXPORTED.items() <= found.headers.items()
+    if is_export and "amount" not in found.units:
         found = msgspec.structs.replace(found, units={"amount": "minor"})
         options.summary.note("recognised as an export of chainsim")
     refuse_contradictions(found, options, options.currencies[""], "currency", "asset", "unit")
     assets, directory = Assets(found, options), options.directory
     other, bics_and_names = _second_name(found, options)
-    account_for(found, columns, options, used=(*assets.used, *other))
+    freezes = _exported_freezes(found, options) if is_export else []
+    account_for(found, columns, options, used=(*assets.used, *other, *freezes))
     holders = _Holders(options, bics_and_names)
     names.refuse_unknown_assets(found, options)
     question_missing_balances(found, options)
@@ -94,6 +96,19 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     names.note_created("new holders", holders.owners, options)
     names.note_created("new custodians", holders.custodians, options)
     return rows, found
+
+
+def _exported_freezes(found: Table, options: Reading) -> list[str]:
+    """The header of an export's column of freezes, if any. Genesis can freeze only amounts."""
+    for index, header in found.unread.items():
+        if header != "freeze":
+            continue
+        scopes = {record.at(index) for record in found.records}
+        if scopes <= {"party", "account", "amount", "unknown", ""}:
+            if scopes & {"party", "account"}:
+                options.summary.note("freezes of whole parties and accounts are not carried over")
+            return [header]
+    return []
 
 
 def _warn_of_copies(rows: list[Raw], found: Table, options: Reading) -> None:

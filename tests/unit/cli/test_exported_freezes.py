@@ -56,6 +56,17 @@ def test_all_formats_show_freezes_of_parties_accounts_and_amounts(run, chainsim)
     }
 
 
+def test_exported_balances_with_freezes_can_open_another_run(run, chainsim):
+    chainsim("export", str(run.folder), "--format", "csv")
+    market = moving_market(2) | {"steps": [], "faults": [], "workload": [], "duration": "1s"}
+    for party in market["genesis"]["parties"]:
+        party.pop("balance", None)
+    market["genesis"]["balances"] = str(run.folder / "export" / "balances.csv")
+    again = api.run(api.load(market)).balances
+    assert sum(again["amount_minor"]) == sum(run.balances["amount_minor"])
+    assert set(again["freeze"]) == {"amount", ""}
+
+
 def test_freezes_are_unknown_without_the_ledgers_state(run):
     with closing(sqlite3.connect(run.folder / "chain.sqlite")) as chain:
         chain.execute("DROP TABLE origin")
