@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Final, Literal
+from typing import Any, Final, Literal
+
+from msgspec.structs import asdict, replace
 
 from scenarios.table import Count, Name, Role, Table
 from scenarios.units import Duration, Money
@@ -82,6 +84,29 @@ class ExpectMetric(Table, frozen=True, kw_only=True):
     """A number, or a quantity with its unit (``"2s"``, ``"99.9%"``, ``"100.00 EUR"``)."""
 
 
+class ExpectAdvisory(Table, frozen=True, kw_only=True):
+    """The keys of ``[expect]`` that a change by hand moves, with the meanings they have there."""
+
+    within: Duration | None = None
+    min_height: Count | None = None
+    max_view_changes: Count | None = None
+    finality_p99: Duration | None = None
+    culprits: tuple[Name, ...] | None = None
+    sometimes: tuple[str, ...] = ()
+    halt_alone_never: tuple[Group, ...] = ()
+    fork_alone_never: tuple[Group, ...] | None = None
+    max_downtime_per_year: Duration | None = None
+    receipts: tuple[ExpectReceipts, ...] = ()
+    balance: tuple[ExpectBalance, ...] = ()
+    metric: tuple[ExpectMetric, ...] = ()
+    refusals: Literal["report", "named", "ignore"] = "report"
+    obligations: Literal["on-time", "paid"] | None = None
+
+
+LISTS: Final = ("receipts", "balance", "metric")
+"""The keys of which each entry is an expectation of its own."""
+
+
 class Expect(Table, frozen=True, kw_only=True):
     """Assertions about the run. The run fails if any of them is not met."""
 
@@ -135,5 +160,20 @@ class Expect(Table, frozen=True, kw_only=True):
     late. Left out: they are reported, and don't fail the run. Transfers are no obligations; the
     metric ``final_by_value_date_ppm`` covers both."""
     set_aside: tuple[str, ...] | None = None
-    """The expectations that a change by hand, such as ``--fault``, has removed. If this is given,
-    even empty, the results of steps and verbs don't fail the run either."""
+    """The expectations that a change by hand, such as ``--fault``, has moved to ``advisory``. If
+    this is given, even empty, the results of steps and verbs don't fail the run either."""
+    advisory: ExpectAdvisory | None = None
+    """Expectations that are judged, but never fail the run. It needs ``set_aside``."""
+
+    def with_advisory(self) -> Expect:
+        """This table with the keys of ``advisory``. Lists are joined; else its own values win."""
+        values = stated(self.advisory) if self.advisory else {}
+        for key, value in stated(self).items():
+            values[key] = values.get(key, ()) + value if key in LISTS else value
+        return replace(self, advisory=None, **values)
+
+
+def stated(table: Expect | ExpectAdvisory) -> dict[str, Any]:
+    """The values of a table that can be advisory, and are not the defaults."""
+    defaults = asdict(ExpectAdvisory())
+    return {key: getattr(table, key) for key in defaults if getattr(table, key) != defaults[key]}

@@ -193,7 +193,10 @@ def _load(
     short = ShortForms(document)
     short.move_steps()
     short.name_commodities()
-    origin = partial(_origin, parsed, settings)
+
+    def origin(path: str) -> Source | None:
+        return _origin(parsed, settings, by_hand.written_path(path))
+
     is_day_stated = "day" in table_at(document, "calendar")
     _state_clock(parsed, short, origin)
     if added_days:  # last, so that the other workloads keep their random numbers
@@ -277,6 +280,7 @@ def _load(
     days.confirm(document, has_errors=bool(errors))
     if errors:
         errors = [msgspec.structs.replace(it, path=short.written_path(it.path)) for it in errors]
+        errors = [msgspec.structs.replace(it, path=by_hand.written_path(it.path)) for it in errors]
         errors = [*_likely_causes(errors, read), *errors]
         errors = _with_lines(errors, parsed, [*settings, *by_hand.lines], set(conflicts))
         if conflicts:

@@ -37,7 +37,7 @@ from scenarios.meanings import Meanings
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter, entries, whole
 from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
-from scenarios.syntax.raw import Raw, placed_tables, table_at, tables
+from scenarios.syntax.raw import Raw, expectations, placed_tables, table_at, tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import Rows, to_document
 from scenarios.units import (
@@ -390,7 +390,7 @@ def rewrite_early(document: Raw) -> None:
     genesis = document.get("genesis")
     fields = [(step.get("body"), "denomination") for _, step in _steps(document)]
     fields += [(series, "denomination") for series in tables(genesis, "series")]
-    fields += [(metric, "value") for metric in tables(document, "expect", "metric")]
+    fields += [(metric, "value") for metric in expectations(document, "metric")]
     for workload in tables(document, "workload"):
         fields.append((workload, "target"))
         for row in tables(workload, "rows"):

@@ -91,6 +91,8 @@ def _expectation(line: ExpectationLine, summary: RunSummary) -> Case:
         return Case(name, "skipped", f"not applicable: {message}")
     if not line.ok:
         return Case(name, "failure", message)
+    if line.missed:
+        return Case(name, "skipped", f"missed, which doesn't fail the run: {message}")
     is_vacuous = line.name == "sometimes" and not any(
         check.judged for check in summary.checks if check.kind == "coverage"
     )
@@ -119,6 +121,8 @@ def _row(row: RunRow) -> Case:
         return Case(row.title, "failure", "\n".join(row.failures) or row.verdict)
     if row.verdict in ("STALLS", "UNSAFE"):
         return Case(row.title, "skipped", f"{row.verdict}, as the scenario allows")
+    if row.verdict == "unmet":
+        return Case(row.title, "skipped", "; ".join(row.warnings))
     if row.verdict == "not judged":
         return Case(row.title, "skipped", "not judged: nothing happened")
     if row.undecided:

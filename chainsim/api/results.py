@@ -230,10 +230,15 @@ class Run(Outcome):
     def check(self, *names: str) -> None:
         """Raises ``AssertionError`` unless ``ok``, or else unless the given checks, groups of
         checks and limits hold, as in ``check("safety", "longest outage <= 3s")``."""
-        from chainsim.results.judging.named import named_complaints, warn_if_unjudged
+        from chainsim.results.judging.named import (
+            named_complaints,
+            warn_if_missed,
+            warn_if_unjudged,
+        )
 
         if not names:
             super().check()
+            warn_if_missed(self.summary.expectations)
         if found := named_complaints(self.result or self.summary, self.scenario, names):
             raise AssertionError("\n".join(found))
         warn_if_unjudged(names, self.summary.checks)
@@ -301,6 +306,8 @@ class Variation(Outcome):
         self.verdict = f"{sum(map(bool, codes))} of {len(codes)} runs fail"
         if screened := len(rows) - len(codes):
             self.verdict += f"; {screened} more are only screened"
+        if missing := sum(row.verdict == "unmet" and not row.exit_code for row in rows):
+            self.verdict += f"; an expectation is missed in {missing} more"
         harms = Counter(harm for row in rows for harm in row.money.harms)
         self.verdict += "".join(f"; {PHRASES[it]} in {count}" for it, count in harms.items())
         if ranking:

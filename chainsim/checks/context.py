@@ -23,6 +23,7 @@ from nodes.chain_spec import Clients
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.records import BalanceKey
 from nodes.mempool import limit_reached
+from scenarios.expect_spec import ExpectAdvisory
 from scenarios.faults import Fault
 from scenarios.plan.order import Place
 from scenarios.workload.base import Submission
@@ -65,6 +66,8 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """Whether the trace records every loss and delay. It doesn't for real processes."""
     sometimes: tuple[str, ...] = ()
     """The events that must occur at least once, from ``expect.sometimes``."""
+    advisory: ExpectAdvisory = ExpectAdvisory()
+    """A further ``within`` and ``sometimes``, which are only observed, and fail no check."""
     watchers: frozenset[NodeId] = frozenset()
     """The light observers; all of them are honest."""
     watching: Mapping[NodeId, Watching] = {}

@@ -95,6 +95,10 @@ class Sometimes(Check):
         self._hidden: Final = hidden_events(context.sometimes, context.protocol)
         names = tuple(name for name in context.sometimes if name not in self._hidden)
         self._is_applicable: Final = bool(names) or not self._hidden
+        self._advised: Final = set(context.advisory.sometimes)
+        self._advised.difference_update(hidden_events(self._advised, context.protocol))
+        self._misses_advised = False
+        names = (*names, *self._advised)
         self._events: Final = Events()
         self._missing = {name for name in names if name in COVERAGE}
         self._missing_names = {name for name in names if name not in COVERAGE}
@@ -126,8 +130,10 @@ class Sometimes(Check):
     def at_end(self, end: RunEnd) -> None:
         missing = self._missing | self._missing_names
         self._awaited, self._unseen = [], ()  # The test kit judges a run more than once.
-        if end.interrupted or end.has_plan_ahead:
-            self._awaited = sorted(missing)
+        is_unfinished = end.interrupted or end.has_plan_ahead
+        self._misses_advised = bool(missing & self._advised) and not is_unfinished
+        if is_unfinished:
+            self._awaited = sorted(missing.intersection(self.context.sometimes))
             self._stopped = "was interrupted" if end.interrupted else "is judged"
             return
         self._unseen = tuple(name for name in self.context.sometimes if name in missing)
@@ -137,7 +143,10 @@ class Sometimes(Check):
             self.fail(end.at_us, "", 0, what)
 
     def result(self) -> CheckResult:
-        return replace(super().result(), applicable=self._is_applicable, unseen=self._unseen)
+        result = replace(
+            super().result(), missed_advisory=self.name if self._misses_advised else ""
+        )
+        return replace(result, applicable=self._is_applicable, unseen=self._unseen)
 
     def empty(self) -> str:
         if not self._is_applicable:

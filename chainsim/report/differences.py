@@ -257,7 +257,7 @@ def _checks(summary: RunSummary) -> dict[str, str]:
 
 def _expectations(summary: RunSummary, *, is_readable: bool = False) -> dict[str, str]:
     lines = ((it, it.shown if is_readable else it) for it in summary.expectations if it.applicable)
-    return {it.name: _verdict(it.ok, f"{side.wanted}, got {side.got}") for it, side in lines}
+    return {it.name: _verdict(it.is_met, f"{side.wanted}, got {side.got}") for it, side in lines}
 
 
 def _verdict(ok: bool, detail: str) -> str:

@@ -139,7 +139,9 @@ def page(observed: Observed) -> str:
             stages={name: seconds(us) for name, us in summary.finality_stages_us.items()},
             checks=counted(summary),
             # Script steps that went as they should are counted, not listed.
-            expectations=[e for e in summary.expectations if not (e.ok and e.subject == "step")],
+            expectations=[
+                e for e in summary.expectations if not (e.is_met and e.subject == "step")
+            ],
             strip=_strip(summary.service),
             absences=absences(summary.service, observed.names, STRIP_CELLS),
             seats=seats(summary, observed.names),

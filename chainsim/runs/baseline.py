@@ -32,7 +32,7 @@ def is_comparison(figure: str) -> bool:
 
 def for_expectations(scenario: Scenario) -> BaselineUse:
     """The use of the baseline by a caller that shows no comparison, but judges expectations."""
-    is_read = any(is_comparison(it.name) for it in scenario.expect.metric)
+    is_read = any(is_comparison(it.name) for it in scenario.expect.with_advisory().metric)
     return "own" if is_read else "unread"
 
 

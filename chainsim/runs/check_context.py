@@ -21,6 +21,7 @@ from nodes.chain_spec import padding
 from nodes.client_retries import max_retry_us
 from nodes.ledger.succession import first_state, opening_balances
 from nodes.mempool import block_room
+from scenarios.expect_spec import ExpectAdvisory
 from scenarios.plan.watching import watch_list
 from scenarios.schema import Scenario, light_observers, own_values
 from scenarios.units import CLOCK_DAY_US
@@ -114,6 +115,7 @@ def check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
         places=setup.places if setup.FOLLOWS_PLAN else (),
         own_settings=_own_settings(scenario),
         sometimes=scenario.expect.sometimes,
+        advisory=scenario.expect.advisory or ExpectAdvisory(),
         genesis=setup.genesis,
         watchers=frozenset(observer.id for observer in light_observers(scenario)),
         watching=watching,

@@ -19,6 +19,10 @@ class NoVerdict(UserWarning):
     """A check that a test named could judge nothing, so its passing proves nothing."""
 
 
+class MissedExpectation(UserWarning):
+    """``check()`` passes although an expectation is missed, because that one is only advisory."""
+
+
 def advise(warning: Warning, stacklevel: int) -> None:
     """Issue a warning, which is raised only if a filter names its own class."""
     try:

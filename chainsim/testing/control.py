@@ -20,7 +20,12 @@ from chainsim.api.attributes import refuse_unknown
 from chainsim.checks.base import moment
 from chainsim.protocols.external.replica import ExternalReplica
 from chainsim.results.judging.complaints import complaints
-from chainsim.results.judging.named import named_complaints, unmet_limits, warn_if_unjudged
+from chainsim.results.judging.named import (
+    named_complaints,
+    unmet_limits,
+    warn_if_missed,
+    warn_if_unjudged,
+)
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import ExpectationLine
 from chainsim.results.transactions.request_log import Ticket
@@ -487,6 +492,8 @@ class Cluster(Readings):
         if found:
             raise CheckFailed(verdict.failure(result, found, base), self)
         warn_if_unjudged(names or base.expect.checks or (), result.checks)
+        if not names:
+            warn_if_missed(result.expectations)
         return result
 
     # -- saving -----------------------------------------------------------------------

@@ -22,7 +22,7 @@ from scenarios.plan.openings import planned_timetable
 from scenarios.plan.order import body_of
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
-from scenarios.syntax.raw import Raw, tables
+from scenarios.syntax.raw import Raw, expectations, tables
 from scenarios.units import CLOCK_DAY_US, show_duration
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.commodity import Commodity
@@ -77,7 +77,7 @@ def days_to_add(document: Raw, scenario: Scenario) -> Raw | None:
 
 def _expects_no_day(document: Raw) -> bool:
     """Whether a step or an entry of ``expect.receipts`` expects E_DATE."""
-    for receipts in tables(document, "expect", "receipts"):
+    for receipts in expectations(document, "receipts"):
         if receipts.get("code") == E_DATE and 0 not in (receipts.get("count"), receipts.get("max")):
             return True
     steps = (step for table in tables(document, "workload") for step in tables(table, "steps"))

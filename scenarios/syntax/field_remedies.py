@@ -35,6 +35,8 @@ def homes_of(root: inspect.StructType) -> Homes:
     homes: dict[str, list[str]] = {}
     tables = [("", root)]
     for path, table in tables:
+        if path == "expect.advisory":  # Options fill it, with keys whose home is [expect].
+            continue
         for field in table.fields:
             homes.setdefault(field.encode_name, []).append(path)
             members = getattr(field.type, "types", [field.type])

@@ -42,6 +42,8 @@ def expect_problems(scenario: Scenario, genesis: Genesis | None) -> Iterator[Sce
     yield from _checks(scenario)
     yield from _placement(scenario)
     yield from _receipts(scenario.expect)
+    if scenario.expect.advisory is not None and scenario.expect.set_aside is None:
+        yield ScenarioError("expect.advisory", "this table needs expect.set_aside = []")
     if genesis is not None:
         yield from _balances(scenario, genesis)
     for path, metric in entries("expect.metric", scenario.expect.metric, ExpectMetric):

@@ -47,8 +47,8 @@ class Liveness(ClusterCheck):
 
     def __init__(self, context: CheckContext, cluster: ClusterState | None = None) -> None:
         super().__init__(context, cluster)
-        if context.within_us is None:  # only that deadline needs the end of a validator's wait
-            self.subscribes = ()
+        if context.within_us is None and context.advisory.within is None:
+            self.subscribes = ()  # only these deadlines need the end of a validator's wait
         cluster, profile = self.cluster, profile_of(context.protocol)
         self._bound = profile.bound(cluster)
         self._diagnosis = profile.diagnosis(cluster, profile.causes)
@@ -61,6 +61,8 @@ class Liveness(ClusterCheck):
         """(client, request) or (validator, height) -> index of its finding, and its deadline."""
         self._slow: dict[tuple[NodeId, int], tuple[int, int, Observation]] = {}
         """Waits longer than ``within``: (start, end, diagnosis). Validators have the number 0."""
+        self._late_since_us = -1
+        """A wait exceeds the advisory ``within`` if the last fault lies before this time."""
         self._next_look_us = 0
         self._remark = ""
         """The cause of the requests that are open at the end without a verdict."""
@@ -91,6 +93,9 @@ class Liveness(ClusterCheck):
         self._wait_ended(record.node, record.number, since_us, record.at_us)
 
     def _wait_ended(self, node: NodeId, number: int, since_us: int, now_us: int) -> None:
+        advised_us = self.context.advisory.within
+        if advised_us is not None and now_us - since_us > advised_us:
+            self._late_since_us = now_us - advised_us
         if self._exceeds_within(now_us - since_us):
             start_us = max(since_us, self.cluster.last_fault_us)
             seen = self._diagnosis.observe(Wait(node, number, start_us, now_us), start_us)
@@ -362,6 +367,9 @@ class Liveness(ClusterCheck):
     def result(self) -> CheckResult:
         result = super().result()
         result = replace(result, detail=result.detail + self._remark)
+        is_late = self.cluster.last_fault_us < self._late_since_us
+        if self.context.advisory.within is not None and (is_late or not result.ok):
+            result = replace(result, missed_advisory="within")
         notes = []
         if any(it.category == Failure.NO_QUORUM and not it.node for it in self.findings):
             notes.append("the run ends without a quorum")

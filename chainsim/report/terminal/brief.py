@@ -32,8 +32,9 @@ def overview(summary: RunSummary, dot: str, story: str, omitted: Container[str])
     gap, money = f" {dot} ", summary.money
     # The outcome's concerns qualify the verdict, so they are never cut. The verdict names two.
     others = (it for it in concerns(summary) if it.topic not in ("censored", "untested-order"))
-    others = (it for it in others if it.topic not in omitted)
+    others = (it for it in others if it.topic not in omitted and it.topic != "unmet")
     warnings = [it.short if it.topic == "outage" else it.long for it in others]
+    warnings += (line.note for line in summary.expectations if line.note)
     warnings.append(wording.missed_bids(money))
     if money.extension and money.extension.used_us:
         warnings.append(wording.extension(money))
@@ -57,6 +58,7 @@ def overview(summary: RunSummary, dot: str, story: str, omitted: Container[str])
         "credit": capped(list(credit_wording.totals(money)), MAX_LINES),
         "validators": [gap.join(_states(summary, summary.nodes))],
         "observers": [gap.join(_states(summary, summary.observers))],
+        "set aside": [line.got for line in summary.expectations if line.missed_keys],
         "warnings": _untold(warnings, story) + capped(_untold(notes, story), MAX_LINES),
     }
     table = grid("", "", header=False)
@@ -109,7 +111,7 @@ def _settled(summary: RunSummary, gap: str) -> Iterator[str]:
 def _refused(summary: RunSummary, gap: str) -> str:
     """Counts the refused transactions. They are called steps if the scenario expects them all."""
     verbs = (it for it in summary.expectations if it.subject == "verb" and it.applicable)
-    expected = sum(it.ok and it.asked and it.got != OK for it in verbs)
+    expected = sum(it.is_met and it.asked and it.got != OK for it in verbs)
     words = [f"{plural(expected, 'step')}, as expected"] if expected else []
     if summary.transactions.failed > expected:
         count = plural(summary.transactions.failed, "transaction")

@@ -30,6 +30,8 @@ from chainsim.support.text.quantities import plural
 MAX_FAILURES: Final = 3
 """The number of failed checks, and of unmet expectations, that the table explains."""
 MAX_STEPS: Final = 4
+MISSED: Final = "! missed"
+"""The label of an unmet expectation that doesn't fail the run."""
 MAX_NAME_LINES: Final = 12
 """The greatest level of detail, at which a single row may fill half the screen."""
 LABEL_WIDTH: Final = 13
@@ -94,7 +96,7 @@ class _Findings:
             if len(shown) < len(lines):
                 shown[-1].truncate(self._width - 3, overflow="crop")
                 shown[-1].append("...")
-            table.add_row(label, Text("\n").join(shown))
+            table.add_row(Text(label, "yellow" if label == MISSED else ""), Text("\n").join(shown))
         return Padding(table, (1, 0, 1, 2)) if table.rows else Text()
 
     def _listed(self, ids: Sequence[str]) -> str:
@@ -183,13 +185,18 @@ class _Findings:
     def _expectations(self) -> Iterator[Entry]:
         if self._summary.ended == "interrupted":
             return
-        unmet = [line for line in self._summary.expectations if not (line.ok or line.step)]
+        unmet = [line for line in self._summary.expectations if not (line.is_met or line.step)]
         unmet.sort(key=lambda line: line.subject not in OF_WORKLOAD)  # refusals cause others
+        unmet.sort(key=lambda line: line.ok)  # those that fail the run go first
+        labels = {False: self._fails, True: MISSED}
         for line in unmet[: self._max_failures]:
-            yield self._fails, f"{line.title}: wanted {line.shown.wanted}, got {line.shown.got}"
+            yield labels[line.ok], f"{line.title}: wanted {line.shown.wanted}, got {line.shown.got}"
         if others := [line.title for line in unmet[self._max_failures :]]:
             count = plural(len(others), "more expectation")
-            yield self._fails, f"{count}: {fit_names(others, self._width // 2)}"
+            yield (
+                labels[unmet[self._max_failures].ok],
+                f"{count}: {fit_names(others, self._width // 2)}",
+            )
 
 
 def _main_failures(failed: Sequence[CheckLine], *, is_forked: bool) -> list[CheckLine]:

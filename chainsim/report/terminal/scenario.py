@@ -20,6 +20,7 @@ from chainsim.support.text.foreign import harmless
 from chainsim.support.text.parties import labelled
 from consensus.external import command_of
 from scenarios import shell
+from scenarios.expect_spec import stated
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import obscured_names
@@ -145,6 +146,8 @@ def _expected(scenario: Scenario) -> Iterable[str]:
     within = f", within {show_duration(expect.within)} of the last heal" if expect.within else ""
     liveness = expect.liveness if expect.liveness != IGNORED else "not required"
     yield f"liveness {liveness}{within}"
+    if expect.advisory:
+        yield f"advisory: {', '.join(stated(expect.advisory))}"
     if expect.checks:
         yield f"own checks {', '.join(expect.checks)}"
     if expect.sometimes:

@@ -18,7 +18,7 @@ from chainsim.report.terminal.account import account_lines, is_brief
 from chainsim.report.terminal.auction import auction_sections
 from chainsim.report.terminal.baseline import baseline_table, change_lists
 from chainsim.report.terminal.brief import overview
-from chainsim.report.terminal.findings import findings_table, steps_table
+from chainsim.report.terminal.findings import MISSED, findings_table, steps_table
 from chainsim.report.terminal.fork import fork_view
 from chainsim.report.terminal.lanes import timeline
 from chainsim.report.terminal.layout import (
@@ -503,7 +503,7 @@ def _expectations(lines: Iterable[ExpectationLine], marks: Marks) -> Table:
     for line in lines:
         verbs += line.subject == "verb"
         is_surplus = line.subject == "verb" and line.asked and verbs > MAX_VERBS
-        if line.ok and (line.subject == "step" or is_surplus):
+        if line.is_met and (line.subject == "step" or is_surplus):
             smooth += 1
             continue
         if not line.applicable:
@@ -516,13 +516,13 @@ def _expectations(lines: Iterable[ExpectationLine], marks: Marks) -> Table:
             continue
         words = Text(line.title)
         is_refusal = line.subject == "verb" and line.got != line.wanted  # it adds the reason
-        label = "wanted " if is_refusal or not line.ok else ""
+        label = "wanted " if is_refusal or not line.is_met else ""
         words.append(f": {label}{line.shown.wanted}", style="dim")
-        if not line.ok or not (line.got == line.wanted or line.subject == "liveness"):
+        if not line.is_met or not (line.got == line.wanted or line.subject == "liveness"):
             words.append(f", got {line.shown.got}")
         if line.covered:
             words.append(f" ({line.covered})", style="dim")
-        table.add_row(_mark(line.ok, marks), words)
+        table.add_row(Text(MISSED, "yellow") if line.missed else _mark(line.ok, marks), words)
     if smooth:
         steps = plural(smooth, "scripted step")
         table.add_row(_mark(True, marks), f"{steps} got the code that the script expects")

@@ -5,22 +5,22 @@ Every line says what it covered, so that a reader sees when it was met by an emp
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 from typing import Final
 
-import msgspec
+from msgspec.structs import replace
 
 from chainsim.checks.base import CheckResult
-from chainsim.results.expectations import bounds, ledger, properties, verbs
+from chainsim.results.expectations import advisory, balances, bounds, ledger, properties, verbs
 from chainsim.results.expectations.bounds import metric_wanted
-from chainsim.results.expectations.facts import Facts, unjudged
+from chainsim.results.expectations.facts import Facts, excused, unjudged
 from chainsim.results.expectations.ledger import receipts_wanted
 from chainsim.results.judging.outcome import SAFETY_KINDS
 from chainsim.results.summary import CheckLine, ExpectationLine, Subject
-from chainsim.results.summary_parts.check_values import IGNORED, OF_WORKLOAD
+from chainsim.results.summary_parts.check_values import OF_WORKLOAD
 from chainsim.results.validators import placement
 from chainsim.support.exit_codes import ExitCode, decisive
-from scenarios.expect_spec import Expect
+from scenarios.expect_spec import Expect, stated
 from scenarios.schema import Scenario
 
 __all__ = ["Facts", "evaluate", "exit_code", "metric_wanted", "receipts_wanted", "tolerated"]
@@ -29,16 +29,41 @@ __all__ = ["Facts", "evaluate", "exit_code", "metric_wanted", "receipts_wanted",
 def evaluate(scenario: Scenario, facts: Facts) -> tuple[ExpectationLine, ...]:
     """Compare a run with its scenario's expectations: one row per assertion or ``expect_code``.
     In an interrupted run, only a violation has a verdict: more time could change all others."""
+    expect = scenario.expect
+    rows = _judged(scenario, facts, _RULES.keys() - OF_WORKLOAD)
+    # A refusal is expected if either table names it.
+    steps = _judged(replace(scenario, expect=expect.with_advisory()), facts, OF_WORKLOAD)
+    if expect.set_aside is not None:
+        steps = [excused(row) for row in steps]
+    return (*rows, *steps, *_advisory(scenario, facts))
+
+
+def _advisory(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    expect = scenario.expect
+    if expect.advisory is None:
+        if expect.set_aside:  # Up to release 0.14.0, a saved scenario kept only the keys' names.
+            yield advisory.set_aside_line(expect.set_aside, "not judged after a change by hand")
+        return
+    values = stated(expect.advisory)
+    as_file = replace(scenario, expect=Expect(beside=expect.beside, **values))
+    as_file, rows = advisory.without_invalid(as_file, facts)
+    # Refusals are judged with the steps, and events by their check.
+    rows += _judged(as_file, facts, values.keys() - {"refusals", "sometimes"})
+    yield from map(excused, filter(advisory.is_of_business, rows))
+    yield from advisory.set_aside(list(values), rows, facts)
+
+
+def _judged(scenario: Scenario, facts: Facts, subjects: Container[str]) -> list[ExpectationLine]:
     is_broken = {"safety": facts.violated, "liveness": facts.stalled}
     rows = []
     for subject, rule in _RULES.items():
+        if subject not in subjects:
+            continue
         is_open = facts.interrupted and not is_broken.get(subject)
         for row in rule(scenario, facts):
             judged = unjudged(row, "the run was interrupted") if is_open and row.asked else row
-            if subject in OF_WORKLOAD and not judged.ok and scenario.expect.set_aside is not None:
-                judged = msgspec.structs.replace(row, ok=True, wanted=IGNORED)
-            rows.append(msgspec.structs.replace(judged, subject=subject))
-    return tuple(rows)
+            rows.append(replace(judged, subject=subject))
+    return rows
 
 
 def tolerated(check: CheckResult | CheckLine, expect: Expect) -> bool:
@@ -78,12 +103,6 @@ def _downtime(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         yield placement.downtime_within(facts.downtime, bound)
 
 
-def _set_aside(scenario: Scenario, _: Facts) -> Iterator[ExpectationLine]:
-    if names := ", ".join(scenario.expect.set_aside or ()):
-        got = "not judged after a change by hand"
-        yield ExpectationLine(name="set aside", ok=True, wanted=names, got=got, applicable=False)
-
-
 _RULES: Final[dict[Subject, Callable[[Scenario, Facts], Iterator[ExpectationLine]]]] = {
     "safety": properties.safety,
     "liveness": properties.liveness,
@@ -97,10 +116,9 @@ _RULES: Final[dict[Subject, Callable[[Scenario, Facts], Iterator[ExpectationLine
     "fork_alone_never": _forking,
     "max_downtime_per_year": _downtime,
     "receipts": ledger.receipts,
-    "balance": ledger.balances,
+    "balance": balances.balances,
     "metric": bounds.metrics,
     "verb": verbs.outcomes,
     "step": ledger.steps,
     "refusals": ledger.refusals,
-    "set_aside": _set_aside,
 }

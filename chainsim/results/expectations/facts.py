@@ -22,7 +22,9 @@ from chainsim.results.transactions.requests import Requests
 from chainsim.results.transactions.roots import Roots
 from consensus.lazy import lazy
 from consensus.types import Committee
+from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import Account
 from scenarios.schema import Scenario, last_planned_us
 from scenarios.verbs.names import Names
 from scenarios.workload import Submission
@@ -55,6 +57,9 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     value_date: ValueDate = ValueDate()
     parties: Collection[str] = ()
     """The parties that the ledger has at the end."""
+    accounts: Mapping[str, Account] = {}
+    """The accounts that the ledger has at the end."""
+    genesis: Genesis | None = None
     names: Callable[[], Names] | None = None
     """Returns the names that verbs know. That plans all verbs again, so call it only if needed."""
     interrupted: bool = False
@@ -145,8 +150,22 @@ def line(
     return plain if is_plain else msgspec.structs.replace(plain, readable=readable)
 
 
+def excused(expectation: ExpectationLine) -> ExpectationLine:
+    """The same line, but a miss gives only a warning, and doesn't fail the run."""
+    if expectation.ok:
+        return expectation
+    return msgspec.structs.replace(expectation, ok=True, missed=True)
+
+
 def unjudged(expectation: ExpectationLine, reason: str) -> ExpectationLine:
     """The same line without a verdict: it is neither met nor unmet."""
     return msgspec.structs.replace(
-        expectation, ok=True, applicable=False, got=reason, covered="", readable=msgspec.UNSET
+        expectation,
+        ok=True,
+        applicable=False,
+        got=reason,
+        covered="",
+        readable=msgspec.UNSET,
+        missed=msgspec.UNSET,
+        note=msgspec.UNSET,
     )

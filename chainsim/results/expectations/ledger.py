@@ -1,4 +1,4 @@
-"""The expectations about what the ledger did: obligations, receipts, balances and refusals."""
+"""The expectations about what the ledger did: obligations, receipts, steps and refusals."""
 
 from __future__ import annotations
 
@@ -13,7 +13,6 @@ from chainsim.results.expectations.facts import Facts, line
 from chainsim.results.judging.refusals import refused_steps
 from chainsim.results.money.summary import row_wording
 from chainsim.results.summary import ExpectationLine, Shown
-from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.receipts import Refusals
 from consensus.protocol import is_external
@@ -21,9 +20,7 @@ from nodes.ledger.transactions import TYPES
 from nodes.ledger.values.codes import E_CALENDAR, OK
 from scenarios.errors import did_you_mean
 from scenarios.expect_spec import ExpectReceipts
-from scenarios.plan.censoring import ROUTINE
 from scenarios.schema import Scenario
-from scenarios.units import parse_amount, show_amount
 from scenarios.workload import Submission
 from scenarios.workload.script import Script
 
@@ -103,27 +100,6 @@ def receipts_wanted(wanted: ExpectReceipts, separator: str = ",") -> str:
         return f"{wanted.count:{separator}}"
     bounds = [("at least", wanted.min), ("at most", wanted.max)]
     return ", ".join(f"{words} {bound:{separator}}" for words, bound in bounds if bound is not None)
-
-
-def balances(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """Compares balances after the last block of the agreed chain."""
-    if not scenario.expect.balance:
-        return
-    units = scenario_units(scenario)
-    names = facts.names() if facts.names else None
-    for row in scenario.expect.balance:
-        wanted, account = parse_amount(row.amount), row.account
-        if names and facts.requests:
-            account = names.balance_account(account, wanted.asset, facts.requests.end_us)
-        held = facts.balance(account, wanted.asset, row.partition)
-        got = show_amount(msgspec.structs.replace(wanted, minor=held), units.decimals)
-        where = "" if row.partition == "free" else f" ({row.partition})"
-        text = show_amount(wanted, units.decimals)
-        readable = Shown(*(units.text(it, wanted.asset) for it in (wanted.minor, held)))
-        name = f"balance {account}{where}"
-        covered = f"the {row.partition} part, at height {facts.count('height'):,}"
-        verdict = line(name, held == wanted.minor, text, got, covered, readable)
-        yield facts.unless_early(verdict) if facts.ahead.difference(ROUTINE) else verdict
 
 
 def steps(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:

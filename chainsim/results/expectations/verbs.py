@@ -8,7 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.expectations.facts import NOT_DUE, Facts, line, unjudged
+from chainsim.results.expectations.facts import NOT_DUE, Facts, excused, line, unjudged
 from chainsim.results.fork.wording import scope
 from chainsim.results.summary import IGNORED, ExpectationLine
 from chainsim.results.summary_parts.check_values import StepResult
@@ -63,6 +63,26 @@ class _Verbs:
         outcome, last = replace(outcome, leftovers=tuple(leftovers)), rows[-1].step
         return with_seat(outcome, verb.spec, None if last is None else self._seats.get(last))
 
+    def other_ending(
+        self, verb: PlannedVerb, receipts: dict[tuple[str, int], Receipt], code: str
+    ) -> tuple[RequestRow, str] | None:
+        """A transaction of a move that neither succeeded nor ended with ``code``, and its own code,
+        which is empty without a result. Only the first refusal is the outcome of a move."""
+        ended = set[str]()
+        for row in self.steps[verb]:
+            if not (row.plan and row.plan.lane) or row.reason == NEEDLESS:
+                continue
+            customer = row.plan.lane.customer
+            receipt = receipts.get((party_of(row.client), row.number))
+            own = receipt.code if receipt else ""
+            if not own and row.step is not None:
+                own = self._stops.get(row.step, "")
+            if own == code:
+                ended.add(customer)  # Its remaining transactions may never be sent.
+            elif own != OK and (own or customer not in ended):
+                return row, own
+        return None
+
 
 def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """A line for each verb."""
@@ -107,13 +127,36 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             result = facts.unless_early(result)
         if not result.ok:
             ending = StepResult(text, place, code, _predicate(outcome, wanted), why)
-            clause = f'the step "{text}" {ending.fate()} ({code}; {place})'
+            clause = _clause(ending)
             if facts.fork:
                 clause = f"{scope(facts.fork)}, {clause}"
             result = replace(result, clause=clause, step=ending)
             if not outcome.ok:
                 result = replace(result, root_cause=facts.roots.of(row))
+        elif result.asked and wanted != OK:
+            other = verbs.other_ending(judged, receipts, wanted)
+            if other is not None:
+                result = _with_other_ending(result, *other, text, place, facts)
         yield result
+
+
+def _with_other_ending(
+    result: ExpectationLine, row: RequestRow, code: str, text: str, place: str, facts: Facts
+) -> ExpectationLine:
+    """The line of a move that has its expected refusal, but also failed otherwise at ``row``."""
+    assert row.plan
+    assert row.plan.lane
+    if not code and facts.is_under_way(row):
+        return unjudged(result, "under way")
+    why = refusal(code) if code else f"a request of {row.plan.party} was not executed"
+    predicate = f"also failed for {row.plan.lane.customer}"
+    ending = StepResult(text, place, code or "no result", predicate, why)
+    got = f"{result.got}; it {predicate} ({ending.code})"
+    return excused(replace(result, ok=False, got=got, clause=_clause(ending), step=ending))
+
+
+def _clause(ending: StepResult) -> str:
+    return f'the step "{ending.text}" {ending.fate()} ({ending.code}; {ending.source})'
 
 
 def failed_issues(requests: Requests, chain: Iterable[Receipt]) -> tuple[str, ...]:

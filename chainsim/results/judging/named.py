@@ -10,7 +10,7 @@ from chainsim.results.expectations.bounds import limit_line
 from chainsim.results.judging.outcome import CHECK_GROUPS, is_named
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import CheckLine, ExpectationLine, RunSummary
-from chainsim.support.advisories import NoVerdict, advise
+from chainsim.support.advisories import MissedExpectation, NoVerdict, advise
 from chainsim.support.exit_codes import Refused
 from scenarios.errors import nearest
 from scenarios.expect_spec import ExpectMetric
@@ -60,6 +60,14 @@ def warn_if_unjudged(names: Iterable[str], checks: Sequence[CheckResult | CheckL
         if not (_is_limit(name) or any(check.judged for check in meant)):
             reason = meant[0].detail if meant else "it does not apply to this run"
             advise(NoVerdict(f'the check "{name}" has no verdict: {reason}'), stacklevel=3)
+
+
+def warn_if_missed(lines: Iterable[ExpectationLine]) -> None:
+    """Warn the caller of ``check`` of each expectation that is missed without failing the run."""
+    for line in lines:
+        if line.missed:
+            text = f"{line.title}: wanted {line.shown.wanted}, got {line.shown.got}"
+            advise(MissedExpectation(text), stacklevel=3)
 
 
 def _valid_limit(text: str, scenario: Scenario) -> ExpectMetric:

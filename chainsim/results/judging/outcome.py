@@ -61,6 +61,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
         "outage": is_long,
         "short-outages": not is_long and run.service.time_us(*OUTAGE_STATES) >= LONG_OUTAGE_US,
         "unserved": bool(run.unserved),
+        "unmet": any(line.missed for line in run.expectations),
         "doubt": any(check.doubt for check in checks) or any(it.doubt for it in run.expectations),
         "censored": any(map(gravely_censored, run.faults)),
         "resisted": any(fault.refusers and not fault.behaviour for fault in run.faults),

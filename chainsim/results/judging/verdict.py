@@ -7,6 +7,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from textwrap import shorten, wrap
 from typing import Final, Literal, NamedTuple
 
+from msgspec import UNSET
+
 from chainsim.results.changes.wording import outage_of
 from chainsim.results.fork import wording as fork_wording
 from chainsim.results.judging.outcome import (
@@ -87,6 +89,8 @@ def result_line(summary: RunSummary) -> str:
     # The story doesn't say that lost service causes the warning mark. The counts make room for it.
     if worst and worst.topic in ("outage", "unserved") and not summary.first_violation:
         result = f"{_result(summary)}, but {worst.short}"
+        if "unmet" in outcome_of(summary).concerns:
+            result += f"; {unmet(summary).short}"
     return "; ".join((result, *quorum_verdict(summary), *harms, *proof(summary)))
 
 
@@ -188,6 +192,7 @@ def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
 
 def remarks(summary: RunSummary) -> Iterator[str]:
     """The notes that are neither about settlements nor a concern of the outcome."""
+    yield from (line.note for line in summary.expectations if line.note)
     yield from losses(summary)
     yield from summary.notes
     yield from expected_wait(summary)
@@ -217,11 +222,12 @@ def _counts(summary: RunSummary, *, is_short: bool = False) -> str:
     if is_short and outcome_of(summary).tone == "good":
         counts = f"{plural(len(checks), 'check')} and {plural(len(asked), 'expectation')}"
     elif asked:
-        counts += f", {sum(line.ok for line in asked)} of {len(asked)} expectations are met"
-    skipped = [line.subject for line in summary.expectations if not line.applicable]
+        counts += f", {sum(line.is_met for line in asked)} of {len(asked)} expectations are met"
+    lines = (line for line in summary.expectations if line.missed_keys is UNSET)
+    skipped = [line.subject for line in lines if not line.applicable]
     reasons = []
     if "set_aside" in skipped:
-        # One line stands for whole keys of ``expect``, so the number of expectations is unknown.
+        # Up to release 0.14.0, they were not judged, and even their number is unknown.
         skipped.remove("set_aside")
         reasons.append("your changes set some aside")
     if asked and skipped:
@@ -327,6 +333,8 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
         elif concern == "short-outages":
             length, count = long_duration(service.time_us(*OUTAGE_STATES)), len(service.outages())
             yield Phrase(concern, f"no service for {length} in {count:,} short outages")
+        elif concern == "unmet":
+            yield unmet(run)
         elif concern == "doubt":
             yield from (Phrase(concern, check.doubt) for check in run.checks if check.doubt)
             yield from (Phrase(concern, line.doubt) for line in run.expectations if line.doubt)
@@ -340,6 +348,13 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             yield from without_effect(idle_faults(run), MAX_REASONS)
         elif concern == "stuck":
             yield Phrase(concern, "not every honest validator decided a new index after the steps")
+
+
+def unmet(run: RunResult | RunSummary) -> Phrase:
+    """Count the missed expectations that don't fail the run, and name the first few."""
+    missed = [line.title for line in run.expectations if line.missed]
+    count = plural(len(missed), "expectation")
+    return Phrase("unmet", f"the run misses {count}", f": {listed(first_few(missed))}")
 
 
 def _censorship(faults: Sequence[FaultLine]) -> Phrase:

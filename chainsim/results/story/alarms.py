@@ -226,7 +226,7 @@ def _expected(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
             name=it.title, got=it.shown.got, wanted=it.shown.wanted
         )
         for it in summary.expectations
-        if not (it.ok or it.clause) and it.subject not in outcome.violated
+        if not (it.is_met or it.clause) and it.subject not in outcome.violated
     )
     if words:
         yield f"the run misses its expectations: {'; '.join(words)}"

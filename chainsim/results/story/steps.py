@@ -71,7 +71,7 @@ def _short(source: str) -> str:
 def _unexpected(summary: RunSummary) -> list[ExpectationLine]:
     if summary.ended == "interrupted":
         return []
-    return [line for line in summary.expectations if line.clause and not line.ok]
+    return [line for line in summary.expectations if line.clause and not line.is_met]
 
 
 def _absent_party(line: ExpectationLine, names: Names) -> str:

@@ -133,6 +133,16 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     """For a verb or scripted step that unexpectedly did not succeed. Unset up to release 0.13.0."""
     step: StepResult | msgspec.UnsetType = msgspec.UNSET
     """The parts of ``clause``. Unset up to release 0.13.0."""
+    missed: bool | msgspec.UnsetType = msgspec.UNSET
+    """True if the expectation is not met, but doesn't fail the run, so that ``ok`` is true."""
+    missed_keys: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """For ``set_aside``: those that the run missed. Unset if they were not judged."""
+    note: str | msgspec.UnsetType = msgspec.UNSET
+    """For a limit on money that is met: the failures in other assets, which it doesn't cover."""
+
+    @property
+    def is_met(self) -> bool:
+        return self.ok and not self.missed
 
     @property
     def title(self) -> str:

@@ -24,6 +24,7 @@ Concern = Literal[
     "short-outages",
     "unserved",
     "held",
+    "unmet",
     "doubt",
     "untested-order",
     "liveness-not-judged",
@@ -40,7 +41,8 @@ business waited for over a minute because the party had no service. ``censored``
 Byzantine validators kept a request out for ten seconds or more, or faked its result. ``escaped``
 means that money settled which an order blocks without the faults; blocked money is no concern.
 ``untested-order`` means that the plan made a step wait for the delayed order that blocked it,
-unexpectedly, or that the target of a delayed order paid in a run without a comparison."""
+unexpectedly, or that the target of a delayed order paid in a run without a comparison.
+``unmet`` means that an expectation of business is missed, but decides no exit code."""
 Failure = Literal["safety", "liveness"]
 
 

@@ -132,7 +132,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
             calendar=replace(scenario.calendar, hours=None, extension=None),
             duration=scenario.duration + stop_us - self.stop_us,
             workload=tuple(longer.get(i, w) for i, w in enumerate(scenario.workload)),
-            expect=replace(scenario.expect, receipts=(), balance=(), metric=()),
+            expect=replace(scenario.expect, receipts=(), balance=(), metric=(), advisory=None),
         )
         return replace(self, scenario=scenario, workloads=longer, stop_us=stop_us)
 

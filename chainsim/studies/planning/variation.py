@@ -100,8 +100,8 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     halt_us: int = 0
     """The longest time for which the network served no one; an estimate in a screened run."""
     warnings: tuple[str, ...] = ()
-    """Warnings that the steps of a schedule name what the protocol doesn't have, or that a user's
-    check has no verdict."""
+    """Warnings that the steps of a schedule name what the protocol doesn't have, that a user's
+    check has no verdict, or that an expectation is missed without failing the run."""
 
     @property
     def is_screened(self) -> bool:
@@ -255,6 +255,8 @@ class MeteredRun:
         inner = list(product(meter.work, meter.work))
         halt = result.measures.tables.service.of_network.longest_outage()
         own = [check for check in result.checks if check.name in (scenario.expect.checks or ())]
+        warnings = [check.doubt for check in own if check.doubt]
+        warnings += (f"missed {line.title}" for line in result.expectations if line.missed)
         return RunRow(
             point=point,
             seed=scenario.seed,
@@ -279,7 +281,7 @@ class MeteredRun:
             at_most={name: it.at_most for name, it in figures.items() if it.at_most is not None},
             money=money_of(result, Valuation(scenario, self.simulation.genesis)),
             halt_us=halt.length_us if halt else 0,
-            warnings=tuple(check.doubt for check in own if check.doubt),
+            warnings=tuple(warnings),
         )
 
 
@@ -303,7 +305,7 @@ def screened_row(point: Point, seed: int, money: Money, halt_us: int = 0) -> Run
 def _verdict(outcome: Outcome) -> Verdict:
     if outcome.violated:
         return "UNSAFE" if "safety" in outcome.violated else "STALLS"
-    if outcome.tone == "bad":
+    if outcome.tone == "bad" or "unmet" in outcome.concerns:
         return "unmet"
     # Until every honest validator has decided again, a fork among the steps may still be hidden.
     return "holds" if outcome.judged and "stuck" not in outcome.concerns else "not judged"

@@ -103,11 +103,13 @@ def test_removed_validator_is_byzantine_only_until_its_last_act(calm, is_removed
     assert (strip[0], strip[-1]) == ("~", "=" if is_removed else "~")
 
 
-def test_verdict_counts_the_expectations_that_an_added_fault_set_aside(tmp_path):
+def test_a_row_names_the_missed_expectations_that_an_added_fault_set_aside(tmp_path):
     path = tmp_path / "network.toml"
-    path.write_text(NETWORK + "expect = { min_height = 1, max_view_changes = 0 }")
+    path.write_text(NETWORK + "expect = { min_height = 9999, max_view_changes = 0 }")
     scenario = loader.load(str(path), ["--fault=crash node=v3 at=1s for=1s"])
-    assert "2 expectations (your changes set some aside)" in brief(chainsim.run(scenario).summary)
+    words = " ".join(brief(chainsim.run(scenario).summary).split())
+    assert "set aside missed min_height ✓ everything holds" in words
+    assert "2 expectations digest" in words
 
 
 def test_concern_stays_when_the_story_is_cut(calm):

@@ -1,0 +1,41 @@
+"""A green verdict means that the file's business went as expected, however a fault was added."""
+
+import pytest
+
+from scenarios.rng import Stream
+from tests.cases import sized
+from tests.properties.expecting_markets import (
+    KINDS,
+    falsified,
+    market,
+    missed,
+    ran,
+    with_true_expectations,
+)
+
+
+@pytest.mark.parametrize("seed", sized(range(3, 5), range(1, 101)))
+def test_a_fault_misses_the_same_expectations_in_the_file_and_as_an_option(seed):
+    document, fault = market(seed)
+    document = with_true_expectations(document, ran(document))
+    # Many faults spoil nothing, and two empty sets would prove little.
+    document = falsified(document, KINDS[seed % len(KINDS)], Stream(seed, "false"))
+    in_file, as_option = ran(document | {"faults": [fault]}), ran(document, fault)
+    assert in_file.digest == as_option.digest
+    assert missed(in_file) == missed(as_option)
+    assert as_option.exit_code != 1
+
+
+@pytest.mark.parametrize("seed", sized(range(1, 8), range(1, 101)))
+def test_a_false_expectation_of_business_is_named_and_never_leaves_a_green_verdict(seed):
+    document, fault = market(seed)
+    document = with_true_expectations(document, ran(document, fault))
+    assert missed(ran(document, fault)) == set()
+    kind = KINDS[seed % len(KINDS)]
+    document = falsified(document, kind, Stream(seed, "false"))
+    in_file, as_option = ran(document | {"faults": [fault]}), ran(document, fault)
+    for run in (in_file, as_option):
+        assert run.summary.outcome.tone != "good"
+        assert kind in {subject for subject, _, _ in missed(run)}
+    # Other concerns may deny the green verdict too, but this one must do so by itself.
+    assert "unmet" in as_option.summary.outcome.concerns
