@@ -173,10 +173,12 @@ class NodeFactories:
         for party, newcomer in self.newcomers.parties.items():
             if newcomer.role != "investor":
                 self._operators.add(party)
+        # Only a user's replica may copy its observers, and earlier releases listed none ahead.
+        lists_candidates = self._spec.protocol not in PROTOCOLS and scenario.as_release is None
         for verb in (step.verb.spec for step in steps if step.verb):
             if verb.admit:
                 self._council_keys[verb.admit] = self._keys.party(verb.admit)
-                if not (verb.typed or verb.at_once or self._spec.protocol in PROTOCOLS):
+                if lists_candidates and not (verb.typed or verb.at_once):
                     self._planned_candidates.add(verb.admit)
             name = verb.onboard or verb.admit
             if name not in self.newcomers.parties:

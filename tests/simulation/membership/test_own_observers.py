@@ -34,12 +34,8 @@ class AsksEachTime(Replica):
 TYPED = {"typed": True, "wait": False}
 
 
-@pytest.mark.parametrize(
-    ("replica", "style"),
-    [(Extends, {}), (Extends, TYPED), (KnowsOnlyItsCopy, {}), (AsksEachTime, TYPED)],
-)
-def test_admit_seats_a_newcomer_however_the_replica_reads_its_observers(replica, style):
-    run = chainsim.run(
+def admission(replica, style, **settings):
+    return chainsim.run(
         {
             "extends": "programme",
             "name": "own-observers",
@@ -47,7 +43,20 @@ def test_admit_seats_a_newcomer_however_the_replica_reads_its_observers(replica,
             "consensus": {"protocol": f"{__name__}:{replica.__name__}", "signatures": "fast"},
             "steps": [{"at": "2s", "admit": "exchange-c"} | style],
         }
+        | settings
     )
+
+
+def test_a_saved_run_of_an_earlier_release_lists_no_candidate_ahead():
+    admission(KnowsOnlyItsCopy, {"expect_code": "E_DEADLINE"}, as_release="0.14.0").check()
+
+
+@pytest.mark.parametrize(
+    ("replica", "style"),
+    [(Extends, {}), (Extends, TYPED), (KnowsOnlyItsCopy, {}), (AsksEachTime, TYPED)],
+)
+def test_admit_seats_a_newcomer_however_the_replica_reads_its_observers(replica, style):
+    run = admission(replica, style)
     run.check()
     assert [row.got for row in run.summary.expectations if row.subject == "verb"] == ["OK"]
 
