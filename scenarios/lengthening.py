@@ -52,7 +52,7 @@ def dilution_warnings(scenario: Scenario, changes: HandChanges) -> Iterator[str]
     fault within the duration widens the window, as it would in the file."""
     has_fixed_end = scenario.meanings.one_end or scenario.calendar.day == CLOCK_DAY_US
     if changes.lines and scenario.faults[1:] and not has_fixed_end:
-        for limit in scenario.expect.metric:
+        for limit in scenario.expect.with_advisory().metric:
             if limit.name in ("uptime_ppm", "availability_ppm"):
                 yield (
                     f"this run is measured until its last event, so a late {FAULT} can dilute "

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from math import inf
 
 from consensus.errors import ConfigurationError
@@ -140,10 +141,13 @@ def limit_problems(
 def limit_warnings(scenario: Scenario) -> Iterator[Advisory]:
     """Warn of limits that no value of their figure can meet, alone or together."""
     by_figure: dict[tuple[str, str], dict[ExpectMetric, int]] = {}
-    for limit in scenario.expect.metric:
+    for limit in scenario.expect.with_advisory().metric:
+        if limit.name not in METRICS:  # Advisory limits aren't validated.
+            continue
         if METRICS[limit.name].unit == "money":
-            amount = parse_amount(limit.value, dict(decimals_of(scenario)))
-            by_figure.setdefault((limit.name, amount.asset), {})[limit] = amount.minor
+            with suppress(UnitError):
+                amount = parse_amount(limit.value, dict(decimals_of(scenario)))
+                by_figure.setdefault((limit.name, amount.asset), {})[limit] = amount.minor
         elif (bound := comparable(limit.name, limit.value)) is not None:
             by_figure.setdefault((limit.name, ""), {})[limit] = bound
     for (name, _), bounds in by_figure.items():

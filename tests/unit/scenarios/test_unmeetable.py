@@ -34,10 +34,10 @@ maturity_date = 2030-09-15
 """
 
 
-def assert_warns(override, ending):
+def assert_warns(override, ending, *options):
     """An empty ``ending`` stands for no warning."""
     said = []
-    load_text(MARKET, overrides=[override], report=said.append)
+    load_text(MARKET, overrides=[override, *options], report=said.append)
     advisories = [text for text in said if isinstance(text, Advisory)]
     assert len(advisories) == bool(ending), advisories
     assert "".join(advisories).endswith(ending)
@@ -76,7 +76,13 @@ def test_opening_balances_that_break_a_rule_get_a_warning(rule, ending):
 )
 def test_limits_that_no_run_can_meet_get_a_warning(limits, ending):
     assert_warns(f"expect.metric={limits}", ending)
+    assert_warns(f"expect.metric={limits}", ending, "--validators=5")
 
 
 def test_receipts_with_an_empty_range_get_a_warning():
     assert_warns('expect.receipts=[{tx="TRANSFER", min=2, max=1}]', "above its max")
+
+
+def test_invalid_limits_that_an_option_sets_aside_still_load():
+    limits = '[{name="nonsense", value=1}, "unsettled value < much", "uptime > much"]'
+    assert_warns(f"expect.metric={limits}", "", "--validators=5")
