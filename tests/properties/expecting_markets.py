@@ -101,7 +101,10 @@ def falsified(document: dict, kind: str, draw: Stream) -> dict:
         steps.append(refused)
         expect = {"refusals": "named"}
     else:
-        body = {"source": "north/cash", "target": "south/cash", "amount": "9000000.00 USD"}
+        # An exchange may have lost its licence, and a refused payment is no obligation.
+        payer, payee = (it["id"] for it in document["genesis"]["parties"] if it["role"] == "bank")
+        last["from"] = payer
+        body = {"source": f"{payer}/cash", "target": f"{payee}/cash", "amount": "9000000.00 USD"}
         steps.append(last | {"tx": "PAYMENT_QUEUE", "body": body | {"id": "x", "deadline": "85s"}})
         expect = {"obligations": "on-time"}
     return document | {"steps": steps, "expect": expect}

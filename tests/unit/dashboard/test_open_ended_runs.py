@@ -10,6 +10,7 @@ import pytest
 
 from chainsim.dashboard.actions import scenario_file
 from chainsim.dashboard.app import App
+from chainsim.dashboard.model.scene import statements
 from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.dashboard.playback.replay_check import ReplayCheck
 from chainsim.results.run_result import RunResult
@@ -82,6 +83,17 @@ def test_saved_run_ends_at_the_time_reached_and_judges_no_later_step(
     assert list(result.chain) == list(run.leave().chain)
     assert (result.value_date.unsettled, result.value_date.refused) == (0, 0)
     assert [row.got for row in result.expectations if "no result" in row.got] == []
+    assert [row.name for row in result.expectations if row.missed or row.missed_keys] == []
+
+
+def test_typed_verb_that_spoils_a_balance_warns_there_and_in_the_saved_file(tmp_path: Path) -> None:
+    balance = 'expect.balance=[{account="mallory", amount="0 USD BOND"}]'
+    app = App(live(market(balance, "workload=[]")), 1_000)
+    until(app.run, SECOND_US)
+    press(app, ":", *"pay 1m USD BOND from bank-a to mallory", "enter")
+    for result in (finish(app.run), saved(app.run, tmp_path)):
+        assert result.exit_code == 0
+        assert "misses 1 expectation: balance mallory" in statements(result)[0].text
 
 
 @pytest.mark.parametrize("name", ["sandbox", "programme"])
