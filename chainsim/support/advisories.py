@@ -23,6 +23,11 @@ class MissedExpectation(UserWarning):
     """``check()`` passes although an expectation is missed, because that one is only advisory."""
 
 
+class Untested(UserWarning):
+    """A test checks less than it says: a call, an argument or a fault had no effect, or no
+    ``check()`` saw a violation of safety."""
+
+
 def advise(warning: Warning, stacklevel: int) -> None:
     """Issue a warning, which is raised only if a filter names its own class."""
     try:

@@ -26,7 +26,7 @@ from collections.abc import Iterable
 
 from chainsim.api.loading import Source
 from chainsim.api.values import Settings
-from chainsim.support.advisories import MissedExpectation, NoVerdict
+from chainsim.support.advisories import MissedExpectation, NoVerdict, Untested
 from chainsim.testing.base import ProtocolFactory, make_scenario
 from chainsim.testing.control import CheckFailed, Cluster, ClusterFailure, Injected, NotReached
 from chainsim.testing.errors import WrongUse, explains_unknown_arguments
@@ -43,6 +43,7 @@ __all__ = [
     "NoVerdict",
     "NotReached",
     "Order",
+    "Untested",
     "WrongUse",
     "cluster",
 ]

@@ -8,9 +8,7 @@ from __future__ import annotations
 
 import os
 import warnings
-from collections.abc import Callable, Set
-from functools import partial, wraps
-from itertools import starmap
+from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -29,33 +27,26 @@ from chainsim.results.judging.named import (
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import ExpectationLine
 from chainsim.results.transactions.request_log import Ticket
-from chainsim.runs.recording import Recording, ended
+from chainsim.runs.recording import Recording
 from chainsim.runs.settings import world_settings
 from chainsim.support.output_files import write_file
 from chainsim.testing import black_box, verdict
+from chainsim.testing.durations import Duration, duration_text, duration_us
 from chainsim.testing.errors import WrongUse, as_wrong_use
-from chainsim.testing.events import EVENTS, Watch
-from chainsim.testing.faults import check_fault, read_fault, read_table
+from chainsim.testing.fault_operations import Injected
+from chainsim.testing.message_rules import MessageRules
 from chainsim.testing.orders import Labels, Order
 from chainsim.testing.party import Controls, PartySession, SimulatedParty
-from chainsim.testing.predicates import Predicates, name_of
+from chainsim.testing.predicates import Predicates, name_of, require_function
 from chainsim.testing.readings import Readings
 from chainsim.testing.stepper import Stepper
-from chainsim.trace.records import Record
-from nodes.byzantine.users import Attack
 from nodes.ledger.transactions import Transaction
-from scenarios.errors import did_you_mean
 from scenarios.expect_spec import ExpectMetric
-from scenarios.faults import Fault
-from scenarios.faults.membership import VERB_OF, verb_table
 from scenarios.loader import resolved_toml
-from scenarios.plan.node_names import NodeNames
 from scenarios.schema import Scenario
-from scenarios.units import UnitError, parse_duration, show_duration
 from scenarios.verbs.spec import FIELDS, Verb
 
-Duration = str | int
-"""``"5s"``, ``"20ms"``, or whole microseconds."""
+__all__ = ["CheckFailed", "Cluster", "ClusterFailure", "Duration", "Injected", "NotReached"]
 
 _GROUPS: Final = {
     "business": ("party", "submit"),
@@ -84,32 +75,7 @@ class NotReached(ClusterFailure):
     """A wait for the network timed out; the message gives the facts of the stall."""
 
 
-class Injected:
-    """A fault that a test injected."""
-
-    def __init__(self, cluster: Cluster, index: int) -> None:
-        self._cluster: Final = cluster
-        self.index: Final = index
-        """The fault's index in the scenario, as in trace records; -1 if it has become a verb."""
-
-    def heal(self) -> None:
-        """End the fault now; does nothing if it has already ended."""
-        self._cluster.heal(self)
-
-
-def _types_may_come_first(delay: Callable[..., Injected]) -> Callable[..., Injected]:
-    """Let ``delay`` be called like ``drop``, although its released signature begins with ``by``."""
-
-    @wraps(delay)
-    def call(self: Cluster, *arguments: Any, **fields: Any) -> Injected:
-        if "by" in fields:
-            arguments = (fields.pop("by"), *arguments)
-        return delay(self, *arguments, **fields)
-
-    return call
-
-
-class Cluster(Readings):
+class Cluster(MessageRules):
     """A simulated network under a test's control; create one with ``chainsim.testing.cluster``."""
 
     _MEMOISES = False
@@ -118,15 +84,15 @@ class Cluster(Readings):
     def __init__(self, scenario: Scenario, *, messages: bool = False) -> None:
         if scenario.skip_idle is None and world_settings(scenario).has_frequent_empty_blocks:
             scenario = replace(scenario, skip_idle=False)  # a test may wait for any round's votes
-        self._recording: Final = Recording(scenario)
+        self._recording = Recording(scenario)
         self.has_ended = False
         """Whether ``run`` has run the scenario to its end."""
         self.cut_short = False
         """Whether a test time-out or Ctrl-C interrupted an operation."""
         self.unmet_limits: dict[ExpectMetric, ExpectationLine] = {}
         """The limits that the last ``check`` found unmet, until the run continues."""
-        self._invariants: Final[list[Callable[[Cluster], object]]] = []
-        self._predicates: Final = Predicates()
+        self._invariants = []
+        self._predicates = Predicates()
         self._stepper = Stepper(self._recording, messages=messages, memoise=self._MEMOISES)
         self._labels = Labels(self._stepper)
         self._controls: Final = Controls(
@@ -207,218 +173,6 @@ class Cluster(Readings):
         if self.has_ended:
             raise WrongUse("run() has ended the scenario: use run_for or settle to go on sending")
 
-    def _run_to_answer(self, until_us: int) -> None:
-        """Run to ``until_us``, or until a client gets a result or gives a request up."""
-        self._stepper.stops_at_answer = True
-        try:
-            self._run(until_us)
-        finally:
-            self._stepper.stops_at_answer = False
-
-    # -- faults -----------------------------------------------------------------------
-
-    def fault(self, kind: str, **fields: Any) -> Injected:
-        """Inject a fault, given as in scenario files: ``c.fault("link", to="r1", loss=0.5)``.
-
-        Without ``at`` or ``when`` it begins now; without ``for_`` or ``until`` it lasts until
-        it is healed. ``add-validator``, ``remove-validator`` and ``revoke-licence`` begin the verbs
-        ``admit`` (with ``at_once``), ``expel`` and ``revoke``, and don't heal. Raises ``WrongUse``.
-        """
-        if kind in VERB_OF:
-            with as_wrong_use():
-                table = verb_table(kind, NodeNames.of(self._recording.whole()).in_fault(fields))
-                if "admit" in table:  # Protocols are tested with a member that starts behind.
-                    table["at_once"] = True
-                self._send_verb(read_table(Verb, table, kind))
-            return Injected(self, -1)
-        at_us = self._stepper.now_us + 1
-        return self._inject(read_fault(self._recording.whole(), kind, fields, at_us))
-
-    def schedule(self, *faults: Fault) -> None:
-        """Add faults with their own start times, which must not be in the past."""
-        for fault in faults:
-            check_fault(self._recording.whole(), fault, self._stepper.now_us + 1)
-        self._inject(*faults)
-
-    def isolate(self, *nodes: str, **fields: Any) -> Injected:
-        """Disconnect ``nodes`` from the network."""
-        return self.fault("isolate", nodes=nodes, **fields)
-
-    def partition(self, *groups: list[str] | tuple[str, ...], **fields: Any) -> Injected:
-        """Cut the links between groups; unlisted validators form one more group."""
-        return self.fault("partition", groups=groups, **fields)
-
-    def crash(self, *nodes: str, **fields: Any) -> Injected:
-        """Crash ``nodes``, which lose unsynced writes; ``mode="amnesia"`` erases their disks."""
-        return self.fault("crash", nodes=nodes, **fields)
-
-    def restart(self, *nodes: str, **fields: Any) -> Injected:
-        """Restart ``nodes``: at once if they are down, otherwise after ``downtime``. Unlike
-        ``crash``, this keeps unsynced writes."""
-        return self.fault("restart", nodes=nodes, **fields)
-
-    def drop(self, types: str | tuple[str, ...] = (), **fields: Any) -> Injected:
-        """Drop messages of ``types``; filter with ``from_``, ``to``, ``view``, ``nth`` etc."""
-        return self.fault("mangle", type=types, drop=True, **fields)
-
-    @_types_may_come_first
-    def delay(self, by: Duration, types: str | tuple[str, ...] = (), **fields: Any) -> Injected:
-        """Add the delay ``by`` to messages of ``types``; filters are as in ``drop``.
-
-        Write ``delay("commit", by="20ms")`` or ``delay("20ms", "commit")``.
-        """
-        return self.fault("mangle", type=types, delay=_text(by), **fields)
-
-    def mangle(self, types: str | tuple[str, ...] = (), **fields: Any) -> Injected:
-        """Drop, delay, duplicate, replay or corrupt the matching messages."""
-        return self.fault("mangle", type=types, **fields)
-
-    def byzantine(self, node: str, behaviour: str | type[Attack], **fields: Any) -> Injected:
-        """Make a validator Byzantine; the checks exclude it for the entire run."""
-        return self.fault("byzantine", node=node, behaviour=behaviour, **fields)
-
-    def heal(self, *injected: Injected) -> None:
-        """End the given faults, or by default all active ones, including crashes.
-
-        Byzantine faults continue. Triggered and repeated faults keep their own timing.
-        """
-        self._predicates.refuse_operation()
-        faults = self._recording.faults
-        indices = [each.index for each in injected] or range(len(faults))
-        now_us = self._stepper.now_us + 1
-        healed = {index: ended(faults[index], now_us) for index in indices if index >= 0}
-        changes = {index: fault for index, fault in healed.items() if fault is not None}
-        scheduler = self._simulation.world.faults
-        changes_past = any(starmap(scheduler.changes_targets, changes.items()))
-        in_place = [self._recording.end_fault(index, fault) for index, fault in changes.items()]
-        if not all(in_place):
-            self._stepper.rebuild(changes_past=changes_past)
-        if changes:
-            self._run(now_us)
-
-    def _inject(self, *faults: Fault) -> Injected:
-        self._predicates.refuse_operation()
-        next_us = self._stepper.now_us + 1
-        known = self._recording.faults
-        known.extend(faults)
-        try:
-            self._check_not_attackers(self._recording.senders())
-        except WrongUse:
-            del known[-len(faults) :]
-            raise
-        if all(map(self._simulation.can_add, faults)):
-            self._simulation.world.add_faults(faults)
-            self._simulation.judge_by(self._recording.whole())
-        else:
-            self._stepper.rebuild()
-        if any(fault.begins_us() == next_us for fault in faults):
-            self._run(next_us)
-        return Injected(self, len(known) - 1)
-
-    def _check_not_attackers(self, senders: Set[str]) -> None:
-        """Raise ``WrongUse`` if one of the honest ``senders`` is also an attacking client."""
-        both = sorted(senders & self._recording.attackers())
-        if both:
-            raise WrongUse(
-                f'"{both[0]}" attacks, so it cannot also submit honest requests: use another party'
-            )
-
-    # -- time -------------------------------------------------------------------------
-
-    def run_for(self, duration: Duration) -> None:
-        """Advance virtual time by ``duration``."""
-        self._run(self.now_us + duration_us(duration))
-
-    def run_until(
-        self,
-        event: str | Callable[[Cluster], bool],
-        *,
-        node: str | None = None,
-        view: int | None = None,
-        sequence: int | None = None,
-        count: int = 1,
-        within: Duration = "60s",
-    ) -> None:
-        """Run to the end of the microsecond in which ``event`` next occurs for the ``count``-th
-        time. ``event`` may be a predicate on the cluster, evaluated after each milestone.
-
-        Raises ``NotReached`` after ``within``, ``WrongUse`` for unknown names.
-        """
-        self._predicates.refuse_operation()
-        until_us = self.now_us + duration_us(within)
-        watch: Callable[[Record], bool]
-        if isinstance(event, str):
-            events = (*EVENTS, *self._simulation.context.protocol.milestones)
-            if event not in events:
-                raise WrongUse(f'unknown event "{event}"{did_you_mean(event, events)}')
-            if node is not None:
-                node = self._host(node).id
-            watch = Watch(event, node, view, sequence, count)
-        else:
-            _require_function(event)
-            self._boot()
-            if event(self):
-                return
-            watch = partial(self._meets, event)
-        self._stepper.watch = watch
-        try:
-            self._run(until_us)
-            is_reached = self._stepper.watch is None
-        finally:
-            self._stepper.watch = None
-        if is_reached:
-            return
-        if isinstance(event, str):
-            raise self._not_reached(f"{watch} wasn't reached", within)
-        if not event(self):  # a replica may have changed since the last milestone
-            raise self._not_reached("the condition wasn't reached", within)
-
-    def _meets(self, condition: Callable[[Cluster], bool], record: Record) -> bool:
-        self._stepper.now_us = max(self._stepper.now_us, record.at_us)
-        return self._predicates.ends_run(partial(condition, self))
-
-    def settle(self, within: Duration = "60s") -> None:
-        """Runs until the network has no work left. Raises ``NotReached`` after ``within``."""
-        world = self._simulation.world
-        self._run(self.now_us + duration_us(within), stop=world.settled)
-        if not world.settled():
-            raise self._not_reached("the network didn't settle", within)
-
-    def run(self) -> RunResult:
-        """Runs to the end of the scenario, as the command line would."""
-        self._run(self._recording.base.duration, stop=self._simulation.may_stop)
-        self.has_ended = True
-        result = self._simulation.conclude()
-        self._predicates.raise_error()
-        return result
-
-    def _boot(self) -> None:
-        """Start the nodes, unless an operation has done so."""
-        if self._stepper.now_us < 0:
-            self._run(0)
-
-    def _run(self, until_us: int, stop: Callable[[], bool] | None = None) -> None:
-        self._predicates.refuse_operation()
-        self.unmet_limits = {}
-        black_box.keep(self, self._recording, until_us)
-        try:
-            self._stepper.advance(
-                until_us, stop, self._breaks_invariant if self._invariants else None
-            )
-        except BaseException as error:
-            self.cut_short = isinstance(error, TimeoutError) or not isinstance(error, Exception)
-            raise
-        self._predicates.raise_error()
-
-    def _not_reached(self, what: str, within: Duration) -> NotReached:
-        where = verdict.standing(self._simulation.world)
-        if self._simulation.world.skipper.is_suspended:
-            where += "; idle time is being skipped (see skip_idle)"
-        elif self._simulation.world.skipper.empty_blocks.is_running:
-            where += "; the votes for empty blocks are not simulated (see skip_idle)"
-        facts = verdict.open_work(self._simulation, self._stepper.history.records)
-        return NotReached("\n".join([f"{what} within {_text(within)}: {where}", *facts]), self)
-
     # -- judging ----------------------------------------------------------------------
 
     def replica(self, node: str) -> Any:
@@ -444,7 +198,7 @@ class Cluster(Readings):
         stops at the end of that microsecond and raises ``CheckFailed``. The predicate is then
         dropped. It is not part of the saved scenario.
         """
-        _require_function(predicate)
+        require_function(predicate)
         self._invariants.append(predicate)
         if self._stepper.now_us >= 0:
             self._predicates.ends_run(self._check_invariants)
@@ -470,6 +224,17 @@ class Cluster(Readings):
         when = moment(self._simulation.context.clock, world.now_us)
         failure = f"always: {name_of(predicate)} failed at {when}: {reason}"
         return CheckFailed(f"{failure}\n{verdict.standing(world)}", self)
+
+    def _not_reached(self, what: str, within: Duration) -> NotReached:
+        where = verdict.standing(self._simulation.world)
+        if self._simulation.world.skipper.is_suspended:
+            where += "; idle time is being skipped (see skip_idle)"
+        elif self._simulation.world.skipper.empty_blocks.is_running:
+            where += "; the votes for empty blocks are not simulated (see skip_idle)"
+        facts = verdict.open_work(self._simulation, self._stepper.history.records)
+        return NotReached(
+            "\n".join([f"{what} within {duration_text(within)}: {where}", *facts]), self
+        )
 
     def result(self) -> RunResult:
         """The run so far, judged by all checks."""
@@ -518,22 +283,3 @@ class Cluster(Readings):
     def save(self, path: str | os.PathLike[str]) -> None:
         """Writes ``scenario`` to a file for ``chainsim run``."""
         write_file(Path(path), resolved_toml(self.scenario))
-
-
-def _require_function(predicate: object) -> None:
-    if not callable(predicate):
-        raise WrongUse(f"expected a function such as lambda c: ..., got {predicate!r}")
-
-
-def duration_us(duration: Duration) -> int:
-    """Convert a duration to microseconds. Raises ``WrongUse``."""
-    if isinstance(duration, int):
-        return duration
-    try:
-        return parse_duration(str(duration))
-    except UnitError as error:
-        raise WrongUse(f"{error}, got {duration!r}") from None
-
-
-def _text(duration: Duration) -> str:
-    return show_duration(duration_us(duration))

@@ -11,7 +11,8 @@ import trio
 from chainsim.processes.deployed.intents import Result
 from chainsim.processes.deployed.reading import Balance, Lookup
 from chainsim.testing.base import make_scenario
-from chainsim.testing.control import Cluster, Duration, duration_us
+from chainsim.testing.control import Cluster
+from chainsim.testing.durations import Duration, duration_us
 from chainsim.testing.party import Business, PartySession, Transactions
 from chainsim.testing.pending import Pending
 from chainsim.testing.statements import StatementPage

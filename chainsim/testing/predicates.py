@@ -57,3 +57,8 @@ def name_of(predicate: object) -> str:
     if code is None:
         return repr(predicate)
     return f"{code.co_name} ({Path(code.co_filename).name}:{code.co_firstlineno})"
+
+
+def require_function(predicate: object) -> None:
+    if not callable(predicate):
+        raise WrongUse(f"expected a function such as lambda c: ..., got {predicate!r}")
