@@ -65,6 +65,12 @@ class Block(msgspec.Struct, Generic[C], frozen=True, dict=True, tag="block"):
     """Receipts of the ledger's own actions at the start of the block, such as releasing expired
     DvPs. They come last under the receipts root."""
 
+    @property
+    def hash(self) -> Digest:
+        """The header's hash. Compare blocks by it: validators that agree on a block may still hold
+        different certificates for it."""
+        return self.header.hash
+
 
 def block_of(
     height: Sequence, parent: Digest, batch: Batch, outcome: BlockOutcome, proof: C

@@ -18,6 +18,7 @@ from scenarios.faults import FAULTS, Fault, client
 from scenarios.notation import Notation, written
 from scenarios.plan.newcomers import without_business
 from scenarios.plan.node_names import KEYWORDS, SELECTING, NodeNames
+from scenarios.plan.owners import ALL_VALIDATORS
 from scenarios.plan.selectors import with_owners_resolved
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter, Plain
@@ -34,6 +35,7 @@ EXAMPLES: Final = {
     **dict.fromkeys(("remove-validator", "rotate-key", "revoke-licence"), "node=exchange-a at=5s"),
     **dict.fromkeys(("slow", "slow-fsync"), "node=primary factor=20 for=10s"),
     **dict.fromkeys(("skew", "jump"), "node=exchange-a by=2s"),
+    "change-view": "node=all at=5s",
     "partition": "groups=ministry,central-bank/exchange-a,exchange-b for=10s",
     "link": "node=exchange-a loss=10% latency=200ms for=10s",
     "clog": "from=ministry to=exchange-a for=10s",
@@ -129,7 +131,8 @@ def fault_table(text: str, default_at: str, validators: list[str]) -> dict[str, 
         remedy = "such as behaviour=equivocate; `chainsim run --fault help` lists them"
         raise _mistake(text, f"byzantine needs a behaviour, {remedy}")
     if "nodes" in FAULTS[kind].__struct_fields__ and "nodes" not in table:
-        table.setdefault("node", "primary")
+        # A call of the primary alone would change no view.
+        table.setdefault("node", ALL_VALIDATORS if kind == "change-view" else "primary")
     if kind == "partition":
         half = len(validators) // 2
         table.setdefault("groups", [validators[:half], validators[half:]])

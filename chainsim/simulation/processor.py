@@ -19,15 +19,16 @@ from chainsim.simulation.outbox import Outbox
 from chainsim.simulation.place import HostBase, NodeSpec
 from chainsim.simulation.scheduler import DISK, INSTANCE_SHIFT, MESSAGE, NEVER_US
 from chainsim.simulation.timers import Timers
-from chainsim.trace.records import Arrived, Inconsistent
+from chainsim.trace.records import VIEW_CHANGE_REQUESTED, Arrived, Inconsistent
 from consensus import effects as do
 from consensus.effects import Compute, TimerKey
-from consensus.events import Event, LinkChanged, Receive, Submit, TimerFired
+from consensus.events import Event, LeaveView, LinkChanged, Receive, Submit, TimerFired
 from consensus.messages import Message, Request
 from nodes.entry import EntryRequest
 from nodes.node import Node
 from nodes.proof_server import QUESTIONS
-from nodes.touched import SLOWED, Touched
+from nodes.touched import ASKED, SLOWED, Touched
+from nodes.validator import Validator
 from scenarios.rng import PPM
 
 OF_CLIENTS: Final = frozenset((Request, EntryRequest, *QUESTIONS))
@@ -182,6 +183,24 @@ class Processor(HostBase):
         if self.incarnation == incarnation:
             self._work(now_us, TimerFired(self.local(now_us), key))
 
+    def request_view_change(self, now_us: int, event_id: int, touched: Touched) -> None:
+        """Tell a voting validator to call for its next view, as soon as the CPU is free."""
+        node = self.node
+        if not isinstance(node, Validator) or node.halted or node.id not in node.committee:
+            return
+        touched.add(ASKED)
+        if self.busy_until_us > now_us:
+            self._queue_own(now_us, (LeaveView, event_id, None))
+        else:
+            self._leave_view(now_us)
+
+    def _leave_view(self, now_us: int) -> None:
+        assert isinstance(self.node, Validator)
+        replica = self.node.replica
+        request = do.Milestone(VIEW_CHANGE_REQUESTED, replica.view + 1, replica.executed)
+        effects = self.handler(LeaveView(self.local(now_us), request.view))
+        self._finish(now_us, [request, *effects])
+
     def _queue_message(self, now_us: int, event_id: int, message: Message) -> None:
         if self.node is None:
             self.lose(now_us, event_id, message, "down")
@@ -321,11 +340,13 @@ class Processor(HostBase):
         return item
 
     def handle_local(self, now_us: int, action: Any, event_id: int, payload: Any) -> None:
-        """Handle a queued local event: a timer, a submission or a change of a connection."""
+        """Handle a queued local event, such as a timer, a submission or a change of a connection."""
         if action is Submit:
             self._work(now_us, Submit(self.local(now_us), *payload))
         elif action is LinkChanged:
             self.link_changed(now_us, *payload)
+        elif action is LeaveView:
+            self._leave_view(now_us)
         elif self.timers.runs(payload, event_id):
             self.ingress.grant_turns()
             self._fire(now_us, payload)

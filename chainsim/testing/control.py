@@ -51,6 +51,7 @@ __all__ = ["CheckFailed", "Cluster", "ClusterFailure", "Duration", "Injected", "
 _GROUPS: Final = {
     "business": ("party", "submit"),
     "faults": ("crash", "restart", "isolate", "partition", "byzantine", "fault", "heal"),
+    "leaders": ("change_view",),
     "messages": ("drop", "delay", "mangle"),
     "time": ("run", "run_for", "run_until", "settle"),
     "checks": ("always", "check", "reproduces", "result"),

@@ -78,6 +78,14 @@ class FaultOperations(TimeOperations):
         ``crash``, this keeps unsynced writes."""
         return self.fault("restart", nodes=nodes, **fields)
 
+    def change_view(self, *nodes: str, **fields: Any) -> None:
+        """Tell ``nodes``, by default all validators, to call for their next view. They stay honest,
+        and the others follow once f+1 have called. This doesn't wait for the new view.
+
+        Raises ``WrongUse`` under a protocol that changes no leader on request, such as Raft.
+        """
+        self.fault("change-view", nodes=nodes or ("all",), **fields)
+
     def byzantine(self, node: str, behaviour: str | type[Attack], **fields: Any) -> Injected:
         """Make a validator Byzantine; the checks exclude it for the entire run."""
         return self.fault("byzantine", node=node, behaviour=behaviour, **fields)

@@ -40,6 +40,11 @@ class Signed(Record, frozen=True, tag="signed"):
     """The digest that the message votes for or, if it isn't a vote, its own digest."""
 
 
+VIEW_CHANGE_REQUESTED = "view-change-requested"
+"""The milestone of a validator that the fault ``change-view`` tells to call for ``view``. Its host
+records it, so that the checks need not trust the cause that the replica gives."""
+
+
 class Reached(Record, frozen=True, tag="reached"):
     """A validator reached a protocol step: prepared, committed, new-view-entered and so on."""
 

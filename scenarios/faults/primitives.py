@@ -121,6 +121,15 @@ class Slow(OnNodes, frozen=True, kw_only=True):
     factor_ppm: int
 
 
+class Leave(OnNodes, frozen=True, kw_only=True):
+    """Tells each running validator among ``nodes`` to call for the view after its own."""
+
+    IDLE = "it hit no validator that could vote"
+
+    def simulated_only(self) -> str:
+        return "a real validator can't be told to leave its view"
+
+
 class Miscalculate(OnNodes, frozen=True, kw_only=True):
     """Makes each validator among ``nodes`` err in the next block that moves money."""
 

@@ -1,11 +1,12 @@
-"""Faults of a node's process: it is down, frozen or slow, or it miscalculates."""
+"""Faults of a node's process: it is down, frozen or slow, miscalculates, or leaves its view."""
 
 from __future__ import annotations
 
 from typing import Final, Literal
 
+from consensus.declaration import Declaration
 from scenarios.faults.base import NodeFault
-from scenarios.faults.primitives import Down, Freeze, Miscalculate, Primitive, Slow
+from scenarios.faults.primitives import Down, Freeze, Leave, Miscalculate, Primitive, Slow
 from scenarios.units import Duration, Factor
 
 DOWNTIME_US = 100_000
@@ -147,4 +148,33 @@ class Diverge(NodeFault, frozen=True, kw_only=True, tag="diverge"):
         return (Miscalculate(nodes=self.selectors()),)
 
 
-FAMILY: Final = (Crash, Restart, Pause, SlowCpu, LateStart, Diverge)
+class ChangeView(NodeFault, frozen=True, kw_only=True, tag="change-view"):
+    """An honest validator calls for its next view, without waiting for a time-out. The others
+    follow once f+1 have called. A paused validator calls when it continues."""
+
+    PHRASE = "{who} {was} told to call for another leader"
+    STEADY = True
+    SUDDEN = True
+    WHY_NO_SITES = "reaches a validator wherever it runs"
+
+    def length_us(self) -> int | None:
+        return 1
+
+    def check(self) -> None:
+        if self.for_ is not None:
+            raise ValueError("change-view takes no time; remove the field `for`")
+        if self.until is not None and self.every is None:
+            raise ValueError("change-view takes `until` only with `every`")
+
+    def check_messages(self, protocol: Declaration) -> None:
+        if not protocol.leaves_on_request:
+            raise ValueError(
+                "change-view needs a protocol that changes its leader on request, such as pbft or "
+                "qbft; crash or isolate the leader instead"
+            )
+
+    def primitives(self) -> tuple[Primitive, ...]:
+        return (Leave(nodes=self.selectors()),)
+
+
+FAMILY: Final = (Crash, Restart, Pause, SlowCpu, LateStart, Diverge, ChangeView)

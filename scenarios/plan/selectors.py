@@ -8,7 +8,7 @@ from scenarios.client_ids import client_id
 from scenarios.faults import Fault, NodeFault
 from scenarios.faults.base import LineFault
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.faults.process import Diverge
+from scenarios.faults.process import ChangeView, Diverge
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.newcomers import all_ledger_nodes, governance_verbs, newcomers
 from scenarios.plan.owners import ALL_VALIDATORS, OWNER, owner_of, owners
@@ -64,7 +64,7 @@ def _hit(scenario: Scenario, fault: Fault, selector: str) -> list[str]:
     if isinstance(fault, ByzantineFault):
         possible = corruptible(scenario)
         ids = [id_ for id_ in ids if id_ in possible] or ids
-    elif selector != ALL_VALIDATORS and not isinstance(fault, Diverge):
+    elif selector != ALL_VALIDATORS and not isinstance(fault, Diverge | ChangeView):
         parties = {*client_parties(scenario).values(), *newcomers(scenario).parties}
         ids += [client_id(id_, ids) for id_ in ids if id_ in parties]
     return ids or [selector]

@@ -34,6 +34,7 @@ from chainsim.checks.pbft_specification.steps import GUARDED
 from chainsim.checks.pbft_specification.votes import may_keep
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
+    VIEW_CHANGE_REQUESTED,
     Accused,
     Arrived,
     Diverged,
@@ -201,6 +202,8 @@ class FollowsSpecification(Check):
         elif event == "committed":
             fault = rules.commits(node, record.view, sequence, record.digest)
             self._judge(record, sequence, fault)
+        elif event == VIEW_CHANGE_REQUESTED:
+            rules.timer(node, "request")  # to the rules, this is an early time-out
         elif event == "view-change-started":
             self._judge(record, sequence, rules.leaves(node, record.view))
         elif event == "new-view-entered":

@@ -4,6 +4,7 @@ The valid causes are: its timer expired after executable work had waited for a w
 this view; the view's primary misbehaved; or f+1 others have left the view. So neither invalid
 requests nor Byzantine clients and non-leaders can force a view change (as one VIEW-CHANGE could in
 FISCO-BCOS#2211). QBFT's round changes are judged in the same way, with the time-out of each round.
+The fault ``change-view`` justifies one change at each validator that it reaches.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from chainsim.checks.liveness.pending_work import PendingWork
 from chainsim.checks.liveness.profiles import profile_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
+    VIEW_CHANGE_REQUESTED,
     Accused,
     Executed,
     Installed,
@@ -35,7 +37,13 @@ class NeedlessViewChanges(ClusterCheck):
 
     name = "no-needless-view-change"
     needs = "causes of leader changes"
-    names = ("request", "pre-prepare-accepted", "new-view-entered", "epoch-entered")
+    names = (
+        "request",
+        "pre-prepare-accepted",
+        "new-view-entered",
+        "epoch-entered",
+        VIEW_CHANGE_REQUESTED,
+    )
     subscribes = (Signed, Executed, Installed, Reached, TimerExpired, Accused, NodeChanged)
 
     def __init__(self, context: CheckContext, cluster: ClusterState | None = None) -> None:
@@ -61,13 +69,15 @@ class NeedlessViewChanges(ClusterCheck):
             self._pending.request_sent(record)
         elif type(record) is not NodeChanged or record.state == "up":
             self._last[record.node] = record
-            if type(record) is Reached:
+            if type(record) is Reached and record.event != VIEW_CHANGE_REQUESTED:
                 self._pending.reached(record)
 
     def _on_view_change(self, record: Reached) -> None:
         assert self._judge
         self._changes += 1
-        if why := self._judge.objection(record, self._last.pop(record.node, None)):
+        last = self._last.pop(record.node, None)
+        why = self._judge.objection(record, last)  # it also notes whom the others may follow
+        if why and not _was_requested(record, last):
             cause = record.cause or "no cause given"
             what = Text("left for view {} ({}) though {}", record.view, cause, why)
             height = self.cluster.validators[record.node].height
@@ -88,3 +98,8 @@ class NeedlessViewChanges(ClusterCheck):
         if not self._changes:
             return self.say("no validator left a view")
         return self.say("views were left {:,} times, always for a reason", self._changes)
+
+
+def _was_requested(change: Reached, last: Record | None) -> bool:
+    """Whether the validator's previous event was a fault's request for exactly this view."""
+    return type(last) is Reached and (last.event, last.view) == (VIEW_CHANGE_REQUESTED, change.view)

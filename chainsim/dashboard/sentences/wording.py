@@ -41,6 +41,7 @@ _REACHED: Final = {
     "prepared": "prepared height {0}, view {1}",
     "committed": "committed height {0}, view {1}",
     "checkpoint-stable": "checkpoint {0} is stable",
+    "view-change-requested": "is told to call for view {1}",
     "view-change-started": "wants view {1}: {2}",
     "new-view-entered": "entered view {1}",
     "halted": "halted permanently: {2}",

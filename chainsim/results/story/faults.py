@@ -37,7 +37,7 @@ _PROPOSALS: Final = {
     "rotate-key": "a new key for {who} was proposed",
 }
 """These faults only ask for a change, which takes effect later or never."""
-_EVENTS: Final = (*_PROPOSALS, "restart", "diverge", "bit-rot", "revoke-licence")
+_EVENTS: Final = (*_PROPOSALS, "restart", "change-view", "diverge", "bit-rot", "revoke-licence")
 """The faults whose period says nothing, because they act at its start."""
 
 

@@ -10,10 +10,11 @@ from chainsim.simulation.devices.disk import Survival
 from chainsim.simulation.faults import idle
 from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.host import SimHost
+from chainsim.simulation.scheduler import TIMER
 from chainsim.simulation.status import is_changing
 from nodes.host import Write
 from nodes.touched import STARTED
-from scenarios.faults.primitives import Down, FullDisk, NewKey, PowerCut, RecoverNext, Rot
+from scenarios.faults.primitives import Down, FullDisk, Leave, NewKey, PowerCut, RecoverNext, Rot
 
 _SURVIVAL: Final[dict[str, Survival]] = {
     "durable": "synced",
@@ -39,7 +40,7 @@ class ProcessFaults:
         """The index, in order of id, of the next member for proactive recovery."""
 
     def strike(self, now_us: int, window: Window) -> None:
-        """Apply a fault's crashes, key rotations and disk corruption when it begins."""
+        """Apply a fault's crashes, key rotations, view changes and disk damage when it begins."""
         for down in window.of(Down):
             for host in window.hit(down.nodes):
                 self._take_down(now_us, window, host, down.mode)
@@ -50,6 +51,11 @@ class ProcessFaults:
                 self.rotate_key(now_us, host)
         if any(window.of(RecoverNext)):
             window.touched.why = self._recover_next(now_us, window)
+        for leave in window.of(Leave):
+            for host in window.hit(leave.nodes):
+                # In an event of its own: the node may not have booted yet, or be amid the step
+                # that triggered the fault.
+                host.push(now_us, TIMER, host.request_view_change, window.touched)
         for rot in window.of(Rot):
             for host in window.hit(rot.nodes):
                 host.disk.rot(rot.area, rot.records, window.stream(host), window.touched)

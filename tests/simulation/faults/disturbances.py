@@ -4,6 +4,7 @@ DISTURBANCES = {
     "crash": 'node = "primary"',
     "crash/amnesia": 'kind = "crash"\nnode = "v2"\nmode = "amnesia"\nrejoins = true',
     "restart": 'node = "primary"\ndowntime = "300ms"',
+    "change-view": 'node = "all"',
     "pause": 'node = "primary"',
     "slow": 'node = "primary"\nfactor = 2000.0',
     "late-start": 'node = "v3"',

@@ -14,7 +14,12 @@ from scenarios.rng import PPM
 from tests.simulation.faults.disturbances import DISTURBANCES
 from tests.simulation.runs import LATER, LATER_US, MALLORY, Run
 
-TIMES = {"late-start": 'at = "2s"', "restart": 'at = "1s"', "stage": 'for = "2500ms"'}
+TIMES = {
+    "change-view": 'at = "1s"',
+    "late-start": 'at = "2s"',
+    "restart": 'at = "1s"',
+    "stage": 'for = "2500ms"',
+}
 ALONE = ("drift",)
 """Faults after which v0 waits alone in a view change, following without voting (rule 12)."""
 ALONG = {

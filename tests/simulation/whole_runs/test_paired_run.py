@@ -78,7 +78,12 @@ def steady_with(name):
     fields = DISTURBANCES[name]
     if not fields.startswith("kind"):
         fields = f'kind = "{name}"\n{fields}'
-    timing = {"late-start": 'at = "1s"', "restart": 'at = "1s"', "stage": 'for = "500ms"'}
+    timing = {
+        "change-view": 'at = "1s"',
+        "late-start": 'at = "1s"',
+        "restart": 'at = "1s"',
+        "stage": 'for = "500ms"',
+    }
     fields += "\n" + timing.get(name, 'at = "1s"\nfor = "500ms"')
     fault = fields.replace("\n", ", ")
     return load(STEADY + MALLORY, (f"faults=[{{{fault}}}]",))
