@@ -8,7 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.expectations.coverage import failed_elsewhere, of_asset, of_figure
+from chainsim.results.expectations.coverage import harm_left_out, of_asset, of_figure
 from chainsim.results.expectations.facts import Facts, line
 from chainsim.results.measuring.measured import Measured
 from chainsim.results.money.figures import money_figure
@@ -75,13 +75,11 @@ def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         else:
             covered = of_figure(metric.name, scenario, facts)
         verdict = replace(limit_line(metric, scenario, facts.figures, facts.money), covered=covered)
-        if (
-            verdict.ok
-            and figure
-            and figure.asset
-            and (failed := failed_elsewhere(figure.asset, facts))
-        ):
-            note = f"the limit on {verdict.title} doesn't cover {failed} that failed"
+        left_out = (
+            harm_left_out(metric.name, figure.asset, facts) if figure and figure.asset else ""
+        )
+        if verdict.ok and left_out:
+            note = f"the limit on {verdict.title} doesn't cover {left_out}"
             verdict = replace(verdict, note=note)
         yield verdict if _is_exceeded(figure, metric.op, bound) else facts.unless_early(verdict)
 

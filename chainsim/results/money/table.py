@@ -64,6 +64,8 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     sales_us: Mapping[str, int] = {}
     """When each auction or offer was planned to settle."""
     accounts: Mapping[str, Account] = {}
+    planned_accounts: Mapping[str, Account] = {}
+    """The accounts that moves were to open, even if they did not."""
     parties: Mapping[str, Party] = {}
     currencies: Sequence[str] = ()
     units: Mapping[str, str] = {}
@@ -117,8 +119,9 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return None if at_us == NEVER_US else self.clock.day_number(at_us)
 
     def owner(self, account: str) -> str:
-        """The party that owns an account; the account itself if the ledger doesn't have it."""
-        return self.accounts[account].owner if account in self.accounts else account
+        """The party that owns an account; the account itself if it is unknown."""
+        known = self.accounts.get(account) or self.planned_accounts.get(account)
+        return known.owner if known else account
 
     @lazy
     def obligations(self) -> list[Movement]:
@@ -247,6 +250,7 @@ class SettlementLog:
             end_us=max(requests.end_us, self._scenario.duration if is_idle else 0),
             sales_us=planned_sales(steps),
             accounts=books.accounts,
+            planned_accounts=blocking.planned_accounts,
             parties=books.parties,
             currencies=books.genesis.currencies,
             units={id_: unit_of(security.terms) for id_, security in books.securities.items()},

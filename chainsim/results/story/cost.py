@@ -197,6 +197,11 @@ def held_back(story: Story) -> Iterator[str]:
     """State the cooperation on which the result rests, and how to run without it."""
     if not (step := story.held_back) or step.is_expected:
         return
+    if step.blocked == "moved":
+        order = f"the {ORDER_NOUNS[step.censored_type]} by {step.censored_party}"
+        yield f"a move took holdings of {step.party} out of the reach of {order}, which was overdue"
+        yield "the escaped value counts only what was then paid or sold"
+        return
     if step.blocked == "overtook":
         order = f"the {ORDER_NOUNS[step.censored_type]} by {step.censored_party}"
         yield f"{step.party} still paid when {order} was {long_duration(step.wait_us)} overdue"

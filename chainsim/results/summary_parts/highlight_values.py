@@ -162,10 +162,12 @@ class HeldBack(msgspec.Struct, frozen=True, kw_only=True):
     source: str
     """The script's step on which ``wait = false`` ends the wait."""
     count: int = 1
-    blocked: Literal["by-schema", "by-plan", "overtook"] | msgspec.UnsetType = msgspec.UNSET
+    blocked: Literal["by-schema", "by-plan", "overtook", "moved"] | msgspec.UnsetType = (
+        msgspec.UNSET
+    )
     """Set if the awaited step is an order, censored or not, that then blocked this one. It says
     whether a schema before 5 imposed the wait. A step that ``overtook`` the order did not wait,
-    and settled ``wait_us`` after the order was due."""
+    and settled ``wait_us`` after the order was due; so did one that ``moved`` holdings away."""
     is_expected: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if the scenario expects the refusal of all these steps."""
 

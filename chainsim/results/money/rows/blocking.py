@@ -60,7 +60,7 @@ class Blocking:
         """The latest revocation by (subject, topic, scope), unless the claim was made again."""
         self._matches: Final = set[Digest]()
         """The requests that put a trade into the queue."""
-        self._planned: Final[dict[str, Account]] = {}
+        self.planned_accounts: Final[dict[str, Account]] = {}
         """The accounts that moves are to open."""
         self._former: Final = defaultdict[str, set[str]](set)
         """For each of those, the accounts whose holdings are to reach it."""
@@ -72,7 +72,9 @@ class Blocking:
         for step in plan:
             if step.lane and step.type == "ACCOUNT_OPEN":
                 *sources, id_ = step.lane.accounts
-                self._planned[id_] = Account(id=id_, owner=step.lane.customer, custodian=step.party)
+                self.planned_accounts[id_] = Account(
+                    id=id_, owner=step.lane.customer, custodian=step.party
+                )
                 for source in sources:
                     self._former[id_] |= {source, *self._former.get(source, ())} - {id_}
 
@@ -189,7 +191,7 @@ class Blocking:
 
     def _account(self, id_: str) -> Account | None:
         """An account of the ledger, or else one that a move is to open for registered parties."""
-        planned = self._planned.get(id_)
+        planned = self.planned_accounts.get(id_)
         if planned and self._books.parties.keys() >= {planned.owner, planned.custodian}:
             return self._books.accounts.get(id_, planned)
         return self._books.accounts.get(id_)
@@ -198,7 +200,7 @@ class Blocking:
         """The first order that forbids one of the legs now, and explains any refusal ``code``."""
         for leg in legs:
             # The refusal of an unopened account comes first, and hides any order's own code.
-            planned = self._planned.keys() & {leg.source, leg.target}
+            planned = self.planned_accounts.keys() & {leg.source, leg.target}
             is_hidden = not self._books.accounts.keys() >= planned
             for order in (*self._on_funds(leg), *self._on_parties(leg), *self._on_claims(leg)):
                 if order and (is_hidden or not code or code in _REFUSALS[order.type]):
