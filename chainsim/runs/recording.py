@@ -53,6 +53,8 @@ class Recording:
         self.faults: Final[list[Fault]] = list(base.faults)
         self.steps: Final[list[Step]] = []
         self.verbs: Final[list[Verb]] = []
+        self.picks: Final[dict[int, set[int]]] = {}
+        """By the index of a fault: the numbers of the messages that its function has chosen."""
         self.sent: list[SentVerb] = []
         """The progress of each of ``verbs`` in the attached simulation."""
 
@@ -162,8 +164,15 @@ class Recording:
             # For another duration, workloads would draw other values, or not fit into it.
             scenario = replace(scenario, plan_until=base.duration)
         last_us = last_planned_us(scenario)
-        scenario = replace(scenario, faults=tuple(_cut(fault, last_us) for fault in self.faults))
-        return within_fault_budget(scenario)
+        faults = tuple(_cut(fault, last_us) for fault in self.faults_with_picks())
+        return within_fault_budget(replace(scenario, faults=faults))
+
+    def faults_with_picks(self) -> tuple[Fault, ...]:
+        """The faults, with the choices that a test's functions have made so far."""
+        faults = list(self.faults)
+        for index, picks in self.picks.items():
+            faults[index] = replace(faults[index], picks=tuple(sorted(picks)))
+        return tuple(faults)
 
 
 def _cut(fault: Fault, end_us: int) -> Fault:

@@ -26,6 +26,10 @@ T = TypeVar("T")
 
 Key = tuple[int, int, int, int, int]
 """Identifies a message for its random numbers: (type, peer, epoch, view, sequence or number)."""
+Identity = tuple[int, int, Key, int, int]
+"""(sender, receiver, key, era, occurrence), from which a message's random numbers derive."""
+ATTEMPT_SHIFT: Final = 48
+"""The bit position of the retransmission count in the ``era`` of a message's random numbers."""
 
 WORD_BITS: Final = 64
 EVERYBODY: Final = 0

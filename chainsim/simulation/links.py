@@ -43,6 +43,11 @@ class LinkRule(msgspec.Struct, frozen=True, kw_only=True):
     """The buffer for the messages that ``mangler`` matches, if the fault holds them."""
     ranks: Ranks | None = None
 
+    @property
+    def holds_until_end(self) -> bool:
+        """Whether the rule is that of a ``mangle`` fault with ``hold``."""
+        return self.holding is not None and not self.holding.types
+
 
 class Target(LinkLatency, frozen=True):
     """A precomputed link from a sender to one receiving host."""

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any, Final
 
 import msgspec
 
+from chainsim.simulation.draws import ATTEMPT_SHIFT, Identity
 from consensus.messages import Batch, Message
 from consensus.rejections import DAMAGED
-from scenarios.faults.primitives import Mangle, Priorities
+from scenarios.faults.primitives import PICKED, Mangle, Priorities
 from scenarios.rng import PPM
 
-Arrival = tuple[int, int, Any, Message]
-"""A buffered message: (undelayed arrival time, event id, ``links.Target``, message)."""
+Arrival = tuple[int, int, Any, Message, "Claims"]
+"""A buffered message: (undelayed arrival time, event id, ``links.Target``, message, claims)."""
+Chooser = Callable[[int, int, Identity, Message], bool]
+"""Says whether a fault acts on a message, given its number among the matches and the time."""
 
 
 class Clogged:
@@ -25,13 +29,14 @@ class Clogged:
 
 
 class Holding(Clogged):
-    """The messages that a ``mangle`` fault holds until their receivers reach a later view."""
+    """The messages that a ``mangle`` fault holds until it ends, or until their receivers send one
+    of ``types`` in a later view."""
 
-    __slots__ = ("_types", "_views")
+    __slots__ = ("_views", "types")
 
     def __init__(self, types: tuple[str, ...]) -> None:
         super().__init__()
-        self._types: Final = types
+        self.types: Final = types
         self._views: Final[dict[int, int]] = {}
         """By host index: the view of its last message of these types since the fault began."""
 
@@ -41,14 +46,21 @@ class Holding(Clogged):
 
     def released_by(self, sender: int, sent: Message) -> list[Arrival]:
         """Note a message that a host sends; remove and return those that waited for it."""
-        if not sent.is_of(self._types):
+        if not sent.is_of(self.types):
             return []
         self._views[sender] = sent.slot()[0]
         waiting, self.held, released = self.held, [], list[Arrival]()
         for arrival in waiting:
-            _, _, target, message = arrival
+            _, _, target, message, _ = arrival
             (self.held if self.holds(target.instance, message) else released).append(arrival)
         return released
+
+
+class Claims(msgspec.Struct):
+    """Records which holds have selected one message, so that each decides on it only once."""
+
+    identity: Identity
+    is_selected: dict[Holding, bool] = {}
 
 
 class Flapping(msgspec.Struct, frozen=True):
@@ -93,13 +105,32 @@ class Ranks:
         return self.order.index(receiver) * self._step_us
 
 
+class Picker:
+    """Numbers the messages that match a fault with ``picks``, and has each chosen or spared."""
+
+    def __init__(self, choose: Chooser) -> None:
+        self._choose: Final = choose
+        self._count = 0
+        self._choices: Final[dict[Identity, bool]] = {}
+
+    def picks(self, now_us: int, identity: Identity, message: Message) -> bool:
+        """Whether the fault acts on a transmission. All those of one message are treated alike."""
+        sender, receiver, key, era, occurrence = identity
+        first = sender, receiver, key, era % (1 << ATTEMPT_SHIFT), occurrence
+        if identity == first or first not in self._choices:
+            self._count += 1
+            self._choices[first] = self._choose(self._count, now_us, first, message)
+        return self._choices[first]
+
+
 class Mangler:
     """Matches messages against a ``mangle`` fault's filter, counting matches for ``nth``."""
 
-    __slots__ = ("action", "chance", "seen")
+    __slots__ = ("action", "chance", "picker", "seen")
 
-    def __init__(self, action: Mangle, chance: int) -> None:
+    def __init__(self, action: Mangle, chance: int, picker: Picker | None = None) -> None:
         self.action: Final = action
+        self.picker: Final = picker
         self.chance: Final = chance
         """The probability, in units of ``2**-CHANCE_BITS``."""
         self.seen = 0
@@ -107,12 +138,14 @@ class Mangler:
     @property
     def counted(self) -> int:
         """The number of matches so far whose fate depended on their number, or on a draw."""
+        if self.picker is not None:
+            return self.seen
         if self.action.nth is not None:
             return min(self.seen, self.action.nth)
         return self.seen if self.action.ppm < PPM else 0
 
     def matches(self, message: Message) -> bool:
-        """Whether the message matches the filter, ignoring the probability; counts matches."""
+        """Whether the message matches the filter, ignoring chance and picks; counts matches."""
         action = self.action
         if action.types and not message.is_of(action.types):
             return False
@@ -124,7 +157,7 @@ class Mangler:
         if action.field is not None and action.field not in message.__struct_fields__:
             return False
         self.seen += 1
-        return action.nth is None or self.seen == action.nth
+        return action.nth in (None, PICKED, self.seen)
 
 
 def corrupted(message: Message, field: str) -> Message:

@@ -56,6 +56,8 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
     """The number of unsigned submissions that a client can keep."""
     work_stays_slow: bool = False
     """Whether work keeps a fault's factor after that has ended; only to replay an older run."""
+    release_ignores_hold_until: bool = False
+    """Whether a released message passes other faults' ``hold_until``; only for older finds."""
     unsteady_faults: tuple[str, ...] = ()
     """Further kinds of fault that prevent skipping idle time; only to replay an older run."""
 

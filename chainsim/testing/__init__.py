@@ -30,6 +30,7 @@ from chainsim.support.advisories import MissedExpectation, NoVerdict, Untested
 from chainsim.testing.base import ProtocolFactory, make_scenario
 from chainsim.testing.control import CheckFailed, Cluster, ClusterFailure, Injected, NotReached
 from chainsim.testing.errors import WrongUse, explains_unknown_arguments
+from chainsim.testing.messages import MessageRow
 from chainsim.testing.orders import Order
 from consensus.types import Quorum
 from scenarios.users_checks import Check
@@ -39,6 +40,7 @@ __all__ = [
     "Cluster",
     "ClusterFailure",
     "Injected",
+    "MessageRow",
     "MissedExpectation",
     "NoVerdict",
     "NotReached",

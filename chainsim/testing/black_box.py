@@ -99,7 +99,7 @@ class BlackBox:
             base = recording.base
             code = kept_runs.code_of(base.consensus.protocol)
             self._write((self.test, base.seed, self._pickled(base), code))
-        faults = tuple(recording.faults)
+        faults = recording.faults_with_picks()
         changed = faults if faults != self._faults else None
         steps = [astuple(step) for step in recording.steps[self._steps :]]
         verbs = [astuple(verb) for verb in recording.verbs[self._verbs :]]

@@ -52,7 +52,7 @@ _GROUPS: Final = {
     "business": ("party", "submit"),
     "faults": ("crash", "restart", "isolate", "partition", "byzantine", "fault", "heal"),
     "leaders": ("change_view",),
-    "messages": ("drop", "delay", "mangle"),
+    "messages": ("drop", "delay", "hold", "mangle"),
     "time": ("run", "run_for", "run_until", "settle"),
     "checks": ("always", "check", "reproduces", "result"),
     "state": dir(Readings),

@@ -3,11 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import wraps
+from functools import partial, wraps
+from inspect import iscoroutine, isgenerator
 from typing import Any
 
+from chainsim.simulation.draws import Identity
+from chainsim.simulation.mangling import Chooser
 from chainsim.testing.durations import Duration, duration_text
+from chainsim.testing.errors import WrongUse
 from chainsim.testing.fault_operations import FaultOperations, Injected
+from chainsim.testing.messages import MessageRow, message_row
+from consensus.messages import Message
+
+MessageFilter = str | tuple[str, ...] | list[str] | Callable[[MessageRow], object]
+"""One or more types of messages, or a function that says whether a rule applies to a message."""
 
 
 def _types_may_come_first(delay: Callable[..., Injected]) -> Callable[..., Injected]:
@@ -25,18 +34,71 @@ def _types_may_come_first(delay: Callable[..., Injected]) -> Callable[..., Injec
 class MessageRules(FaultOperations):
     """Short forms of the fault ``mangle``."""
 
-    def drop(self, types: str | tuple[str, ...] = (), **fields: Any) -> Injected:
-        """Drop messages of ``types``; filter with ``from_``, ``to``, ``view``, ``nth`` etc."""
-        return self.fault("mangle", type=types, drop=True, **fields)
+    def drop(self, types: MessageFilter = (), **fields: Any) -> Injected:
+        """Drop messages of ``types``; filter with ``from_``, ``to``, ``view``, ``nth`` etc.
+
+        ``types``, or ``type``, may be a function of a ``MessageRow``, as in
+        ``drop(lambda m: m.sequence > 2)``. It is called once for each message and receiver that
+        pass the other filters. A saved scenario lists its choices up to the test's end.
+        """
+        return self.mangle(types, drop=True, **fields)
+
+    def hold(self, types: MessageFilter = (), **fields: Any) -> Injected:
+        """Keep messages back until the fault is healed; filters are as in ``drop``.
+
+        They then arrive, unless another hold selects them. On an ordered link, later messages
+        wait behind a held one.
+        """
+        return self.mangle(types, hold=True, **fields)
 
     @_types_may_come_first
-    def delay(self, by: Duration, types: str | tuple[str, ...] = (), **fields: Any) -> Injected:
+    def delay(self, by: Duration, types: MessageFilter = (), **fields: Any) -> Injected:
         """Add the delay ``by`` to messages of ``types``; filters are as in ``drop``.
 
         Write ``delay("commit", by="20ms")`` or ``delay("20ms", "commit")``.
         """
-        return self.fault("mangle", type=types, delay=duration_text(by), **fields)
+        return self.mangle(types, delay=duration_text(by), **fields)
 
-    def mangle(self, types: str | tuple[str, ...] = (), **fields: Any) -> Injected:
-        """Drop, delay, duplicate, replay or corrupt the matching messages."""
-        return self.fault("mangle", type=types, **fields)
+    def mangle(self, types: MessageFilter = (), **fields: Any) -> Injected:
+        """Drop, delay, hold, duplicate, replay or corrupt messages; filters are as in ``drop``."""
+        if "type" in fields:
+            if types:
+                raise WrongUse("the type is given twice: remove `type=`, or test m.type instead")
+            types = fields.pop("type")
+        if not callable(types) or isinstance(types, type):
+            return self.fault("mangle", type=types, **fields)
+        index = len(self._recording.faults)
+        self._stepper.choosers[index] = self._chooser(index, types)
+        try:
+            return self.fault("mangle", picks=(), **fields)
+        finally:
+            if len(self._recording.faults) == index:  # the fault was refused
+                del self._stepper.choosers[index]
+
+    def _chooser(self, index: int, function: Callable[[MessageRow], object]) -> Chooser:
+        """Let a test's function choose the messages of fault ``index``, and record its choices."""
+        picks = self._recording.picks
+        last_asked = 0
+
+        def ask(number: int, row: MessageRow) -> None:
+            answer = function(row)
+            if isgenerator(answer) or iscoroutine(answer):
+                answer.close()
+                raise WrongUse(
+                    "a generator or coroutine is always true: let the filter return a bool"
+                )
+            if answer:
+                picks.setdefault(index, set()).add(number)
+
+        def choose(number: int, now_us: int, identity: Identity, message: Message) -> bool:
+            nonlocal last_asked
+            # Some operations replay the run. The function may have state, so it isn't asked again.
+            if number > last_asked:
+                last_asked = number
+                sender, receiver = (self._simulation.world.hosts[end].id for end in identity[:2])
+                row = message_row(now_us, sender, receiver, message, "sent")
+                if self._predicates.ends_run(partial(ask, number, row)):  # it has raised
+                    self._stepper.stop_after(now_us)
+            return number in picks.get(index, ())
+
+        return choose

@@ -13,6 +13,7 @@ from typing import Final
 from chainsim.results.transactions.request_log import RequestRow, Ticket
 from chainsim.runs.build import build
 from chainsim.runs.recording import Recording
+from chainsim.simulation.mangling import Chooser
 from chainsim.simulation.scheduler import END, FAULT
 from chainsim.testing.history import History
 from chainsim.trace import records
@@ -34,6 +35,8 @@ class Stepper:
         """Ends the step at the first record that it accepts, and is then reset to None."""
         self.stops_at_answer = False
         """Whether the step ends when a client gets a result, or gives a request or a verb up."""
+        self.choosers: Final[dict[int, Chooser]] = {}
+        """The test's filter functions, by the index of their fault."""
         self._is_stopping = False
         self._build()
 
@@ -106,6 +109,7 @@ class Stepper:
             recorder.subscribe(kind, self._on_answer)
         self.simulation = build(self.recording.whole(), recorder, memoise=self._memoise)
         self.simulation.measurement.forks.logs.expect_faults()
+        self.simulation.world.faults.choosers = self.choosers
         self.recording.attach(self.simulation)
         recorder.after_seal = self._after_seal
 
@@ -118,20 +122,20 @@ class Stepper:
         self.history.add(record)
         if self.watch is not None and self.watch(record):
             self.watch = None
-            self._stop_after(record.at_us)
+            self.stop_after(record.at_us)
 
     def _on_answer(self, record: Record) -> None:
         if self.stops_at_answer:
-            self._stop_after(record.at_us)
+            self.stop_after(record.at_us)
 
     def _after_event(self, ends_step: Callable[[int], bool]) -> None:
         scheduler = self.simulation.world.scheduler
         if scheduler.heap[0][:2] == (0, FAULT):  # some nodes have yet to boot
             return
         if ends_step(scheduler.now_us):
-            self._stop_after(scheduler.now_us)
+            self.stop_after(scheduler.now_us)
 
-    def _stop_after(self, at_us: int) -> None:
+    def stop_after(self, at_us: int) -> None:
         """End the step after the last event of the microsecond ``at_us``."""
         if not self._is_stopping:
             self._is_stopping = True

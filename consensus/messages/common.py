@@ -52,6 +52,11 @@ class Message(msgspec.Struct, frozen=True, dict=True):
         """The name under which faults select this message: ``TYPE:KIND``, or else ``TYPE``."""
         return f"{self.TYPE}:{self.KIND.rpartition(':')[2]}" if self.KIND else self.TYPE
 
+    @property
+    def type(self) -> str:
+        """The name of the message's type, such as ``"commit"``, as a fault's ``type`` takes it."""
+        return self.fault_type
+
     def is_of(self, types: Container[str]) -> bool:
         """Whether a fault's filter names this message, as ``TYPE`` or as ``TYPE:KIND``."""
         return self.TYPE in types or (self.KIND != "" and self.fault_type in types)

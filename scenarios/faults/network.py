@@ -13,7 +13,7 @@ from scenarios.faults.primitives import EVERYBODY, Cut, Flap, Primitive
 from scenarios.units import PPM, Bandwidth, Duration, Probability
 
 _CHANGES = ("loss", "latency", "bandwidth", "duplicate", "reorder", "corrupt")
-_ACTIONS = ("drop", "delay", "duplicate", "replay", "corrupt", "hold_until")
+_ACTIONS = ("drop", "delay", "duplicate", "replay", "corrupt", "hold", "hold_until")
 _MAX_COPIES = 8
 
 
@@ -197,6 +197,11 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
     hold_until: Ends | None = None
     """Message types, such as a vote. The message is held until its receiver has sent one of them in
     a later view than the message's own, or until the fault ends."""
+    hold: bool | None = None
+    """The message is held until the fault ends."""
+    picks: tuple[Whole, ...] | None = None
+    """Affect only the matching messages with these numbers, counted from 1. The test kit saves the
+    choices of a filter function here; they fit only the run in which they were made."""
 
     def _may_be_everywhere(self) -> bool:
         return True
@@ -209,18 +214,22 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
             raise ValueError("the field `hold_until` needs at least one message type")
         if self.nth == 0:
             raise ValueError("the field `nth` must be at least 1")
+        if self.picks is not None and self.nth is not None:
+            raise ValueError("`nth` can't be combined with `picks` or a function; remove `nth`")
+        if self.picks and 0 in self.picks:
+            raise ValueError("the numbers in the field `picks` must be at least 1")
         if self.duplicate is not None and not 1 <= self.duplicate <= _MAX_COPIES:
             raise ValueError(f"the field `duplicate` must be 1 to {_MAX_COPIES} copies")
         if not self.probability:
             raise ValueError("the field `probability` must be above zero")
 
     def is_outage(self) -> bool:
-        always = self.probability == PPM and self.nth is None and self.view is None
-        return always and bool(self.drop or self.corrupt or self.hold_until)
+        always = self.probability == PPM and (self.nth, self.picks, self.view) == (None, None, None)
+        return always and bool(self.drop or self.corrupt or self.hold or self.hold_until)
 
     def is_steady(self) -> bool:
         draws_for_all = self.probability < PPM and not self.type
-        return self.STEADY and self.hold_until is None and not draws_for_all
+        return self.STEADY and not (self.hold or self.hold_until or draws_for_all)
 
     def meant_for(self, protocol: Declaration) -> Mangle:
         def translated(types: Ends) -> Ends:
@@ -246,7 +255,7 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
             types=several(self.type),
             view=self.view,
             sequence=self.sequence,
-            nth=self.nth,
+            nth=self.nth if self.picks is None else primitives.PICKED,
             ppm=self.probability,
             drop=self.drop,
             delay_us=self.delay or 0,
@@ -254,9 +263,9 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
             replay_us=self.replay,
             field=self.corrupt,
         )
-        if self.hold_until is None:
+        if not (self.hold or self.hold_until):
             return (action,)
-        return (primitives.Hold(**asdict(action), until_types=several(self.hold_until)),)
+        return (primitives.Hold(**asdict(action), until_types=several(self.hold_until or ())),)
 
 
 class Priorities(Fault, frozen=True, kw_only=True, tag="priorities"):

@@ -160,6 +160,11 @@ class Flap(Directed, frozen=True, kw_only=True):
     up_us: int
 
 
+PICKED = 0
+"""The ``nth`` of a fault with ``picks``. Those stay out of the action, because it seeds the fault's
+random numbers, which must be the same before and after a test has made its choices."""
+
+
 class Mangle(Directed, frozen=True, kw_only=True):
     """Drops, delays, duplicates, replays or corrupts matching messages on the given links.
 
@@ -180,7 +185,7 @@ class Mangle(Directed, frozen=True, kw_only=True):
     field: str | None
 
     def simulated_only(self) -> str:
-        return _COUNTS_ALL if self.nth else ""
+        return "" if self.nth is None else _COUNTS_ALL
 
 
 class Hold(Mangle, frozen=True, kw_only=True):
@@ -192,6 +197,8 @@ class Hold(Mangle, frozen=True, kw_only=True):
     until_types: tuple[str, ...]
 
     def simulated_only(self) -> str:
+        if not self.until_types:
+            return "real nodes can't hold selected messages; use `delay` or `clog`"
         return "a sender doesn't see what the receiver sends to others"
 
 

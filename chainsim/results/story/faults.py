@@ -239,7 +239,7 @@ def _messages(fault: Mangle | Link | Clog, line: FaultLine, names: Names) -> str
     if isinstance(fault, Mangle) and fault.sequence is not None:
         words.append(f"about decision {fault.sequence}")
     # "All" is true only if the phrase names every limit of the fault.
-    is_all = isinstance(fault, Mangle) and fault.drop and fault.is_outage()
+    is_all = isinstance(fault, Mangle) and (fault.drop or fault.hold) and fault.is_outage()
     is_all = is_all or (isinstance(fault, Link) and fault.loss == PPM)
     for side, ends in (("from", fault.from_), ("to", fault.to), ("to and from", fault.node)):
         selectors = several(ends or ())
@@ -262,6 +262,7 @@ def _fate(fault: Mangle | Link) -> str:
     else:
         fates["lost"] = fault.drop
         fates["delayed"] = fault.delay or fault.hold_until
+        fates["held back"] = fault.hold
         fates["replayed"] = fault.replay
     return " or ".join(fate for fate, is_set in fates.items() if is_set)
 

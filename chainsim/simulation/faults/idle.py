@@ -10,7 +10,17 @@ from nodes.byzantine import traits_of
 from nodes.ledger.governance.validators import IN_PROGRESS
 from nodes.ledger.values.receipts import Receipt
 from nodes.touched import Deeds, Touched
-from scenarios.faults.primitives import Hostile, HostileClient, Link, Mangle, OnLinks, Primitive
+from scenarios.faults.primitives import (
+    PICKED,
+    Hold,
+    Hostile,
+    HostileClient,
+    Link,
+    Mangle,
+    OnLinks,
+    Primitive,
+)
+from scenarios.rng import PPM
 
 NOBODY: Final = "it hit nobody"
 COVERED: Final = "covered by another fault"
@@ -54,9 +64,13 @@ def reason(primitive: Primitive, touched: Touched, processes: Processes) -> str:
         if 0 in odds_ppm and not any(odds_ppm):
             return "its probability is 0 %"
     if isinstance(primitive, Mangle) and touched.matches:
+        if primitive.nth == PICKED and primitive.ppm == PPM:
+            return "it picked no message that would have arrived"
         if touched.matches < (primitive.nth or 0):
             return f"fewer than {primitive.nth} messages matched"
         return "messages matched, but chance spared them or they were lost anyway"
+    if isinstance(primitive, Hold) and not primitive.until_types:
+        return Mangle.IDLE
     return primitive.IDLE or NOT_ORDERED
 
 

@@ -77,6 +77,8 @@ def hindered(
                 flapping.setdefault(rule.flapping, []).extend(links)
             if not window.touched.counts:
                 continue
+            if world.network.ORDERED and rule.holds_until_end:
+                types = ()  # messages of all types wait behind a held one
             impairs, rule_us = _impairs(rule), _latency_us(rule)
             for link in links:
                 if impairs or link in cut:

@@ -31,7 +31,7 @@ from consensus.types import NodeId
 from nodes.byzantine import Options, traits_of
 from nodes.hostile_clients import Tactics
 from nodes.node import Node
-from nodes.touched import HELD, WITHHELD
+from nodes.touched import WITHHELD
 from scenarios.faults.primitives import (
     BOTH_WAYS,
     EVERYBODY,
@@ -189,18 +189,9 @@ class Interpreter:
         return sorted(self._active, key=lambda window: (window.began_us, window.order))
 
     def _release(self, now_us: int, arrivals: list[Arrival]) -> None:
-        """Deliver the messages that a fault has held, unless another clogs their link."""
-        world = self._world
         for arrival in arrivals:
-            at_us, event_id, target, message = arrival
-            rules = world.hosts[event_id >> INSTANCE_SHIFT].rules.get(target.instance, ())
-            for rule in rules:
-                if rule.clog is not None:
-                    rule.clog.held.append(arrival)
-                    rule.touched.add(HELD)
-                    break
-            else:
-                world.network.transmission.arrives(max(at_us, now_us), event_id, target, message)
+            sender = self._world.hosts[arrival[1] >> INSTANCE_SHIFT]
+            self._world.network.transmission.release(now_us, sender, arrival)
 
     def _links(self, window: Window, primitive: Primitive) -> list[tuple[int, int]]:
         """The links that one action of a fault affects, as (sender, receiver) host numbers."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from hashlib import sha256
 from typing import Final
 
@@ -20,6 +20,7 @@ from chainsim.simulation.faults.stages import CUES, ActiveStage, Cues
 from chainsim.simulation.faults.standby import Standbys
 from chainsim.simulation.faults.windows import Planned, Window
 from chainsim.simulation.host import SimHost
+from chainsim.simulation.mangling import Chooser, Picker
 from chainsim.simulation.network.gates import Gates
 from chainsim.simulation.scheduler import COUNTER_SHIFT, FAULT
 from chainsim.trace.records import FaultChanged
@@ -30,6 +31,7 @@ from consensus.types import NodeId
 from nodes.touched import Deeds
 from scenarios.faults import Fault
 from scenarios.faults.base import SENT, STAGE_ENDED
+from scenarios.faults.network import Mangle
 from scenarios.faults.primitives import EVERYBODY, Gate, Hold, Intrude, Miscalculate, Slow, SlowDisk
 from scenarios.validation.fault_budget import is_foreseen
 
@@ -82,6 +84,8 @@ class FaultScheduler:
         self._beginnings = self._closed_us = 0
         self.watcher: Watcher | None = None
         """A callback that may add faults; while it is set, no idle time is skipped."""
+        self.choosers: Mapping[int, Chooser] = {}
+        """By the index of a fault: the function of a test that stands in for its ``picks``."""
         self.changes = 0
         """The number of times that a fault has begun or ended so far."""
         self.before_change: Callable[[int], None] | None = None
@@ -141,7 +145,7 @@ class FaultScheduler:
         fixed = [name for name in fault.selectors() if name != "primary"]
         Selection(self._world, planned.name).hosts(fixed)
         self._planned.append(planned)
-        if any(isinstance(primitive, Hold) for primitive in planned.primitives):
+        if any(isinstance(action, Hold) and action.until_types for action in planned.primitives):
             self.awaited.setdefault(SENT, [])
         return planned
 
@@ -304,6 +308,10 @@ class FaultScheduler:
     def _begin(self, now_us: int, planned: Planned) -> None:
         fault = planned.fault
         planned.windows += 1
+        if isinstance(fault, Mangle) and fault.picks is not None and planned.picker is None:
+            picks = frozenset(fault.picks)
+            choose = self.choosers.get(planned.index, lambda number, *_: number in picks)
+            planned.picker = Picker(choose)
         window = Window(planned, self._world, now_us)
         planned.latest = window
         self._windows.append(window)

@@ -13,7 +13,7 @@ from chainsim.simulation.faults import idle
 from chainsim.simulation.faults.selectors import Selection
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.links import LinkRule, chance
-from chainsim.simulation.mangling import Clogged, Flapping, Holding, Mangler, Ranks
+from chainsim.simulation.mangling import Clogged, Flapping, Holding, Mangler, Picker, Ranks
 from chainsim.trace.records import FaultTouched
 from consensus.types import NodeId
 from nodes.byzantine import Byzantine, Disguise, HostileNode
@@ -50,6 +50,7 @@ class Planned:
         self.primitives: Final = fault.primitives()
         self.name: Final = name
         """The name that seeds the fault's random numbers; other faults don't affect it."""
+        self.picker: Picker | None = None
         self.windows = 0
         self.matches = 0
         """The number of trigger events so far, up to the required count."""
@@ -355,7 +356,8 @@ def _rule(window: Window, number: int, primitive: Primitive, now_us: int) -> Lin
             return LinkRule(**head, ranks=ranks)
         case Mangle(ppm=ppm):
             holding = Holding(primitive.until_types) if isinstance(primitive, Hold) else None
-            return LinkRule(**head, mangler=Mangler(primitive, chance(ppm)), holding=holding)
+            mangler = Mangler(primitive, chance(ppm), planned.picker)
+            return LinkRule(**head, mangler=mangler, holding=holding)
     return None
 
 

@@ -14,9 +14,9 @@ from typing import Final
 
 import msgspec
 
-from chainsim.simulation.draws import Draws, Key
+from chainsim.simulation.draws import Draws, Identity
 from chainsim.simulation.links import CHANCE_BITS, LinkRule
-from chainsim.simulation.mangling import Clogged, Mangler, corrupted, corrupted_by
+from chainsim.simulation.mangling import Claims, Clogged, Mangler, corrupted, corrupted_by
 from consensus.messages import Message
 from nodes.touched import COPIED, DAMAGED, DELAYED, HELD, LOST, Touched
 from scenarios.faults.primitives import Mangle
@@ -25,14 +25,12 @@ CHANCE_MASK: Final = (1 << CHANCE_BITS) - 1
 LOSS_SHIFT: Final = 24
 """The position of the bits in a random word that decide a loss."""
 
-Identity = tuple[int, int, Key, int, int]
-"""(sender, receiver, key, era, occurrence), from which a message's random numbers derive."""
-
 
 class Flight(msgspec.Struct):
     """The combined effect of a link's faults on one message."""
 
     message: Message
+    claims: Claims
     cause: str = ""
     """Why the message is lost; empty if it isn't."""
     clog: Clogged | None = None
@@ -75,7 +73,7 @@ def flight_of(
     rules: tuple[LinkRule, ...], identity: Identity, message: Message, now_us: int, draws: Draws
 ) -> Flight:
     """Apply the rules of a link to a message. Each rule is applied as if there were no others."""
-    flight = Flight(message)
+    flight = Flight(message, Claims(identity))
     slowest = narrowest = None
     pacing: list[LinkRule] = []
     for rule in rules:
@@ -113,6 +111,16 @@ def flight_of(
     return flight
 
 
+def is_held_by(rule: LinkRule, claims: Claims, message: Message, now_us: int, draws: Draws) -> bool:
+    """Whether a rule keeps a message waiting. A hold that hasn't seen the message decides now."""
+    if rule.holding is None:
+        return rule.clog is not None
+    if rule.holding not in claims.is_selected:
+        rule.touched.chances += 1
+        claims.is_selected[rule.holding] = _selects(rule, claims.identity, message, now_us, draws)
+    return claims.is_selected[rule.holding] and rule.holding.holds(claims.identity[1], message)
+
+
 def either(one: int, other: int) -> int:
     """The chance that at least one of two independent events happens."""
     return one + other - (one * other >> CHANCE_BITS)
@@ -132,11 +140,10 @@ def _loses(
     if rule.flapping is not None:
         return rule.flapping.is_down(now_us)
     if rule.mangler is not None:
-        is_selected = rule.mangler.matches(message)
-        rule.touched.matches = max(rule.touched.matches, rule.mangler.seen)
+        is_selected = _selects(rule, identity, message, now_us, draws)
+        if rule.holding is not None:
+            flight.claims.is_selected[rule.holding] = is_selected
         if not is_selected:
-            return False
-        if not _happens(rule.mangler.chance, rule, identity, draws):
             return False
         if rule.mangler.action.drop:
             return True
@@ -156,6 +163,19 @@ def _loses(
             flight.late_us += late_us
             flight.acts.append((rule.touched, DELAYED))
     return False
+
+
+def _selects(
+    rule: LinkRule, identity: Identity, message: Message, now_us: int, draws: Draws
+) -> bool:
+    """Whether the rule of a ``mangle`` fault acts on a message, which it counts if it matches."""
+    mangler = rule.mangler
+    assert mangler is not None
+    is_match = mangler.matches(message)
+    rule.touched.matches = max(rule.touched.matches, mangler.seen)
+    if is_match and mangler.picker is not None:
+        is_match = mangler.picker.picks(now_us, identity, message)
+    return is_match and _happens(mangler.chance, rule, identity, draws)
 
 
 def _happens(chance: int, rule: LinkRule, identity: Identity, draws: Draws) -> bool:

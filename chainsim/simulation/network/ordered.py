@@ -13,13 +13,15 @@ from functools import partial
 from heapq import heappush
 from typing import ClassVar, Final
 
-from chainsim.simulation.draws import Draws, Key
+from chainsim.simulation.draws import ATTEMPT_SHIFT, Draws, Key
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.links import LinkRule, Target
+from chainsim.simulation.mangling import Claims
 from chainsim.simulation.meter import Meter
 from chainsim.simulation.network import timing
 from chainsim.simulation.network.connections import Connections, Switch
 from chainsim.simulation.network.datagrams import Network
+from chainsim.simulation.network.flight import is_held_by
 from chainsim.simulation.network.gates import Gates
 from chainsim.simulation.network.paths import Paths, Route, blocking
 from chainsim.simulation.network.streams import Connection, Pair, Segment
@@ -29,10 +31,7 @@ from chainsim.simulation.settings import WorldSettings
 from chainsim.trace.recorder import Recorder
 from consensus.messages import Message, Reply
 from consensus.types import NodeId
-from nodes.touched import LOST
-
-ATTEMPT_SHIFT: Final = 48
-"""The bit position of the retransmission count in the ``era`` of a message's random numbers."""
+from nodes.touched import HELD, LOST
 
 
 class OrderedNetwork(Network):
@@ -64,6 +63,8 @@ class OrderedNetwork(Network):
         self._pairs: Final[dict[int, dict[int, tuple[Pair, int]]]] = defaultdict(dict)
         """Host index -> peer's index -> (their ``Pair``, the first host's side in it)."""
         self._undelivered: Final[dict[Segment, None]] = {}
+        self._held: Final[dict[Segment, tuple[LinkRule, Claims]]] = {}
+        """The messages that wait for the end of a ``hold``, with its rule."""
 
     def recovery_us(self) -> int:
         return timing.recovery_bound_us(self.longest_us())
@@ -75,6 +76,7 @@ class OrderedNetwork(Network):
         super().discard()
         self._pairs.clear()
         self._undelivered.clear()
+        self._held.clear()
         del self._paths, self._connections
 
     # Changes of processes and faults
@@ -97,6 +99,11 @@ class OrderedNetwork(Network):
                     self._connections.watch(now_us, connection)
                 else:
                     self._connections.redial(now_us, pair)
+        for segment, (rule, claims) in tuple(self._held.items()):
+            if rule not in segment.connection.pair.routes[segment.side].rules:
+                del self._held[segment]
+                if not segment.connection.is_reset:
+                    self._start(now_us, segment, claims)
 
     def relocated(self) -> None:
         super().relocated()
@@ -174,7 +181,24 @@ class OrderedNetwork(Network):
             connection.streams[side].append(segment)
             self._undelivered[segment] = None
             if pair.open[side] is connection:
-                self._transmit(now_us, event_id, segment)
+                self._start(now_us, segment)
+
+    def _start(self, now_us: int, segment: Segment, claims: Claims | None = None) -> None:
+        """Transmit a message for the first time, unless a ``hold`` selects it. It then keeps its
+        place in the stream, but doesn't count as lost, which would reset the connection."""
+        holders = []
+        for rule in segment.connection.pair.routes[segment.side].rules:
+            if rule.holds_until_end:
+                claims = claims or Claims(segment.identity)
+                if is_held_by(rule, claims, segment.message, now_us, self._draws):
+                    holders.append(rule)
+        if not (claims and holders):
+            self._transmit(now_us, segment.event_id, segment)
+            return
+        self._held[segment] = holders[0], claims
+        self._paths.touch(now_us, holders[0].touched, HELD)
+        for rule in holders[1:]:
+            rule.touched.covered += 1
 
     def _loop_back(self, now_us: int, event_id: int, target: Target, message: Message) -> None:
         heappush(self._heap, (now_us, MESSAGE, event_id, target.host.arrive_in_order, message))
@@ -200,7 +224,7 @@ class OrderedNetwork(Network):
         """After a handshake, transmit the waiting messages and deliver the early ones."""
         if not connection.pair.reported:
             for segment in tuple(connection.streams[side]):
-                self._transmit(now_us, segment.event_id, segment)
+                self._start(now_us, segment)
         self._deliver(now_us, connection, 1 - side)
 
     def _transmit(self, now_us: int, event_id: int, segment: Segment) -> None:

@@ -83,6 +83,8 @@ class Paths(Transmission):
         """The arrival time of ``size`` bytes of a message under ``rules``; None if they are lost.
         ``is_lost`` says that ``network.loss`` drops them."""
         sender = route.sender
+        if self.clogs:  # ``hold`` has acted already, before the message's first transmission
+            rules = tuple(rule for rule in rules if not rule.holds_until_end)
         flight = flight_of(rules, identity, message, now_us, self._draws)
         if flight.cause or is_lost:
             if flight.strikes:

@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections import deque
 from dataclasses import dataclass, field
 
+from chainsim.simulation.draws import Identity
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.links import LinkRule
-from chainsim.simulation.network.flight import Identity
 from chainsim.simulation.network.paths import Route
 from consensus.messages import Message
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 from heapq import heappush
 from typing import Final
 
-from chainsim.simulation.draws import Draws, Key
+from chainsim.simulation.draws import ATTEMPT_SHIFT, Draws, Key
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.links import Target, chance
 from chainsim.simulation.network import timing
@@ -26,7 +26,7 @@ from chainsim.simulation.network.congestion import (
 )
 from chainsim.simulation.network.datagrams import Network, Words
 from chainsim.simulation.network.flight import CHANCE_MASK, LOSS_SHIFT
-from chainsim.simulation.network.ordered import ATTEMPT_SHIFT, OrderedNetwork
+from chainsim.simulation.network.ordered import OrderedNetwork
 from chainsim.simulation.network.paths import blocking
 from chainsim.simulation.network.streams import Connection, Segment
 from chainsim.simulation.network.tcp_paths import ACK_SHIFT, MEDIAN, TcpPaths

@@ -10,9 +10,10 @@ from typing import Final
 
 import msgspec
 
+from chainsim.simulation.draws import Identity
 from chainsim.simulation.latency import QUANTILES
 from chainsim.simulation.links import CHANCE_BITS, LinkRule
-from chainsim.simulation.network.flight import CHANCE_MASK, LOSS_SHIFT, Identity, either
+from chainsim.simulation.network.flight import CHANCE_MASK, LOSS_SHIFT, either
 from chainsim.simulation.network.paths import Paths, Route, blocking, cuts
 from nodes.touched import DAMAGED, LOST
 

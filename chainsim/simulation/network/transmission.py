@@ -13,16 +13,22 @@ from heapq import heappush
 from typing import Final
 
 from chainsim.simulation import draws
-from chainsim.simulation.draws import Draws
+from chainsim.simulation.draws import Draws, Identity
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.latency import LinkLatency, fixed_latency
 from chainsim.simulation.links import Target, chance
-from chainsim.simulation.mangling import Clogged
-from chainsim.simulation.network.flight import CHANCE_MASK, LOSS_SHIFT, Flight, Identity, flight_of
+from chainsim.simulation.mangling import Arrival, Clogged
+from chainsim.simulation.network.flight import (
+    CHANCE_MASK,
+    LOSS_SHIFT,
+    Flight,
+    flight_of,
+    is_held_by,
+)
 from chainsim.simulation.scheduler import COPIES, MESSAGE, Entry
 from chainsim.simulation.settings import WorldSettings
 from consensus.messages import Message
-from nodes.touched import Touched
+from nodes.touched import HELD, Touched
 
 _JITTER_SHIFT: Final = 12
 _DUPLICATE_SHIFT: Final = 44
@@ -149,10 +155,25 @@ class Transmission:
             message = flight.message
             if flight.clog is not None:
                 for copy, at_us in enumerate(times_us):
-                    flight.clog.held.append((at_us, event_id | copy, target, message))
+                    flight.clog.held.append(
+                        (at_us, event_id | copy, target, message, flight.claims)
+                    )
                 return
         for copy, at_us in enumerate(times_us):
             self.arrives(at_us, event_id | copy, target, message)
+
+    def release(self, now_us: int, sender: SimHost, arrival: Arrival) -> None:
+        """Deliver a message that a fault has held, unless another one holds it too."""
+        at_us, event_id, target, message, claims = arrival
+        for rule in sender.rules.get(target.instance, ()):
+            if self._settings.release_ignores_hold_until and rule.holding and rule.holding.types:
+                continue
+            buffer = rule.clog or rule.holding
+            if buffer and is_held_by(rule, claims, message, now_us, self._draws):
+                buffer.held.append(arrival)
+                self.touch(now_us, rule.touched, HELD)
+                return
+        self.arrives(max(at_us, now_us), event_id, target, message)
 
     def arrives(self, at_us: int, event_id: int, target: Target, message: Message) -> None:
         if target.inbox is None:

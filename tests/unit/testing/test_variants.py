@@ -61,8 +61,8 @@ def test_a_hook_that_returns_no_message_is_an_error(name, replica, monkeypatch) 
         cluster(protocol=name).run_for("2s")
 
 
-@pytest.mark.parametrize("field", ["types", "to", "where"])
-def test_a_function_as_a_filter_is_refused_with_the_alternatives(field: str) -> None:
+@pytest.mark.parametrize("field", ["to", "where"])
+def test_a_function_in_another_field_is_refused_with_the_alternatives(field: str) -> None:
     with pytest.raises(WrongUse, match=r"from_, to, view.*chainsim\.Attack"):
         cluster().drop(**{field: lambda _message: True})
 
