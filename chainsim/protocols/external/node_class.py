@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+from collections.abc import Iterator
 from functools import cache
 from typing import Any, Final
 
@@ -42,8 +43,8 @@ class Declared:
 def greeting_of(node_class: Any) -> wire.Greeting:
     """The properties that a class declares. Raises ``ConfigurationError``."""
     given = {name: getattr(node_class, name) for name in ATTRIBUTES if hasattr(node_class, name)}
-    if problem := _attribute_problem(given) or _handler_problem(node_class):
-        raise ConfigurationError(f"the class {node_class.__name__} {problem}")
+    if problems := [*_attribute_problems(given), *_handler_problems(node_class)]:
+        raise ConfigurationError(f"the class {node_class.__name__} {'. It also '.join(problems)}")
     features = ["mempool"] if node_class.mempool is True else []
     if node_class.has_disk is False:
         features.append("diskless")
@@ -70,36 +71,40 @@ def allows_skipping(protocol: str) -> bool:
     return False
 
 
-def _attribute_problem(given: dict[str, Any]) -> str:
-    if given.get("fault_model") not in ("crash", "byzantine"):
-        return 'must set fault_model = "crash" or fault_model = "byzantine"'
+def _attribute_problems(given: dict[str, Any]) -> Iterator[str]:
+    model = given.get("fault_model")
+    if model not in ("crash", "byzantine"):
+        yield 'must set fault_model = "crash" or fault_model = "byzantine"'
     if given["links"] not in ("datagram", "ordered"):
-        return 'must set links to "datagram" or "ordered"'
-    if given["fault_model"] == "byzantine" and "signers" not in given:
-        return (
-            "must name the message fields that hold the ids of signers, as in signers = "
+        yield 'must set links to "datagram" or "ordered"'
+    if model != "crash" and "signers" not in given:
+        must = "must" if model == "byzantine" else 'must, with "byzantine",'
+        yield (
+            f"{must} name the message fields that hold the ids of signers, as in signers = "
             '("voter",), so that no attacker forges them. If there are none, set signers = ()'
         )
     if isinstance(given.get("signers"), str):
-        return f'must list its signers in a tuple: signers = ("{given["signers"]}",)'
-    return ""
+        yield f'must list its signers in a tuple: signers = ("{given["signers"]}",)'
 
 
 @cache
-def _handler_problem(node_class: Any) -> str:
+def _handler_problems(node_class: Any) -> tuple[str, ...]:
+    problems = []
     for name, parameters in HANDLERS.items():
         handler = getattr(node_class, name)
         if not inspect.isfunction(handler):
             continue
         if inspect.iscoroutinefunction(handler) or inspect.isgeneratorfunction(handler):
-            return f"must define {name} without async or yield"
+            problems.append(f"must define {name} without async or yield")
         try:
             inspect.signature(handler, follow_wrapped=False).bind(*parameters)
         except TypeError:
-            return f"must define {name} as {name}({', '.join(parameters)})"
+            problems.append(f"must define {name} as {name}({', '.join(parameters)})")
     try:
         inspect.signature(node_class.invariant).bind("nodes")
         is_shared = not inspect.isfunction(inspect.getattr_static(node_class, "invariant"))
     except TypeError:
         is_shared = False
-    return "" if is_shared else "must define invariant as a @classmethod invariant(cls, nodes)"
+    if not is_shared:
+        problems.append("must define invariant as a @classmethod invariant(cls, nodes)")
+    return tuple(problems)
