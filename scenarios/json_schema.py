@@ -45,6 +45,8 @@ def json_schema() -> dict[str, Any]:
     _allow_shorthands(definitions["Scenario"])
     limits = definitions["Expect"]["properties"]["metric"]
     limits["items"] = {"anyOf": [limits["items"], {"type": "string"}]}
+    faults = definitions["Scenario"]["properties"]["faults"]
+    faults["items"] = {"anyOf": [faults["items"], {"type": "string"}]}
     advisory = definitions["ExpectAdvisory"]["properties"]
     advisory.update({key: definitions["Expect"]["properties"][key] for key in advisory})
     _describe_tuning(definitions["Consensus"]["properties"]["tuning"])

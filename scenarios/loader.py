@@ -189,6 +189,7 @@ def _load(
             errors += setting.apply(document, [override])
         shorthands.expand_validators(document)
         shorthands.expand_latency(document)
+    by_hand.read_fault_lines()
     errors += expand_preset(document)
     short = ShortForms(document)
     short.move_steps()

@@ -67,7 +67,8 @@ def load(
     """Loads and validates a scenario: a shipped name, a file, TOML text, a dict or a ``Scenario``.
 
     ``settings`` override its values like ``--set``, and ``command`` is ``--exec``. A table is a
-    dict, as in ``{"faults": [{"kind": "crash", "node": "primary", "at": "5s"}]}``.
+    dict, as in ``{"faults": [{"kind": "crash", "node": "primary", "at": "5s"}]}``. A fault can also
+    be the text of ``--fault``, as in ``{"faults": ["crash node=primary at=5s"]}``.
     """
     with commands.temporary_permissions():
         return load_with_warnings(scenario, overrides(settings), seed, command, to_run=False)[0]
