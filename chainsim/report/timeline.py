@@ -29,7 +29,11 @@ STATES: Final = {
     "resumed": "resumed",
 }
 VIEW_EVENTS: Final = {"view-change-started": "wants view {}", "new-view-entered": "enters view {}"}
-EVENTS: Final = {**VIEW_EVENTS, LEADER_ELECTED: "is elected in term {}"}
+EVENTS: Final = {
+    "view-change-requested": "is told to call for view {}",
+    **VIEW_EVENTS,
+    LEADER_ELECTED: "is elected in term {}",
+}
 ROUTINE: Final = frozenset(
     ("pre-prepare-accepted", "prepared", "committed", "checkpoint-stable", "disk-repaired")
 ) | {STILL_DIVERGED}

@@ -340,7 +340,7 @@ class Processor(HostBase):
         return item
 
     def handle_local(self, now_us: int, action: Any, event_id: int, payload: Any) -> None:
-        """Handle a queued local event, such as a timer, a submission or a change of a connection."""
+        """Handle a queued local event, such as a timer or a submission."""
         if action is Submit:
             self._work(now_us, Submit(self.local(now_us), *payload))
         elif action is LinkChanged:

@@ -63,6 +63,8 @@ def site_market(
     market["faults"] += _divergence(Stream(seed, "sites/diverge"), market)
     if has_outsider and protocol != "raft":
         market["faults"].append(_outsider(Stream(seed, "sites/outsider")))
+    if protocol != "raft":
+        market["faults"] += _view_change(Stream(seed, "sites/change-view"), market)
     if seed % 2:
         market["expect"]["checks"] = ["tests.own_checks:Bookkeeper"]
     if seed % 4 < 2:
@@ -174,6 +176,15 @@ def _divergence(draw: Stream, market: Table) -> list[Table]:
         return []
     node = draw.pick(market["validators"])["id"]
     return [{"kind": "diverge", "node": node, "at": f"{draw.between(OPENS, CLOSES - 60)}m"}]
+
+
+def _view_change(draw: Stream, market: Table) -> list[Table]:
+    """Sometimes a call for another leader: by too few validators, by enough, or by all."""
+    if draw.below(3):
+        return []
+    ids = [validator["id"] for validator in market["validators"]]
+    nodes = draw.sample(ids, draw.pick((1, 2, len(ids))))
+    return [{"kind": "change-view", "nodes": nodes, "at": f"{draw.between(OPENS, CLOSES - 10)}m"}]
 
 
 def _outsider(draw: Stream) -> Table:
