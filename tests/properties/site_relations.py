@@ -516,6 +516,7 @@ def survey(seeds: Iterable[int], *, outputs: bool = True) -> tuple[Counter[str],
                 schema=4 if seed % 4 < 2 else 6,
                 has_verbs=seed % 10 == 4,
                 has_outsider=seed % 10 in (3, 4),
+                has_view_change=seed % 5 in (1, 4),
             )
             trial = Trial(market)
             relations = [*OF_ONE_RUN]

@@ -21,7 +21,12 @@ STOPPING = ("crash", "crash", "isolate", "partition")
 
 
 def site_market(
-    seed: int, *, schema: int = 4, has_verbs: bool = False, has_outsider: bool = False
+    seed: int,
+    *,
+    schema: int = 4,
+    has_verbs: bool = False,
+    has_outsider: bool = False,
+    has_view_change: bool = False,
 ) -> Table:
     """The scenario file of a seed, as tables. The protocols take turns by seed."""
     draw = Stream(seed, "sites")
@@ -63,8 +68,8 @@ def site_market(
     market["faults"] += _divergence(Stream(seed, "sites/diverge"), market)
     if has_outsider and protocol != "raft":
         market["faults"].append(_outsider(Stream(seed, "sites/outsider")))
-    if protocol != "raft":
-        market["faults"] += _view_change(Stream(seed, "sites/change-view"), market)
+    if has_view_change and protocol != "raft":
+        market["faults"].append(_view_change(Stream(seed, "sites/change-view"), market))
     if seed % 2:
         market["expect"]["checks"] = ["tests.own_checks:Bookkeeper"]
     if seed % 4 < 2:
@@ -178,13 +183,11 @@ def _divergence(draw: Stream, market: Table) -> list[Table]:
     return [{"kind": "diverge", "node": node, "at": f"{draw.between(OPENS, CLOSES - 60)}m"}]
 
 
-def _view_change(draw: Stream, market: Table) -> list[Table]:
-    """Sometimes a call for another leader: by too few validators, by enough, or by all."""
-    if draw.below(3):
-        return []
+def _view_change(draw: Stream, market: Table) -> Table:
+    """A call for another leader: by too few validators, by enough, or by all."""
     ids = [validator["id"] for validator in market["validators"]]
     nodes = draw.sample(ids, draw.pick((1, 2, len(ids))))
-    return [{"kind": "change-view", "nodes": nodes, "at": f"{draw.between(OPENS, CLOSES - 10)}m"}]
+    return {"kind": "change-view", "nodes": nodes, "at": f"{draw.between(OPENS, CLOSES - 10)}m"}
 
 
 def _outsider(draw: Stream) -> Table:

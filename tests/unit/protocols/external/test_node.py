@@ -137,6 +137,13 @@ def test_an_incomplete_class_is_refused(
         cluster(protocol=f"{node_classes.__name__}:{attribute}")
 
 
+def test_all_mistakes_of_a_class_are_reported_together(monkeypatch: pytest.MonkeyPatch) -> None:
+    members = {"links": "tcp", "on_message": lambda _self: None, "on_timer": lambda _self: None}
+    monkeypatch.setattr(node_classes, "Wrong", type("Wrong", Blank.__bases__, members), False)
+    with pytest.raises(WrongUse, match=r"fault_model.*links.*signers.*on_message.*on_timer"):
+        cluster(protocol=f"{node_classes.__name__}:Wrong")
+
+
 def test_the_quorum_follows_the_resilience(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Blank, "resilience", "5f+1")
     c = cluster(7, protocol=Blank)

@@ -1,0 +1,98 @@
+"""The fault ``change-view``: whom it reaches, what the checks excuse, and where it is refused."""
+
+import pytest
+
+import chainsim
+from chainsim.examples.paxos import Paxos
+from chainsim.runs.build import build
+from chainsim.testing import WrongUse, cluster
+from consensus.pbft.replica import Replica
+
+both_protocols = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+
+
+def run(*faults, protocol="pbft", plain=False, validators=4):
+    scenario = {
+        "schema": 6,
+        "name": "change-view",
+        "duration": "3s",
+        "validators": validators,
+        "consensus": {"protocol": protocol, "signatures": "fast"},
+        "workload": [{"kind": "requests", "rate": "5/s", "stop": "2s"}],
+        "faults": faults,
+    }
+    further = ["specification"] if protocol == "pbft" else []
+    return build(chainsim.load(scenario), further=further, plain=plain).run()
+
+
+def failed(result):
+    return {check.name for check in result.checks if not check.ok}
+
+
+@both_protocols
+@pytest.mark.parametrize(
+    ("timing", "changes"),
+    [("at=0s", 1), ("at=1s", 1), ("when=prepared", 1), ("at=0s every=1s until=2s", 2)],
+)
+def test_each_request_changes_the_view_once_and_passes_the_checks(protocol, timing, changes):
+    result = run(f"change-view {timing}", protocol=protocol)
+    assert not failed(result)
+    assert result.metrics["view_changes"] == changes
+    assert [line.touched for line in result.faults] == [{"validators asked": 4}] * changes
+
+
+@both_protocols
+def test_the_others_follow_only_more_than_f_callers(protocol):
+    c = cluster(protocol=protocol)
+    c.change_view("r3")
+    c.run_for("50ms")
+    assert c.views == {"r0": 0, "r1": 0, "r2": 0, "r3": 1}
+    c.change_view("r2")
+    c.run_for("50ms")
+    assert set(c.views.values()) == {1}
+    c.submit("a")
+    c.settle()
+    c.check()
+    assert {c.chain(node)[-1].hash for node in c.nodes} == {c.chain("r0")[-1].header.hash}
+    assert c.reproduces()
+
+
+def test_a_paused_validator_calls_when_it_continues():
+    c = cluster()
+    c.run_for("1ms")
+    c.fault("pause", node="r3", for_="1s")
+    c.change_view("r3")
+    c.run_for("900ms")
+    assert c.views["r3"] == 0
+    c.run_for("200ms")
+    assert c.views["r3"] == 1
+    c.check()
+
+
+def test_a_request_to_a_crashed_validator_has_no_effect():
+    result = run("crash v3 at=500ms for=1s", "change-view v3 at=1s")
+    assert result.faults[1].nothing == "it hit no validator that could vote"
+    assert result.metrics["view_changes"] == 0
+
+
+def test_looking_ahead_gives_the_same_run():
+    fast, plain = (run("change-view at=1s", validators=16, plain=it) for it in (False, True))
+    assert fast.digest == plain.digest
+
+
+@pytest.mark.parametrize("offsets", [(1,), (0, 1)], ids=["skips a view", "leaves twice"])
+def test_the_checks_excuse_only_the_requested_change(offsets, monkeypatch):
+    leave = Replica.leave_view
+
+    def overshoot(replica, view):
+        for offset in offsets:
+            leave(replica, view + offset)
+
+    monkeypatch.setattr(Replica, "leave_view", overshoot)
+    assert failed(run("change-view v3 at=1s")) >= {"no-needless-view-change", "specification"}
+
+
+@pytest.mark.parametrize("protocol", ["raft", Paxos])
+def test_a_protocol_that_takes_no_request_refuses_it(protocol):
+    with pytest.raises(WrongUse, match="crash or isolate the leader instead"):
+        cluster(protocol=protocol).change_view()
