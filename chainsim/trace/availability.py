@@ -15,6 +15,7 @@ from chainsim.trace.inability import Inability
 from chainsim.trace.quorums import Link, outside, voters
 from chainsim.trace.recorder import Recorder, Subscriber
 from chainsim.trace.records import (
+    VIEW_CHANGE_REQUESTED,
     Disqualified,
     Executed,
     FaultChanged,
@@ -36,6 +37,7 @@ from scenarios.faults.byzantine import ByzantineFault
 
 _EVENTS: Final = (
     "halted",
+    VIEW_CHANGE_REQUESTED,
     "view-change-started",
     "new-view-entered",
     "epoch-entered",

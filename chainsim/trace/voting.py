@@ -25,6 +25,7 @@ from chainsim.trace.records import (
     Reached,
     Record,
 )
+from chainsim.trace.requested_rounds import RequestedRounds
 from consensus.causes import Cause, cause_of
 from consensus.declaration import LEADER_ELECTED
 from consensus.types import Committee, NodeId
@@ -81,6 +82,7 @@ class Voting:
         self.hit: Final[dict[int, tuple[NodeId, ...]]] = {}
         """The nodes that the selectors of each active fault resolved to."""
         self._changing: Final[set[NodeId]] = set()
+        self._requested_rounds: Final = RequestedRounds()
         self._asked_for: Final[dict[NodeId, int]] = {}
         """The view to which each validator last began to change."""
         self._left_us: Final[dict[NodeId, int]] = {}
@@ -290,14 +292,17 @@ class Voting:
             if cause_of(record.cause) is not Cause.AMNESIA and not self._diverged.get(record.node):
                 self._halted.add(record.node)
                 self._members_changed()
-        elif record.event != "view-change-started":
+        elif record.event in ("new-view-entered", "epoch-entered"):
             self._changing.discard(record.node)
             self._left_us.pop(record.node, None)
             self._on_view(record)
-        elif record.node in self.honest:
+        elif record.event == "view-change-started" and record.node in self.honest:
             self._changing.add(record.node)
             self._asked_for[record.node] = record.view
             self._left_us.setdefault(record.node, record.at_us)
+        if self._rounds:
+            ready = self._requested_rounds.follow(record, self.committee.quorum)
+            self._changing.difference_update(ready)
 
     def _on_view(self, record: Reached) -> None:
         node = record.node

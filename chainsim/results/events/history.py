@@ -19,6 +19,7 @@ from chainsim.results.summary import FaultLine
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
+    VIEW_CHANGE_REQUESTED,
     Accused,
     Executed,
     FaultChanged,
@@ -29,6 +30,7 @@ from chainsim.trace.records import (
     Routed,
     Signed,
 )
+from chainsim.trace.requested_rounds import RequestedRounds
 from consensus.causes import Cause, cause_of
 from consensus.declaration import LEADER_ELECTED, Declaration
 from consensus.misbehaviour import Misbehaviour
@@ -98,6 +100,7 @@ class History:
         """The periods in which faults were active, in order of time."""
         self.views: Final[dict[NodeId, list[tuple[int, View, bool]]]] = {}
         """Each validator's changes of view: (time, view, whether it has entered that view)."""
+        self._requested_rounds: Final = RequestedRounds()
         self.view_changes: Final[dict[Place, ViewChange]] = {}
         self.leads: Final = [
             Lead(0, 0, 0, "" if protocol.elects else protocol.leader(committee, 0, ""))
@@ -141,7 +144,10 @@ class History:
         subscribe(Reached, self._on_halt, ("halted",))
         self.divergences.listen(recorder)
         subscribe(Reached, self._on_repair, REPAIRS)
-        subscribe(Reached, self._on_view, ("view-change-started", "new-view-entered"))
+        view_events = "view-change-started", "new-view-entered"
+        subscribe(Reached, self._on_view, view_events)
+        if self.protocol.rounds:
+            subscribe(Reached, self._on_round, (*view_events, VIEW_CHANGE_REQUESTED))
         subscribe(Reached, self._on_epoch, ("epoch-entered",))
         subscribe(Reached, self._on_election, (LEADER_ELECTED,))
         if self.protocol.elects:  # followers report no election: their decisions show the term
@@ -276,6 +282,11 @@ class History:
             change.entered_us = record.at_us
         if is_entered and self.is_honest(node):
             self._lead(record.at_us, change.committee, record.sequence, record.view)
+
+    def _on_round(self, record: Reached) -> None:
+        for node in self._requested_rounds.follow(record, self.committee.quorum):
+            if node not in self._change(record).entered:
+                self._on_view(msgspec.structs.replace(record, node=node, event="new-view-entered"))
 
     def _on_election(self, record: Reached) -> None:
         """Records an election; each term after the first counts once as a view change."""

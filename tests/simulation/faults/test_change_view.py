@@ -57,6 +57,12 @@ def test_the_others_follow_only_more_than_f_callers(protocol):
     assert c.reproduces()
 
 
+@both_protocols
+def test_a_change_in_an_idle_network_is_over_before_the_next_request(protocol):
+    result = run("change-view at=100ms", protocol=protocol)  # the first request comes at 1 s
+    assert (result.metrics["view_changes"], result.metrics["time_down"]) == (1, 0)
+
+
 def test_a_paused_validator_calls_when_it_continues():
     c = cluster()
     c.run_for("1ms")
