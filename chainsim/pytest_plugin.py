@@ -4,6 +4,7 @@
 - The fixture ``network`` is its counterpart for async tests under pytest-trio.
 - ``@pytest.mark.seeds(50)`` runs a test for each of 50 seeds; ``--chainsim-seeds N`` (or ``N:M``)
   overrides the range.
+- A test that passes gets the warning ``Untested`` for an idle fault or an unseen violation.
 - A failed test's clusters are saved in ``runs/``, and the report shows how to replay them. If the
   test process is killed, even by SIGKILL, that hint goes to standard error.
 
@@ -181,6 +182,20 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Item) -> Generator[None, Result[object
         from chainsim.testing.errors import ungrouped
 
         outcome.force_exception(ungrouped(outcome.excinfo[1]))
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_call(item: pytest.Item) -> None:
+    """Warns of what a test has overlooked. pytest comes here only after the test has passed."""
+    if "chainsim.testing" not in sys.modules:
+        return
+    if getattr(getattr(item, "obj", None), "is_hypothesis_test", False):
+        return  # drawn faults often do nothing
+    from chainsim.testing import Cluster, black_box
+
+    for each in dict.fromkeys([*_CLUSTERS.get(item, ()), *black_box.last_used()]):
+        if isinstance(each, Cluster):
+            each._warn_of_oversights()  # noqa: SLF001 - tests do not call it
 
 
 @pytest.hookimpl(hookwrapper=True)

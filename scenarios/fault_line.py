@@ -20,7 +20,7 @@ from scenarios.plan.newcomers import without_business
 from scenarios.plan.node_names import KEYWORDS, SELECTING, NodeNames
 from scenarios.plan.owners import ALL_VALIDATORS
 from scenarios.plan.selectors import with_owners_resolved
-from scenarios.schema import Scenario
+from scenarios.schema import Scenario, declared
 from scenarios.syntax.conversion import Converter, Plain
 from scenarios.syntax.field_remedies import for_kind
 from scenarios.syntax.overrides import parse_value
@@ -75,6 +75,7 @@ def read_fault(table: dict[str, Any], scenario: Scenario, plain: Plain) -> Fault
     fault = converter.struct(Fault, table, table["kind"])
     if converter.errors:
         raise ScenarioErrors(table["kind"], converter.errors)
+    fault = fault.meant_for(declared(scenario))
     return with_owners_resolved(replace(scenario, faults=(fault,))).faults[0]
 
 

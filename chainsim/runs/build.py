@@ -9,7 +9,7 @@ from typing import Final
 from msgspec import UNSET
 from msgspec.structs import force_setattr, replace
 
-from chainsim.checks.suite import CheckSuite, checks_of
+from chainsim.checks.suite import CheckResult, CheckSuite, checks_of
 from chainsim.protocols.external.session import SEEMS_DISKLESS
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.measurement import Measurement, Reading
@@ -383,6 +383,10 @@ class Simulation(Setup):
             same.session.on_invariant = None
         same.world.run(self.scenario.duration, stop=lambda: is_resolved() or same.may_stop())
         same.release_child()
+
+    def verdicts(self) -> tuple[CheckResult, ...]:
+        """The results of the checks now, without the figures and extra runs of ``finish``."""
+        return self.suite.finish(self._read().end)
 
     def finish(self, ended: Ending) -> RunResult:
         """Evaluates the run in its current state, after running any baseline. Call it once."""

@@ -6,6 +6,8 @@ Programs and tests that passed under that filter with an earlier release must st
 from __future__ import annotations
 
 import warnings
+from collections.abc import Callable
+from functools import partial
 
 from scenarios.errors import Advisory
 
@@ -30,13 +32,22 @@ class Untested(UserWarning):
 
 def advise(warning: Warning, stacklevel: int) -> None:
     """Issue a warning, which is raised only if a filter names its own class."""
+    _issue(type(warning), partial(warnings.warn, warning, stacklevel=stacklevel + 2))
+
+
+def advise_at(warning: Warning, file: str, line: int) -> None:
+    """Like ``advise``, for a line that is no longer on the stack."""
+    _issue(type(warning), partial(warnings.warn_explicit, warning, type(warning), file, line))
+
+
+def _issue(category: type[Warning], warn: Callable[[], None]) -> None:
     try:
-        warnings.warn(warning, stacklevel=stacklevel + 1)
-    except type(warning):
-        if any(rule[0] == "error" and rule[2] is type(warning) for rule in warnings.filters):
+        warn()
+    except category:
+        if any(rule[0] == "error" and rule[2] is category for rule in warnings.filters):
             raise
         with warnings.catch_warnings(action="always"):
-            warnings.warn(warning, stacklevel=stacklevel + 1)
+            warn()
 
 
 def warn_of_scenario(text: str, stacklevel: int) -> None:

@@ -12,6 +12,7 @@ from chainsim.protocols.external import commands
 from chainsim.protocols.external.node import Node
 from chainsim.support.advisories import warn_of_scenario
 from chainsim.testing.errors import WrongUse, as_wrong_use, explains_unknown_arguments
+from chainsim.testing.untested import warn_untested
 from consensus.protocol import ConsensusProtocol, Environment
 from consensus.types import Quorum
 from scenarios.files.summary import FileSummary
@@ -75,6 +76,10 @@ def make_scenario(
             loaded = scenario
         else:
             loaded = load(_text(n) if scenario is None else scenario, changes, seed, report=_warn)
+        if scenario is not None and n not in (4, len(loaded.validators)):  # 4 is the default
+            warn_untested(f"n={n!r} is ignored beside a scenario, which has its own validators")
+        if seed not in (None, loaded.seed):
+            warn_untested(f"the seed {seed} is ignored for a loaded Scenario: pass it to load()")
         loaded = for_full_runs(loaded, _warn)
         if not checks:
             return loaded

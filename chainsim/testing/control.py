@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -24,26 +24,32 @@ from chainsim.results.judging.named import (
     warn_if_missed,
     warn_if_unjudged,
 )
+from chainsim.results.judging.outcome import is_named
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import ExpectationLine
 from chainsim.results.transactions.request_log import Ticket
 from chainsim.runs.recording import Recording
 from chainsim.runs.settings import world_settings
+from chainsim.support.advisories import Untested, advise_at
 from chainsim.support.output_files import write_file
 from chainsim.testing import black_box, verdict
-from chainsim.testing.durations import Duration, duration_text, duration_us
+from chainsim.testing.durations import Duration, duration_us
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.fault_operations import Injected
+from chainsim.testing.faults import flattened
 from chainsim.testing.message_rules import MessageRules
 from chainsim.testing.orders import Labels, Order
+from chainsim.testing.oversights import Oversights
 from chainsim.testing.party import Controls, PartySession, SimulatedParty
 from chainsim.testing.predicates import Predicates, name_of, require_function
 from chainsim.testing.readings import Readings
 from chainsim.testing.stepper import Stepper
+from chainsim.testing.untested import warn_untested
 from nodes.ledger.transactions import Transaction
 from scenarios.expect_spec import ExpectMetric
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
+from scenarios.units import show_duration
 from scenarios.verbs.spec import FIELDS, Verb
 
 __all__ = ["CheckFailed", "Cluster", "ClusterFailure", "Duration", "Injected", "NotReached"]
@@ -94,6 +100,7 @@ class Cluster(MessageRules):
         """The limits that the last ``check`` found unmet, until the run continues."""
         self._invariants = []
         self._predicates = Predicates()
+        self._oversights = Oversights()
         self._stepper = Stepper(self._recording, messages=messages, memoise=self._MEMOISES)
         self._labels = Labels(self._stepper)
         self._controls: Final = Controls(
@@ -101,7 +108,7 @@ class Cluster(MessageRules):
             self._send,
             self._send_verb,
             self._run_to_answer,
-            self.run_for,
+            lambda length_us: self._run(self.now_us + length_us),
             self._not_reached,
         )
         self._sessions: Final[dict[str, PartySession]] = {}
@@ -117,13 +124,16 @@ class Cluster(MessageRules):
 
     # -- work -------------------------------------------------------------------------
 
-    def submit(self, *what: str | Order, client: str = "") -> None:
+    def submit(self, *what: str | Order | Sequence[str | Order], client: str = "") -> None:
         """Submit each item from ``client`` (default: the first party with cash).
 
         A string is sent as a cash transfer with that label (see ``chainsim.testing.orders``).
+        The items travel side by side, so they may be executed in any order.
         """
-        self._predicates.refuse_operation()
-        for label, order in self._labels.orders(what, client):
+        self._begin_operation("submit")
+        if not what:
+            warn_untested('submit() sends nothing: give a label, as in submit("a"), or a list')
+        for label, order in self._labels.orders(flattened(what), client):
             self._labels.sent[self._add_step(order.client, order.transaction)] = label, order
 
     def party(self, id_: str, *, timeout: Duration = "30s") -> SimulatedParty:
@@ -213,7 +223,7 @@ class Cluster(MessageRules):
     def _check_invariants(self) -> None:
         for predicate in self._invariants:
             try:
-                answer = predicate(self)
+                answer = self._predicates.answer(predicate, self)
             except AssertionError as error:
                 raise self._violated(predicate, str(error) or "an assertion failed") from error
             if answer is not None and not answer:
@@ -226,7 +236,7 @@ class Cluster(MessageRules):
         failure = f"always: {name_of(predicate)} failed at {when}: {reason}"
         return CheckFailed(f"{failure}\n{verdict.standing(world)}", self)
 
-    def _not_reached(self, what: str, within: Duration) -> NotReached:
+    def _not_reached(self, what: str, within_us: int) -> NotReached:
         where = verdict.standing(self._simulation.world)
         if self._simulation.world.skipper.is_suspended:
             where += "; idle time is being skipped (see skip_idle)"
@@ -234,13 +244,19 @@ class Cluster(MessageRules):
             where += "; the votes for empty blocks are not simulated (see skip_idle)"
         facts = verdict.open_work(self._simulation, self._stepper.history.records)
         return NotReached(
-            "\n".join([f"{what} within {duration_text(within)}: {where}", *facts]), self
+            "\n".join([f"{what} within {show_duration(within_us)}: {where}", *facts]), self
         )
 
     def result(self) -> RunResult:
         """The run so far, judged by all checks."""
+        result = self._judge()
+        self._oversights.note_seen(result.checks)
+        return result
+
+    def _judge(self) -> RunResult:
         self._simulation.world.emit_fault_outcomes()
-        return self._simulation.finish("duration")
+        self._oversights.result = self._simulation.finish("duration")
+        return self._oversights.result
 
     def check(self, *names: str) -> RunResult:
         """Raise ``CheckFailed`` if one of the checks, groups of checks or limits ``names`` fails,
@@ -249,7 +265,11 @@ class Cluster(MessageRules):
         Without names, all checks and the scenario's expectations apply. The run can continue
         afterwards. A named or user's check that could judge nothing warns with ``NoVerdict``.
         """
-        result, base = self.result(), self._recording.base
+        result, base = self._judge(), self._recording.base
+        for name in names or ("safety",):
+            self._oversights.note_seen(
+                it for it in result.checks if is_named(name, it.name, it.kind)
+            )
         with as_wrong_use():
             found = (
                 named_complaints(result, base, names) if names else complaints(result, base.expect)
@@ -260,7 +280,28 @@ class Cluster(MessageRules):
         warn_if_unjudged(names or base.expect.checks or (), result.checks)
         if not names:
             warn_if_missed(result.expectations)
+            # The check at the end of an async test is not the test's own claim.
+            is_implicit = self._simulation.measurement.is_played
+            if not (result.chain or is_implicit or base.expect.liveness == "stalls"):
+                warn_untested(
+                    "check() passes, but no block was decided: submit a request and settle() "
+                    'first, or name what to judge, as in check("safety")'
+                )
         return result
+
+    def _warn_of_oversights(self) -> None:
+        """The plugin calls this after a test has passed."""
+        oversights, simulation = self._oversights, self._simulation
+        if self._stepper.has_raised:
+            return  # the test has caught that error, and the run is in no state to be judged
+        try:
+            found = [*oversights.unseen_violations(simulation), *oversights.idle_faults(simulation)]
+        except Exception as error:  # a user's check or protocol must not fail the test here
+            found = [(oversights.created, f"this cluster couldn't be judged: {error!r}")]
+        if self._invariants and self._stepper.now_us < 0:
+            found.append((oversights.created, "always was never evaluated: let this cluster run"))
+        for place, text in found:
+            advise_at(Untested(text), place.file, place.line)
 
     # -- saving -----------------------------------------------------------------------
 
@@ -279,6 +320,7 @@ class Cluster(MessageRules):
             again._run(self.now_us)
         if self.has_ended:
             again._simulation.world.close()
+        black_box.keep(self, self._recording, self.now_us)  # the copy is not the test's cluster
         return again.digest == self.digest
 
     def save(self, path: str | os.PathLike[str]) -> None:

@@ -6,6 +6,7 @@ from typing import Final
 
 import msgspec
 
+from chainsim.testing.untested import warn_untested
 from chainsim.trace.records import Executed, NodeChanged, Persisted, Reached, Record, TimerExpired
 from chainsim.trace.records import Final as FinalRecord
 from consensus.types import NodeId, Sequence, View
@@ -28,6 +29,26 @@ that a client has its result, and ``up`` and ``down`` that a process starts or s
 A validator's event is seen only once it is durable. To inject a fault before the fsync, use
 ``when``.
 """
+
+
+def warn_of_ignored_filters(
+    event: object, node: NodeId | None, view: View | None, sequence: Sequence | None, count: int
+) -> None:
+    """Warn of each filter that can't apply to an event, or to a predicate."""
+    is_predicate = callable(event)
+    has_slot = not is_predicate and event not in ("timer-fired", "persisted", "up", "down")
+    ignored = {
+        "node": node is not None and is_predicate,
+        "view": view is not None and (not has_slot or event in ("final", "height")),
+        "sequence": sequence is not None and not has_slot,
+        "count": count != 1 and is_predicate,
+    }
+    subject = "a predicate" if is_predicate else f'the event "{event}"'
+    for name, is_ignored in ignored.items():
+        if is_ignored:
+            warn_untested(f"`{name}` is ignored for {subject}: leave it out")
+    if count < 1 and not is_predicate:
+        warn_untested(f"count={count} doesn't wait for {subject}: count from 1")
 
 
 class Watch(msgspec.Struct):

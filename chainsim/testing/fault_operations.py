@@ -3,32 +3,55 @@
 from __future__ import annotations
 
 from abc import abstractmethod
-from collections.abc import Set
+from collections.abc import Sequence, Set
 from itertools import starmap
-from typing import Any, Final
+from typing import Any, Final, Self
+
+from msgspec.structs import replace
 
 from chainsim.runs.recording import ended
 from chainsim.testing.errors import WrongUse, as_wrong_use
-from chainsim.testing.faults import check_fault, read_fault, read_table
+from chainsim.testing.faults import (
+    check_fault,
+    flattened,
+    read_fault,
+    read_table,
+    warn_of_ignored_fields,
+)
 from chainsim.testing.time_operations import TimeOperations
+from chainsim.testing.untested import caller, warn_untested
 from nodes.byzantine.users import Attack
 from scenarios.faults import Fault
 from scenarios.faults.membership import VERB_OF, verb_table
 from scenarios.plan.node_names import NodeNames
 from scenarios.verbs.spec import Verb
 
+_VERB: Final = -1
+_NOBODY: Final = -2
+_OWN_TIMING: Final = "it has no end, or its own timing. Most faults take a duration, as for_"
+
 
 class Injected:
-    """A fault that a test injected."""
+    """A fault that a test injected. ``with`` heals it after the block, unless that raises."""
 
     def __init__(self, cluster: FaultOperations, index: int) -> None:
         self._cluster: Final = cluster
         self.index: Final = index
-        """The fault's index in the scenario, as in trace records; -1 if it has become a verb."""
+        """The fault's index in the scenario, as in trace records; -1 if it has become a verb,
+        and -2 if its list of nodes was empty."""
 
     def heal(self) -> None:
         """End the fault now; does nothing if it has already ended."""
         self._cluster.heal(self)
+
+    def __enter__(self) -> Self:
+        if self.index != _NOBODY and not self._cluster._can_heal(self.index):  # noqa: SLF001
+            raise WrongUse(f"`with` can't heal this fault: {_OWN_TIMING}")
+        return self
+
+    def __exit__(self, error: type[BaseException] | None, *_details: object) -> None:
+        if error is None and not self._cluster.has_ended:  # a failed run is saved as it stood
+            self.heal()
 
 
 class FaultOperations(TimeOperations):
@@ -45,23 +68,35 @@ class FaultOperations(TimeOperations):
         it is healed. ``add-validator``, ``remove-validator`` and ``revoke-licence`` begin the verbs
         ``admit`` (with ``at_once``), ``expel`` and ``revoke``, and don't heal. Raises ``WrongUse``.
         """
+        if isinstance(fields.get("nodes"), tuple) and fields["nodes"]:
+            fields["nodes"] = flattened(fields["nodes"])
+            if not fields["nodes"]:  # as in crash([]), whereas crash() is an error
+                return Injected(self, _NOBODY)
         if kind in VERB_OF:
             with as_wrong_use():
                 table = verb_table(kind, NodeNames.of(self._recording.whole()).in_fault(fields))
                 if "admit" in table:  # Protocols are tested with a member that starts behind.
                     table["at_once"] = True
                 self._send_verb(read_table(Verb, table, kind))
-            return Injected(self, -1)
+            return Injected(self, _VERB)
         at_us = self._stepper.now_us + 1
-        return self._inject(read_fault(self._recording.whole(), kind, fields, at_us))
+        fault = read_fault(self._recording.whole(), kind, fields, at_us)
+        warn_of_ignored_fields(fault, fields)
+        if fault.kind == "restart" and fault.at == 0:  # no process runs yet that it could stop
+            self._boot()
+            fault = replace(fault, at=1)
+        injected = self._inject(fault)
+        if not self.has_ended:
+            self._oversights.injected[injected.index] = caller()
+        return injected
 
     def schedule(self, *faults: Fault) -> None:
         """Add faults with their own start times, which must not be in the past."""
         for fault in faults:
             check_fault(self._recording.whole(), fault, self._stepper.now_us + 1)
-        self._inject(*faults)
+        self._inject(*(fault.meant_for(self._simulation.context.protocol) for fault in faults))
 
-    def isolate(self, *nodes: str, **fields: Any) -> Injected:
+    def isolate(self, *nodes: str | Sequence[str], **fields: Any) -> Injected:
         """Disconnect ``nodes`` from the network."""
         return self.fault("isolate", nodes=nodes, **fields)
 
@@ -69,16 +104,16 @@ class FaultOperations(TimeOperations):
         """Cut the links between groups; unlisted validators form one more group."""
         return self.fault("partition", groups=groups, **fields)
 
-    def crash(self, *nodes: str, **fields: Any) -> Injected:
+    def crash(self, *nodes: str | Sequence[str], **fields: Any) -> Injected:
         """Crash ``nodes``, which lose unsynced writes; ``mode="amnesia"`` erases their disks."""
         return self.fault("crash", nodes=nodes, **fields)
 
-    def restart(self, *nodes: str, **fields: Any) -> Injected:
+    def restart(self, *nodes: str | Sequence[str], **fields: Any) -> Injected:
         """Restart ``nodes``: at once if they are down, otherwise after ``downtime``. Unlike
         ``crash``, this keeps unsynced writes."""
         return self.fault("restart", nodes=nodes, **fields)
 
-    def change_view(self, *nodes: str, **fields: Any) -> None:
+    def change_view(self, *nodes: str | Sequence[str], **fields: Any) -> None:
         """Tell ``nodes``, by default all validators, to call for their next view. They stay honest,
         and the others follow once f+1 have called. This doesn't wait for the new view.
 
@@ -90,17 +125,21 @@ class FaultOperations(TimeOperations):
         """Make a validator Byzantine; the checks exclude it for the entire run."""
         return self.fault("byzantine", node=node, behaviour=behaviour, **fields)
 
-    def heal(self, *injected: Injected) -> None:
+    def heal(self, *injected: Injected | Sequence[Injected]) -> None:
         """End the given faults, or by default all active ones, including crashes.
 
         Byzantine faults continue. Triggered and repeated faults keep their own timing.
         """
-        self._predicates.refuse_operation()
+        self._begin_operation("heal")
         faults = self._recording.faults
-        indices = [each.index for each in injected] or range(len(faults))
+        indices = self._own_indices(flattened(injected)) if injected else range(len(faults))
         now_us = self._stepper.now_us + 1
-        healed = {index: ended(faults[index], now_us) for index in indices if index >= 0}
+        healed = {index: ended(faults[index], now_us) for index in indices}
         changes = {index: fault for index, fault in healed.items() if fault is not None}
+        if injected or not changes:
+            for index in indices:
+                if index not in changes and not _is_over(faults[index], now_us):
+                    warn_untested(f"heal can't end the fault {faults[index].kind}: {_OWN_TIMING}")
         scheduler = self._simulation.world.faults
         changes_past = any(starmap(scheduler.changes_targets, changes.items()))
         in_place = [self._recording.end_fault(index, fault) for index, fault in changes.items()]
@@ -109,8 +148,30 @@ class FaultOperations(TimeOperations):
         if changes:
             self._run(now_us)
 
+    def _own_indices(self, injected: Sequence[object]) -> Sequence[int]:
+        indices = []
+        for each in injected:
+            if not isinstance(each, Injected):
+                raise WrongUse(f"heal takes faults, not {each!r}: write f = c.crash(ID); c.heal(f)")
+            if each._cluster is not self:  # noqa: SLF001
+                warn_untested(
+                    "heal ignores a fault of another cluster: call the fault's own heal()"
+                )
+            elif each.index == _VERB:
+                warn_untested("heal can't undo a change of validators or licences")
+            elif each.index != _NOBODY:
+                indices.append(each.index)
+        return indices
+
+    def _can_heal(self, index: int) -> bool:
+        """Whether a fault can be healed once it has begun."""
+        if index == _VERB:
+            return False
+        fault = self._recording.faults[index]
+        return ended(fault, (fault.begins_us() or 0) + 1) is not None
+
     def _inject(self, *faults: Fault) -> Injected:
-        self._predicates.refuse_operation()
+        self._begin_operation("a fault")
         next_us = self._stepper.now_us + 1
         known = self._recording.faults
         known.extend(faults)
@@ -135,3 +196,11 @@ class FaultOperations(TimeOperations):
             raise WrongUse(
                 f'"{both[0]}" attacks, so it cannot also submit honest requests: use another party'
             )
+
+
+def _is_over(fault: Fault, now_us: int) -> bool:
+    """Whether a fault's own times say that it has ended."""
+    end_us, length_us = fault.at if fault.ENDS_THEN else fault.until, fault.length_us()
+    if fault.at is not None and length_us is not None and fault.every is None:
+        end_us = fault.at + length_us
+    return end_us is not None and end_us <= now_us

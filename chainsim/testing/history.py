@@ -27,6 +27,8 @@ class History:
         """The results, by client and request number."""
         self.payments: Final[dict[tuple[str, int], str]] = {}
         """The ids of queued payments, by party and request number."""
+        self.heights: Final[dict[NodeId, Sequence]] = {}
+        """The height of each validator's latest durable block."""
         self._chains: Final[dict[NodeId, dict[Sequence, Block]]] = {}
         self._blocks: Final[dict[Digest, Block]] = {}
         """The blocks that any validator executed, by the hash of their header."""
@@ -45,6 +47,7 @@ class History:
         """Update the chains and results, without adding ``record`` to the trace."""
         if isinstance(record, Executed | Installed):
             self._tips[record.node] = record.header_hash
+            self.heights[record.node] = record.sequence
             if not record.replayed:
                 self._restarted.discard(record.node)
         if isinstance(record, Executed) and record.block is not None:

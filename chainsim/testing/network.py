@@ -52,6 +52,8 @@ class Network(Cluster):
             self._run(max(self.now_us, base.duration), stop=is_played)
         if not world.settled():
             self._run(self.now_us + SETTLING_US, stop=world.settled)
+        if world.settled():
+            self._wait_for_disks(self.now_us + SETTLING_US)
         self._simulation.measurement.is_played = True
         self.check()
 

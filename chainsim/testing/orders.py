@@ -14,6 +14,7 @@ import msgspec
 from chainsim.results.transactions.request_log import Ticket
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.stepper import Stepper
+from chainsim.testing.untested import warn_untested
 from nodes.ledger.transactions import Money, Transaction, Transfer
 from scenarios.errors import did_you_mean
 from scenarios.workload.transfers import Transfers
@@ -50,6 +51,8 @@ class Labels:
                 )
             order = self._next_transfer(client) if isinstance(each, str) else each
             self.check(order.client)
+            if client not in ("", order.client):
+                warn_untested(f'client="{client}" is ignored for an Order, which names its own')
             label = each if isinstance(each, str) else each.transaction.type
             found.append((label, order))
         return found

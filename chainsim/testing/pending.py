@@ -15,6 +15,7 @@ from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.verbs import remark, shortfall, stop_reason
 from chainsim.testing.stepper import Stepper
+from chainsim.testing.truth import guarded
 from chainsim.trace import records
 from nodes.ledger.store.kinds import REFERENCE
 from nodes.ledger.transactions import decode
@@ -53,6 +54,9 @@ class Pending:
     @property
     def result(self) -> Result:
         """The result so far; its ``code`` is None until it is final."""
+        return guarded(self._so_far())
+
+    def _so_far(self) -> Result:
         raise NotImplementedError
 
 
@@ -100,8 +104,7 @@ class PendingTransaction(Pending):
     def done(self) -> bool:
         return self._answer() is not None or bool(self._stepper.request(self._ticket).reason)
 
-    @property
-    def result(self) -> Result:
+    def _so_far(self) -> Result:
         row = self._stepper.request(self._ticket)
         unanswered = Result(number=row.number or None, detail=row.reason)
         result = _result(self._stepper, self._sent, self._answer() or unanswered)
@@ -124,8 +127,7 @@ class Unsent(Pending):
     def done(self) -> bool:
         return True
 
-    @property
-    def result(self) -> Result:
+    def _so_far(self) -> Result:
         return _result(self._stepper, _intent(self._stepper, self._operation), Result())
 
 
@@ -148,8 +150,7 @@ class PendingVerb(Pending):
     def done(self) -> bool:
         return self._stepper.recording.sent[self._index].outcome is not None
 
-    @property
-    def result(self) -> Result:
+    def _so_far(self) -> Result:
         sent = self._stepper.recording.sent[self._index]
         if sent.outcome is not None:
             return verb_result(self._stepper, sent)

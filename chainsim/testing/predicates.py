@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from pathlib import Path
+from typing import Any
 
 from chainsim.support.stopping import is_from_signal_handler
 from chainsim.testing.errors import WrongUse
+from chainsim.testing.untested import warn_untested
 
 
 class Predicates:
@@ -19,6 +21,18 @@ class Predicates:
     def __init__(self) -> None:
         self._error: BaseException | None = None
         self._is_evaluating = False
+        self._warned: list[object] = []
+
+    def answer(self, predicate: Callable[[Any], object], cluster: object) -> object:
+        """Call a predicate, and warn once if its answer is true only because of its type."""
+        answer = predicate(cluster)
+        if isinstance(answer, Coroutine):
+            answer.close()
+        if (remedy := _remedy_if_always_true(answer)) and predicate not in self._warned:
+            self._warned.append(predicate)
+            kind = type(answer).__name__
+            warn_untested(f"{name_of(predicate)} returns a {kind}, which counts as true: {remedy}")
+        return answer
 
     def ends_run(self, predicate: Callable[[], object]) -> bool:
         """Whether ``predicate`` is true or raises. After an exception, nothing is evaluated."""
@@ -51,6 +65,15 @@ class Predicates:
             raise WrongUse("a predicate may only read the cluster: move this call into the test")
 
 
+def _remedy_if_always_true(answer: object) -> str:
+    hides_false = isinstance(answer, list | tuple | set) and any(it is False for it in answer)
+    if hides_false or isinstance(answer, Iterator):
+        return "use all(...) or any(...)"
+    if isinstance(answer, Awaitable):
+        return "a predicate is not awaited, so use a plain def"
+    return "call it" if callable(answer) else ""
+
+
 def name_of(predicate: object) -> str:
     """A predicate's name, and its file and line, which tell lambdas apart."""
     code = getattr(predicate, "__code__", None)
@@ -60,5 +83,6 @@ def name_of(predicate: object) -> str:
 
 
 def require_function(predicate: object) -> None:
+    """Raise ``WrongUse`` unless ``predicate`` can be called."""
     if not callable(predicate):
         raise WrongUse(f"expected a function such as lambda c: ..., got {predicate!r}")

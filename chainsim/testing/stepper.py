@@ -37,6 +37,8 @@ class Stepper:
         """Whether the step ends when a client gets a result, or gives a request or a verb up."""
         self.choosers: Final[dict[int, Chooser]] = {}
         """The test's filter functions, by the index of their fault."""
+        self.has_raised = False
+        """Whether an exception has passed through the simulation."""
         self._is_stopping = False
         self._build()
 
@@ -54,6 +56,7 @@ class Stepper:
         try:
             world.run(until_us, stop=stop)
         except BaseException:
+            self.has_raised = True
             self.now_us = until_us  # so that the scenario reaches what went wrong
             raise
         self.now_us = world.now_us

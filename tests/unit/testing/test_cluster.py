@@ -32,8 +32,9 @@ def test_submitted_labels_execute_in_the_same_order_on_all_validators() -> None:
     assert sorted(c.history("r0")) == ["a", "b", "c", "d"] == sorted(c.final)
     assert {c.history(node) for node in c.nodes} == {c.history("r0")}
     assert c.code("d") == "OK"
-    assert c.code("e") == ""
     assert c.sent["request"] == 4
+    c.submit("e")
+    assert c.code("e") == ""
     assert c.sent["new-view"] == 0
     c.check()
 

@@ -67,7 +67,7 @@ def test_broken_invariant_stops_a_run_that_replays_and_continues(predicate) -> N
 def test_invariant_sees_a_passing_state_without_a_milestone_even_after_heal() -> None:
     c = cluster(protocol=OneLeader)
     c.always(lambda c: len(c.replica("r0").assents) != 2)
-    c.isolate("r3").heal()
+    c.crash("r3").heal()
     c.submit("a")
     with pytest.raises(CheckFailed):
         c.settle()

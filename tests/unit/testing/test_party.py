@@ -148,6 +148,7 @@ def test_a_test_with_too_many_byzantine_validators_is_saved_loadably():
     c = cluster()
     c.byzantine("r2", "silent")
     c.byzantine("r3", "silent")
+    c.submit("a")
     c.run_for("100ms")
     assert saved_digest(c) == c.digest
 

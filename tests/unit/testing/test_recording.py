@@ -53,7 +53,7 @@ def test_fixed_point_fields_are_recorded_as_decimals() -> None:
 def test_each_cluster_operation_takes_one_microsecond() -> None:
     c = cluster()
     c.submit("a", "b")
-    c.isolate("r3")
+    c.crash("r3")
     c.submit("c")
     (script,) = c.scenario.workload
     assert isinstance(script, Script)
@@ -62,6 +62,7 @@ def test_each_cluster_operation_takes_one_microsecond() -> None:
     assert c.now_us == 3
 
 
+@pytest.mark.filterwarnings("ignore:the fault isolate did nothing")
 def test_fault_times_after_the_end_are_removed_from_the_recorded_scenario() -> None:
     c = cluster()
     c.fault("isolate", node="r1", until="1h")

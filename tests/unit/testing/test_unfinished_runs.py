@@ -16,13 +16,14 @@ STEPS = 80
 """The number of 100 us steps within which the first batch is accepted and synced."""
 
 
+@pytest.mark.filterwarnings("ignore:.*no block was decided")
 def test_check_during_an_fsync_does_not_change_the_digest() -> None:
     judged, left_alone = cluster(n=4), cluster(n=4)
     for kit in (judged, left_alone):
         kit.submit("a")
     for _ in range(STEPS):
         for kit in (judged, left_alone):
-            kit.run_for(100)
+            kit.run_for("100us")
         judged.check()
         assert judged.digest == left_alone.digest
     assert judged.reproduces()

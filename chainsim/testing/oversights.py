@@ -1,0 +1,70 @@
+"""Finds what a test that passed has overlooked: idle faults, and unseen violations of safety."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from chainsim.checks.base import CheckResult
+from chainsim.results.expectations import tolerated
+from chainsim.results.judging.outcome import SAFETY_KINDS
+from chainsim.results.run_result import RunResult
+from chainsim.runs.build import Simulation
+from chainsim.testing.untested import Caller, caller
+
+
+class Oversights:
+    """What a test has asked of one cluster, and what it has been shown."""
+
+    def __init__(self) -> None:
+        self.created: Final = caller()
+        self.injected: Final[dict[int, Caller]] = {}
+        """The faults that must have an effect, by their index."""
+        self.result: RunResult | None = None
+        """The latest judgement, until the run continues."""
+        self.has_seen_failure = False
+
+    def note_seen(self, checks: Iterable[CheckResult]) -> None:
+        """Note that the test has the verdicts of ``checks``."""
+        if _violated(checks):
+            self.has_seen_failure = True
+
+    def idle_faults(self, simulation: Simulation) -> Iterator[tuple[Caller, str]]:
+        """Yield a warning for each injected fault that touched nothing."""
+        if self.result is not None:
+            lines = self.result.faults
+        else:
+            simulation.world.emit_fault_outcomes()
+            lines = simulation.measurement.history.fault_periods()
+            if any(line.kind == "byzantine" for line in lines if line.no_effect):
+                lines = simulation.finish("duration").faults  # it may have refused to sign
+        for index, place in self.injected.items():
+            periods = [line for line in lines if line.index == index]
+            # A summary credits a cut that would have stopped the service, even if nothing was sent.
+            if any(it.refusers or (it.touched and not it.no_effect) for it in periods):
+                continue
+            reason = periods[-1].no_effect if periods else "it never began"
+            text = (
+                f"the fault {simulation.scenario.faults[index].kind} did nothing: "
+                f"{reason or 'it touched no message'}. Inject it before the events that it "
+                "should hit, and run until they happen"
+            )
+            yield place, text
+
+    def unseen_violations(self, simulation: Simulation) -> Iterator[tuple[Caller, str]]:
+        """Yield a warning if safety is violated, unless the test or its scenario expects that."""
+        if self.has_seen_failure:
+            return
+        checks = simulation.verdicts() if self.result is None else self.result.checks
+        broken = [it for it in _violated(checks) if not tolerated(it, simulation.scenario.expect)]
+        if broken:
+            text = (
+                f"no check() saw that this cluster violates safety ({broken[0].name}: "
+                f"{broken[0].detail}). End the test with check(), within "
+                "pytest.raises(CheckFailed) if the violation is intended"
+            )
+            yield self.created, text
+
+
+def _violated(checks: Iterable[CheckResult]) -> list[CheckResult]:
+    return [check for check in checks if not check.ok and check.kind in SAFETY_KINDS]
