@@ -180,6 +180,7 @@ def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
         _on_branch(summary, wording.late(summary.money)),
         _on_branch(summary, still_due(summary.obligations)),
         _on_branch(summary, wording.delayed(summary.money)),
+        *missed_aside(summary),
         *remarks(summary),
         *(f"warning: {it}" for it in summary.warnings),
     )
@@ -188,6 +189,13 @@ def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
     while rest and _fits((*line, rest[0])):
         line.append(rest.pop(0))
     return line, rest
+
+
+def missed_aside(run: RunResult | RunSummary) -> Iterator[str]:
+    """Name the missed expectations about the network that a change by hand has set aside."""
+    for line in run.expectations:
+        if line.missed_keys:
+            yield f"set aside, and missed: {listed(line.missed_keys)}"
 
 
 def remarks(summary: RunSummary) -> Iterator[str]:

@@ -19,6 +19,7 @@ import msgspec
 
 from chainsim.results.judging.complaints import complaints
 from chainsim.results.judging.outcome import Outcome, outcome_of
+from chainsim.results.judging.verdict import missed_aside
 from chainsim.results.measuring.measured import Measured
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.run_result import RunResult
@@ -257,6 +258,7 @@ class MeteredRun:
         own = [check for check in result.checks if check.name in (scenario.expect.checks or ())]
         warnings = [check.doubt for check in own if check.doubt]
         warnings += (f"missed {line.title}" for line in result.expectations if line.missed)
+        warnings += missed_aside(result)
         return RunRow(
             point=point,
             seed=scenario.seed,
