@@ -61,7 +61,7 @@ def printed(tmp_path, capsys):
     def output(command, *options):
         path = tmp_path / "standby.toml"
         path.write_text(MARKET)
-        with pytest.raises(SystemExit, match="0"):
+        with pytest.raises(SystemExit, match=r"^0$"):
             main([command, str(path), "--out", str(tmp_path), *options])
         return " ".join(capsys.readouterr().out.split())
 

@@ -89,7 +89,7 @@ def test_stress_test_without_urgent_payments_does_not_call_them_unharmed(tmp_pat
     ordinary, page = market('ignore = ["Priority"]'), tmp_path / "stress.html"
     (path := tmp_path / "market.toml").write_text(ordinary)
     options = ["--vary", "faults[0].at=11h", "--rank", "urgent_unsettled", "--jobs", "1"]
-    with pytest.raises(SystemExit, match="0"):
+    with pytest.raises(SystemExit, match=r"^0$"):
         main(["run", str(path), *options, "--chart", str(page)])
     assert "Urgent unsettled value is unknown." in page.read_text()
 

@@ -149,7 +149,7 @@ def test_a_compressed_day_has_the_credit_of_a_real_one():
 
 def test_the_terminal_and_all_tables_give_the_same_amounts(tmp_path, capsys):
     def command(*arguments):
-        with pytest.raises(SystemExit, match="0"):
+        with pytest.raises(SystemExit, match=r"^0$"):
             main(list(map(str, arguments)))
         return " ".join(capsys.readouterr().out.split())
 

@@ -122,7 +122,7 @@ def test_the_schedule_includes_the_slow_recovery_of_besu():
 def test_a_screened_row_is_skipped_in_junit_and_has_no_figure_of_consensus(tmp_path, capsys):
     (path := tmp_path / "day.toml").write_text(DAY)
     options = "--vary", "faults[0].node=every:party", "--screen", "--csv"
-    with pytest.raises(SystemExit, match="0"):
+    with pytest.raises(SystemExit, match=r"^0$"):
         main(("run", str(path), *options, "--junit", str(tmp_path / "out.xml")))
     rows = list(csv.DictReader(io.StringIO(capsys.readouterr().out)))
     assert [row["screening"] for row in rows] == ["confirmed"] * 3 + ["screened"]
