@@ -469,7 +469,8 @@ class Hindered(Record, frozen=True, tag="hindered"):
     shared: tuple[int, int] = (0, 0)
     """``latency_us`` and ``loss_ppm`` without the links of clients that the faults select."""
     dropped: tuple[tuple[tuple[str, ...], tuple[tuple[NodeId, NodeId], ...]], ...] = ()
-    """(message types, links) wherever every message of these types is dropped; none means all."""
+    """(message types, links) wherever every message of these types is dropped, or held until
+    the fault ends; none means all."""
     selective: tuple[tuple[NodeId, NodeId, tuple[str, ...]], ...] = ()
     """(sender, receiver, message types) of the ``lines`` that are reliable for all other types."""
     losses: tuple[tuple[int, tuple[str, ...], tuple[tuple[NodeId, NodeId], ...]], ...] = ()

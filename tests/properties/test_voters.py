@@ -77,7 +77,10 @@ def test_validators_behind_a_bridge_take_part_only_with_gossip(protocol, words):
     assert words in label(frame(text_of(protocol, 4, star), 2), "QUORUM")
 
 
-@pytest.mark.parametrize("loss", ['kind = "link", loss = 1.0', 'kind = "mangle", drop = true'])
+@pytest.mark.parametrize(
+    "loss",
+    ['kind = "link", loss = 1.0', 'kind = "mangle", drop = true', 'kind = "mangle", hold = true'],
+)
 def test_report_counts_a_validator_whose_messages_are_all_lost(loss, tmp_path):
     faults = f'{loss}, from = "v2", {BRIEFLY}', f'kind = "crash", node = "v3", {BRIEFLY}'
     observed = run(tmp_path, text_of(PBFT, 7, *faults), "workload[0].stop=3s")

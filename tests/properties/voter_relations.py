@@ -99,6 +99,7 @@ def _impairment(stream: Stream, ids: list[str], protocol: str) -> str:
         f'kind = "link", from = {some}, to = "{one}", loss = 1.0',
         f'kind = "link", from = {others}, to = "{one}", loss = 1.0',
         f'kind = "mangle", from = "{one}", drop = true',
+        f'kind = "mangle", from = "{one}", hold = true',
         f'kind = "flapping", from = "{one}", up = "300ms", down = "400ms"',
     ]
     if protocol != RAFT:

@@ -71,7 +71,11 @@ def hindered(
                     cut[source, target] = None
                     if world.network.ORDERED:
                         cut[target, source] = None
-            if rule.mangler and rule.mangler.action.drop and _filters_all(rule):
+            if (
+                rule.mangler
+                and (rule.mangler.action.drop or rule.holds_until_end)
+                and _filters_all(rule)
+            ):
                 dropped.append((rule.mangler.action.types, links))
             if rule.flapping:
                 flapping.setdefault(rule.flapping, []).extend(links)
