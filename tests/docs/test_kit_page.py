@@ -1,4 +1,4 @@
-"""Runs the state machine of docs/reference/protocol-interface.md."""
+"""Runs the examples of the test kit's guide and reference."""
 
 from __future__ import annotations
 
@@ -10,8 +10,16 @@ from chainsim.testing import CheckFailed
 from tests.cases import sized
 from tests.docs.pages import ROOT, blocks
 
-PAGE = (ROOT / "docs/reference/protocol-interface.md").read_text("utf-8")
+GUIDE = (ROOT / "docs/guides/test-kit.md").read_text("utf-8")
+PAGE = (ROOT / "docs/reference/test-kit.md").read_text("utf-8")
 (EXAMPLE,) = (block.text for block in blocks(PAGE) if "RuleBasedStateMachine" in block.text)
+
+
+def test_the_tests_of_the_guide_pass_without_a_warning(pytester):
+    examples = [block.text for block in blocks(GUIDE) if block.language == "python"]
+    pytester.makepyfile(test_kit="\n\n".join(examples))
+    result = pytester.runpytest_inprocess("-p", "chainsim.pytest_plugin")
+    result.assert_outcomes(passed=12, warnings=0)
 
 
 def run(example, **changes):
