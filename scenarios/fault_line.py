@@ -131,6 +131,15 @@ def fault_table(text: str, default_at: str, validators: list[str]) -> dict[str, 
     if kind == "byzantine" and "behaviour" not in table:
         remedy = "such as behaviour=equivocate; `chainsim run --fault help` lists them"
         raise _mistake(text, f"byzantine needs a behaviour, {remedy}")
+    add_default_targets(table, validators)
+    if "when" not in table and kind != "stage":  # a stage follows the previous one
+        table.setdefault("at", default_at)
+    return table
+
+
+def add_default_targets(table: dict[str, Any], validators: list[str]) -> None:
+    """Complete the table of a line that names no nodes."""
+    kind = table["kind"]
     if "nodes" in FAULTS[kind].__struct_fields__ and "nodes" not in table:
         # A call of the primary alone would change no view.
         table.setdefault("node", ALL_VALIDATORS if kind == "change-view" else "primary")
@@ -139,9 +148,6 @@ def fault_table(text: str, default_at: str, validators: list[str]) -> dict[str, 
         table.setdefault("groups", [validators[:half], validators[half:]])
     if kind == "link" and "to" not in table and "node" not in table:
         table.setdefault("from", validators)
-    if "when" not in table and kind != "stage":  # a stage follows the previous one
-        table.setdefault("at", default_at)
-    return table
 
 
 def _fields(text: str, words: list[str], types: dict[str, Any]) -> dict[str, str]:

@@ -13,6 +13,8 @@ from chainsim.runs.recording import ended
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.faults import (
     check_fault,
+    counting_from,
+    fields_of_line,
     flattened,
     read_fault,
     read_table,
@@ -21,7 +23,7 @@ from chainsim.testing.faults import (
 from chainsim.testing.time_operations import TimeOperations
 from chainsim.testing.untested import caller, warn_untested
 from nodes.byzantine.users import Attack
-from scenarios.faults import Fault
+from scenarios.faults import FAULTS, Fault
 from scenarios.faults.membership import VERB_OF, verb_table
 from scenarios.plan.node_names import NodeNames
 from scenarios.verbs.spec import Verb
@@ -62,12 +64,16 @@ class FaultOperations(TimeOperations):
         """Begin a verb now."""
 
     def fault(self, kind: str, **fields: Any) -> Injected:
-        """Inject a fault, given as in scenario files: ``c.fault("link", to="r1", loss=0.5)``.
+        """Inject a fault, given as in scenario files: ``c.fault("link", to="r1", loss=0.5)``,
+        or as the text of ``--fault``: ``c.fault("link to=r1 loss=50%")``.
 
         Without ``at`` or ``when`` it begins now; without ``for_`` or ``until`` it lasts until
         it is healed. ``add-validator``, ``remove-validator`` and ``revoke-licence`` begin the verbs
         ``admit`` (with ``at_once``), ``expel`` and ``revoke``, and don't heal. Raises ``WrongUse``.
         """
+        if isinstance(kind, str) and not (kind in FAULTS and fields):
+            fields = fields_of_line(self._recording.whole(), kind, fields)
+            kind = fields.pop("kind")
         if isinstance(fields.get("nodes"), tuple) and fields["nodes"]:
             fields["nodes"] = flattened(fields["nodes"])
             if not fields["nodes"]:  # as in crash([]), whereas crash() is an error
@@ -90,11 +96,19 @@ class FaultOperations(TimeOperations):
             self._oversights.injected[injected.index] = caller()
         return injected
 
-    def schedule(self, *faults: Fault) -> None:
-        """Add faults with their own start times, which must not be in the past."""
-        for fault in faults:
-            check_fault(self._recording.whole(), fault, self._stepper.now_us + 1)
-        self._inject(*(fault.meant_for(self._simulation.context.protocol) for fault in faults))
+    def schedule(self, *faults: Fault | str) -> None:
+        """Add faults with their own start times, which must not be in the past. Each can be
+        the text of ``--fault``, which begins now unless it has a time."""
+        base, next_us = self._recording.whole(), self._stepper.now_us + 1
+        checked = []
+        for fault in flattened(faults):
+            if isinstance(fault, str):
+                fields = fields_of_line(base, fault, {})
+                checked.append(read_fault(base, fields.pop("kind"), fields, next_us))
+            else:
+                check_fault(base, fault, next_us)
+                checked.append(fault)
+        self._inject(*(fault.meant_for(self._simulation.context.protocol) for fault in checked))
 
     def isolate(self, *nodes: str | Sequence[str], **fields: Any) -> Injected:
         """Disconnect ``nodes`` from the network."""
@@ -119,7 +133,11 @@ class FaultOperations(TimeOperations):
 
         Raises ``WrongUse`` under a protocol that changes no leader on request, such as Raft.
         """
-        self.fault("change-view", nodes=nodes or ("all",), **fields)
+        if nodes:
+            fields["nodes"] = nodes
+        elif not fields.keys() & {"node", "nodes"}:
+            fields["node"] = "all"
+        self.fault("change-view", **fields)
 
     def byzantine(self, node: str, behaviour: str | type[Attack], **fields: Any) -> Injected:
         """Make a validator Byzantine; the checks exclude it for the entire run."""
@@ -174,13 +192,16 @@ class FaultOperations(TimeOperations):
         self._begin_operation("a fault")
         next_us = self._stepper.now_us + 1
         known = self._recording.faults
+        is_in_place = all(map(self._simulation.can_add, faults))
+        if is_in_place:
+            faults = tuple(counting_from(fault, next_us) for fault in faults)
         known.extend(faults)
         try:
             self._check_not_attackers(self._recording.senders())
         except WrongUse:
             del known[-len(faults) :]
             raise
-        if all(map(self._simulation.can_add, faults)):
+        if is_in_place:
             self._simulation.world.add_faults(faults)
             self._simulation.judge_by(self._recording.whole())
         else:

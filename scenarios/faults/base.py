@@ -75,13 +75,17 @@ class When(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
     """The number of matching events needed to trigger the fault."""
     type: str | None = None
     """With sent: only messages of this type, such as ``commit`` or ``packet:vote``."""
+    since: Time | None = None
+    """Only events from this time on."""
 
     def __post_init__(self) -> None:
-        filters = self.node, self.view, self.sequence, self.count
+        filters = self.node, self.view, self.sequence, self.since, self.count
         if self.type is not None and self.event != SENT:
             raise ValueError(f'the field `type` requires event = "{SENT}"')
-        if self.event == STAGE_ENDED and filters != (None, None, None, 1):
-            raise ValueError(f"{STAGE_ENDED} takes no `node`, `view`, `sequence` or `count`")
+        if self.event == STAGE_ENDED and filters != (None, None, None, None, 1):
+            raise ValueError(
+                f"{STAGE_ENDED} takes no `node`, `view`, `sequence`, `count` or `since`"
+            )
 
 
 class Fault(

@@ -461,6 +461,8 @@ class FaultScheduler:
                 continue
             if message is not None and when.type and not message.is_of((when.type,)):
                 continue
+            if when.since is not None and now_us < when.since:
+                continue
             planned.matches += 1
             if planned.matches < when.count:
                 continue

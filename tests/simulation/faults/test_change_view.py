@@ -1,6 +1,7 @@
 """The fault ``change-view``: whom it reaches, what the checks excuse, and where it is refused."""
 
 import pytest
+import trio
 
 import chainsim
 from chainsim.examples.paxos import Paxos
@@ -61,6 +62,29 @@ def test_the_others_follow_only_more_than_f_callers(protocol):
 def test_a_change_in_an_idle_network_is_over_before_the_next_request(protocol):
     result = run("change-view at=100ms", protocol=protocol)  # the first request comes at 1 s
     assert (result.metrics["view_changes"], result.metrics["time_down"]) == (1, 0)
+
+
+def test_a_trigger_that_a_test_adds_later_ignores_the_past_in_its_saved_file(tmp_path):
+    c = cluster()
+    c.submit("a")
+    c.settle()
+    c.change_view(when={"event": "prepared"})
+    c.submit("b")
+    c.settle()
+    assert set(c.views.values()) == {1}
+    c.save(tmp_path / "saved.toml")
+    again = cluster(scenario=tmp_path / "saved.toml")
+    again.run_for(f"{c.now_us}us")
+    assert again.digest == c.digest
+
+
+@pytest.mark.trio
+async def test_an_async_test_changes_the_leader(network):
+    async with network() as net:
+        before = net.leader
+        net.change_view()
+        await trio.sleep(1)
+        assert net.leader != before
 
 
 def test_a_paused_validator_calls_when_it_continues():

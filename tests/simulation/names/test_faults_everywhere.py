@@ -40,6 +40,7 @@ def test_example_of_the_help_gives_the_same_run_everywhere(kind):
     base = load("sandbox", settings)
     in_file = load("sandbox", [*settings, f"faults=[{inline(table)}]"])
     assert load("sandbox", [*settings, f"--fault={line}"]).faults == in_file.faults
+    assert load("sandbox", [*settings, f"faults=[{inline(line)}]"]).faults == in_file.faults
 
     prompt, kit = live(base), cluster(scenario=base)
     if kind not in ("stage", "late-start"):  # these two begin at time 0
@@ -139,3 +140,43 @@ def test_quorum_of_a_cluster_follows_its_protocol_its_setting_and_its_members():
     network.fault("remove-validator", node="Exchange B")
     network.run_for("20s")
     assert network.quorum == 3
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "crash at=1s for=1s",
+        "partition at=1s",
+        "equivocate v1 at=1s",
+        "change-view when=prepared",
+        "link to=v1 loss=50% at=00:00:30 until=00:01",
+    ],
+)
+def test_python_takes_the_text_of_the_option(line):
+    expected = load("sandbox", [f"--fault={line}"]).faults
+    assert api.load("sandbox", {"faults": line}).faults == expected
+    assert api.load({"extends": "sandbox", "name": "text", "faults": [line]}).faults == expected
+    for method in ("fault", "schedule"):
+        kit = cluster(scenario="sandbox")
+        getattr(kit, method)(line)
+        assert kit.scenario.faults == expected
+
+
+def test_settings_and_arguments_complete_the_text_of_a_fault():
+    (fault,) = api.load("sandbox", {"faults": ["crash v1"], "faults[0].for": "2s"}).faults
+    kit = cluster(scenario="sandbox")
+    kit.fault("crash v1", at="5s", for_="2s")
+    kit.run_for("5s")
+    assert kit.scenario.faults == (fault,)
+    assert (fault.at, fault.for_) == (5_000_000, 2_000_000)
+
+
+@pytest.mark.parametrize(
+    ("line", "hint"),
+    [("crsh v1", '"crash"'), ("crash fr=1s", '"for"'), ("crash at=25:61", r"\.at:")],
+)
+def test_a_mistake_in_the_text_of_a_fault_is_refused(line, hint):
+    with pytest.raises(Refused, match=hint):
+        api.load("sandbox", {"faults": [line]})
+    with pytest.raises(WrongUse, match=hint):
+        cluster().fault(line)
