@@ -96,7 +96,7 @@ def test_a_paused_validator_calls_when_it_continues():
     assert c.views["r3"] == 0
     c.run_for("200ms")
     assert c.views["r3"] == 1
-    c.check()
+    c.check("no-needless-view-change")
 
 
 def test_a_request_to_a_crashed_validator_has_no_effect():

@@ -30,6 +30,8 @@ def digest_of(scenario):
     return run.recorder.digest()
 
 
+# Some faults of the disk have an effect only at a crash.
+@pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")
 @pytest.mark.parametrize("kind", [kind for kind in FAULTS if kind not in VERB_OF])
 def test_example_of_the_help_gives_the_same_run_everywhere(kind):
     _, line, *size = shlex.split(example(kind))
