@@ -15,6 +15,7 @@ from chainsim.testing.errors import WrongUse, as_wrong_use, explains_unknown_arg
 from chainsim.testing.untested import warn_untested
 from consensus.protocol import ConsensusProtocol, Environment
 from consensus.types import Quorum
+from scenarios.errors import typing_hint
 from scenarios.files.summary import FileSummary
 from scenarios.qbft_spec import usual_spelling
 from scenarios.schema import Scenario
@@ -22,6 +23,7 @@ from scenarios.schema import Scenario
 ProtocolFactory = Callable[[Environment], ConsensusProtocol] | type[Node]
 
 MOST_VALIDATORS: Final = 1000
+HOOKS: Final = ("before_signing", "before_replying", "counts_vote", "accepts_certificate")
 
 BASE: Final = """
 schema = 1
@@ -66,6 +68,8 @@ def make_scenario(
         changes = list(overrides(settings))
         if quorum is not None:
             changes += overrides({"consensus.quorum": quorum})
+        if isinstance(protocol, type):
+            _warn_of_misspelt_hooks(protocol)
         if protocol is not None:
             name = json.dumps(protocol_name(protocol), ensure_ascii=False)
             changes.append(f"consensus.protocol={name}")
@@ -84,6 +88,14 @@ def make_scenario(
         if not checks:
             return loaded
         return load(loaded, overrides({"expect.checks": [*(loaded.expect.checks or ()), *checks]}))
+
+
+def _warn_of_misspelt_hooks(variant: type) -> None:
+    """Nothing calls such a method, so the test would run the unchanged replica."""
+    inherited = [hook for hook in HOOKS if hasattr(variant, hook) and hook not in vars(variant)]
+    for name in vars(variant):
+        if hint := typing_hint(name, inherited):
+            warn_untested(f"{variant.__name__}.{name} overrides no hook{hint}")
 
 
 def _warn(item: FileSummary | str) -> None:

@@ -44,6 +44,7 @@ from chainsim.testing.party import Controls, PartySession, SimulatedParty
 from chainsim.testing.predicates import Predicates, name_of, require_function
 from chainsim.testing.readings import Readings
 from chainsim.testing.stepper import Stepper
+from chainsim.testing.truth import guarded_run
 from chainsim.testing.untested import warn_untested
 from nodes.ledger.transactions import Transaction
 from scenarios.expect_spec import ExpectMetric
@@ -251,7 +252,7 @@ class Cluster(MessageRules):
         """The run so far, judged by all checks."""
         result = self._judge()
         self._oversights.note_seen(result.checks)
-        return result
+        return guarded_run(result)
 
     def _judge(self) -> RunResult:
         self._simulation.world.emit_fault_outcomes()

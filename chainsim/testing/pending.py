@@ -16,6 +16,7 @@ from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.verbs import remark, shortfall, stop_reason
 from chainsim.testing.stepper import Stepper
 from chainsim.testing.truth import guarded
+from chainsim.testing.untested import warn_untested
 from chainsim.trace import records
 from nodes.ledger.store.kinds import REFERENCE
 from nodes.ledger.transactions import decode
@@ -45,6 +46,11 @@ class Pending:
 
     def __str__(self) -> str:
         return self._text
+
+    def __bool__(self) -> bool:
+        if not self._so_far().ok:
+            warn_untested(f"{self} has not succeeded, but is true: write `.result.ok` or `.done`")
+        return True
 
     @property
     def done(self) -> bool:

@@ -17,6 +17,7 @@ from chainsim.testing.events import EVENTS, Watch, warn_of_ignored_filters
 from chainsim.testing.oversights import Oversights
 from chainsim.testing.predicates import Predicates, require_function
 from chainsim.testing.readings import Readings
+from chainsim.testing.truth import guarded_run
 from chainsim.testing.untested import warn_untested
 from chainsim.trace.records import Record
 from scenarios.errors import did_you_mean
@@ -134,7 +135,7 @@ class TimeOperations(Readings, ABC):
         self.has_ended = True
         result = self._oversights.result = self._simulation.conclude()
         self._predicates.raise_error()
-        return result
+        return guarded_run(result)
 
     def _begin_operation(self, name: str) -> None:
         self._predicates.refuse_operation()

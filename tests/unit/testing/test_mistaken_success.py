@@ -1,0 +1,36 @@
+"""A failure that a test takes for a success, and a variant that changes nothing, both warn."""
+
+import pytest
+
+from chainsim.testing import Untested, cluster
+from consensus.pbft.replica import Replica
+
+
+class Misspelt(Replica):
+    def count_vote(self, vote):
+        return False
+
+
+def test_a_misspelt_hook_warns():
+    with pytest.warns(Untested, match='did you mean "counts_vote"'):
+        cluster(protocol=Misspelt)
+
+
+def test_the_truth_of_a_request_warns_until_it_has_succeeded():
+    c = cluster()
+    sent = c.party("dealer-a").send.pay("1 PKR", to="dealer-b")
+    with pytest.warns(Untested, match="has not succeeded"):
+        assert sent
+    c.settle()
+    assert sent
+
+
+@pytest.mark.filterwarnings("ignore:.*quorum")
+def test_the_truth_of_a_forked_run_warns():
+    c = cluster(quorum=2)
+    c.partition(["r0", "r1", "dealer-a"], ["r2", "r3", "dealer-b"])
+    c.submit("a", client="dealer-a")
+    c.submit("b", client="dealer-b")
+    c.run_for("5s")
+    with pytest.warns(Untested, match="failed run is true"):
+        assert c.result()
