@@ -53,6 +53,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         action="store_true",
         help="rewrite golden files instead of comparing with them",
     )
+    parser.addoption(
+        "--replica",
+        metavar="MODULE:CLASS",
+        help="run tests/situations with this variant of PBFT or QBFT",
+    )
 
 
 def pytest_configure(config: pytest.Config) -> None:

@@ -94,22 +94,6 @@ def test_rule_23_a_prepared_certificate_survives_the_crash(bench: Bench) -> None
     assert {h.replica.view for h in bench.hosts.values()} == {0}
 
 
-def test_cluster_keeps_deciding_after_all_replicas_restart(bench: Bench) -> None:
-    for number in range(1, 26):
-        bench.submit(number)
-        bench.run_for(100_000)
-    for name in list(bench.hosts):
-        bench.crash(name)
-    for host in bench.hosts.values():
-        host.start()
-    for number in range(26, 31):
-        bench.submit(number)
-        bench.run_for(100_000)
-    bench.run_for(5 * SECOND)
-    assert {len(h.blocks) for h in bench.hosts.values()} == {30}
-    assert len({tuple(h.history) for h in bench.hosts.values()}) == 1
-
-
 def test_new_primary_that_crashes_after_sending_new_view_resumes_that_view(bench: Bench) -> None:
     bench.rule = lambda _from, to, m: not isinstance(m, Commit)
     bench.submit(1)

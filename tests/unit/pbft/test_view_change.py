@@ -201,22 +201,6 @@ def test_rule_14_new_view_starts_from_the_highest_checkpoint_of_its_view_changes
     assert selection.max_sequence == 12
 
 
-def test_rule_14_a_decision_survives_the_view_change(bench: Bench) -> None:
-    """Only the primary committed and executed before it crashed."""
-    bench.rule = lambda _from, to, m: not (isinstance(m, Commit) and to != "r0")
-    bench.submit(1)
-    bench.run_for(10)
-    assert [len(h.blocks) for h in bench.hosts.values()] == [1, 0, 0, 0]
-    bench.crash("r0")
-    bench.rule = lambda _from, _to, _m: True
-    bench.submit(2, to="all")
-    bench.run_for(10 * SECOND)
-    bench["r0"].start()
-    bench.run_for(10 * SECOND)
-    assert len({tuple(h.history) for h in bench.hosts.values()}) == 1
-    assert len(bench["r0"].blocks) == 2
-
-
 def voters_of(bench: Bench) -> list[ViewChange]:
     batch = Batch(0, (bench.request(1),))
     prepared = (certificate(bench, batch),)

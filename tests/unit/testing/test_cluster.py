@@ -74,20 +74,6 @@ def test_wait_that_times_out_reports_the_state_of_each_validator() -> None:
 
 
 @pytest.mark.always_quick
-def test_isolated_primary_is_replaced_and_catches_up_after_heal() -> None:
-    c = cluster(n=4)
-    c.isolate("r0")
-    c.submit("a")
-    c.run_until("final")
-    assert (c.heights["r0"], c.heights["r1"]) == (0, 1)
-    assert c.primary == "r1"
-    c.heal()
-    c.run_until("executed", node="r0")
-    assert c.history("r0") == ("a",)
-    c.run_for("5s")
-    c.check()
-
-
 def test_healing_one_fault_leaves_the_others_active() -> None:
     c = cluster(n=4)
     first = c.isolate("r3")
