@@ -185,6 +185,15 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Item) -> Generator[None, Result[object
 
 
 @pytest.hookimpl(trylast=True)
+def pytest_runtest_setup() -> None:
+    """Keeps ``-W error`` from raising an ``Untested`` that ``pytest.warns`` passes on."""
+    if "chainsim.testing" in sys.modules:
+        from chainsim.support.advisories import Untested, exempt_from_blanket_error
+
+        exempt_from_blanket_error(Untested)
+
+
+@pytest.hookimpl(trylast=True)
 def pytest_runtest_call(item: pytest.Item) -> None:
     """Warns of what a test has overlooked. pytest comes here only after the test has passed."""
     if "chainsim.testing" not in sys.modules:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import warnings
 from collections.abc import Callable
 from functools import partial
+from typing import Any
 
 from scenarios.errors import Advisory
 
@@ -44,10 +45,25 @@ def _issue(category: type[Warning], warn: Callable[[], None]) -> None:
     try:
         warn()
     except category:
-        if any(rule[0] == "error" and rule[2] is category for rule in warnings.filters):
+        if _is_error_by_name(category):
             raise
         with warnings.catch_warnings(action="always"):
             warn()
+
+
+def _is_error_by_name(category: type[Warning]) -> bool:
+    return any(rule[0] == "error" and rule[2] is category for rule in warnings.filters)
+
+
+def exempt_from_blanket_error(category: type[Warning]) -> None:
+    """Change the current filters, so that others can issue an advisory again without raising it."""
+    if _is_error_by_name(category):
+        return
+    filters: Any = warnings.filters
+    for position, rule in enumerate(filters):
+        if rule[0] == "error" and issubclass(category, rule[2]):
+            filters.insert(position, ("always", None, category, None, 0))
+            return
 
 
 def warn_of_scenario(text: str, stacklevel: int) -> None:

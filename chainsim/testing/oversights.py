@@ -60,8 +60,8 @@ class Oversights:
         if broken:
             text = (
                 f"no check() saw that this cluster violates safety ({broken[0].name}: "
-                f"{broken[0].detail}). End the test with check(), within "
-                "pytest.raises(CheckFailed) if the violation is intended"
+                f"{broken[0].detail}). End the test with check(). If the violation is intended, "
+                "expect CheckFailed, or read result()"
             )
             yield self.created, text
 

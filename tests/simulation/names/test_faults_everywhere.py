@@ -33,6 +33,8 @@ def digest_of(scenario):
 # Some faults of the disk have an effect only at a crash.
 @pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")
 @pytest.mark.parametrize("kind", [kind for kind in FAULTS if kind not in VERB_OF])
+# Alone, these three have no effect, because they need a crash.
+@pytest.mark.filterwarnings("ignore:the fault (lost-fsync|torn-write|bit-rot) did nothing")
 def test_example_of_the_help_gives_the_same_run_everywhere(kind):
     _, line, *size = shlex.split(example(kind))
     settings = [*QUICK, *(["=".join(size)] if size else [])]

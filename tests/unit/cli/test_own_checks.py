@@ -17,7 +17,7 @@ from chainsim.explore.sweep.strategies import OFFERED
 from chainsim.runs.build import build
 from chainsim.runs.users_errors import origin_of
 from chainsim.studies.planning.variation import measure
-from chainsim.testing import CheckFailed, NoVerdict, WrongUse, cluster
+from chainsim.testing import CheckFailed, NoVerdict, Untested, WrongUse, cluster
 from chainsim.trace.records import Executed
 from tests.cases import sized
 from tests.own_checks import Bookkeeper, Never, NoViewChange, Raises, Voted, setting
@@ -232,7 +232,7 @@ def test_a_returned_verdict_is_an_error_and_no_pass(chainsim: Chainsim, small: s
 
 def test_the_test_kit_takes_classes_that_a_replay_can_import() -> None:
     network = cluster(checks=[Never])
-    with pytest.warns(NoVerdict, match="had no block"):
+    with pytest.warns(Untested), pytest.warns(NoVerdict, match="had no block"):
         network.check()
     network.submit("a")
     network.run_for("1s")

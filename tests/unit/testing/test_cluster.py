@@ -259,9 +259,12 @@ def busy(c: Cluster) -> None:
     c.fault("link", from_="r0", to="r2", latency="50ms", at="9s")
     c.fault("isolate", node="r2", at="30s", until="40s")
     c.submit(Order("sbp", Transaction(CashMint(account="dealer-a/cash", amount=Money("PKR", 5)))))
-    c.run_for("7s")
+    c.run_for("6s")
+    c.submit("d")
+    c.run_for("1s")
 
 
+@pytest.mark.filterwarnings("ignore:.*the run ended before it began")
 def test_saved_scenario_reproduces_the_digest_of_the_cluster(tmp_path: Path) -> None:
     c = cluster(n=4, seed=3)
     busy(c)

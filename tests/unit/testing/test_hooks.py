@@ -106,7 +106,7 @@ def test_a_reply_hook_that_returns_nothing_is_an_error():
         after_a_request(variant(Pbft, before_replying=lambda *_: None))
 
 
-def after_a_lagging_member_and_a_new_leader(protocol):
+def after_a_lagging_member_and_a_new_leader(protocol, *, drops_commits):
     """A run in which validators show each other certificates of every kind."""
     c = cluster(protocol=protocol, settings={"consensus.checkpoint_interval": 2})
     c.fault("crash", node="r3", for_="2s")
@@ -114,7 +114,8 @@ def after_a_lagging_member_and_a_new_leader(protocol):
         c.submit(label)
         c.run_for("300ms")
     c.run_for("4s")
-    c.drop("commit", view=0)
+    if drops_commits:
+        c.drop("commit", view=0)
     c.submit("d")
     c.run_for("15s")
     return c
@@ -146,7 +147,9 @@ def test_a_replica_does_not_use_a_certificate_that_its_hook_refuses(base, refuse
         return kind != refused
 
     c = after_a_lagging_member_and_a_new_leader(
-        variant(base, accepts_certificate=accepts_certificate)
+        variant(base, accepts_certificate=accepts_certificate),
+        # In this case, view 0 ends without a COMMIT for the last request anyway.
+        drops_commits=(base, refused) != (Pbft, "committed"),
     )
     assert [c.replica(f"r{i}").executed for i in range(4)] == executed
     assert refused or shown == {"prepared", "committed", "checkpoint", "new-view"}

@@ -193,6 +193,12 @@ def test_idle_attack(cluster):
     c.submit("a")
     c.settle()
 
+def test_within_another_warning(cluster):
+    with pytest.warns(testing.NoVerdict):
+        c = cluster()
+        c.run_for(30)
+        c.check("liveness")
+
 def test_never_runs(cluster):
     cluster().always(lambda c: False)
 
@@ -206,8 +212,8 @@ async def test_async(network):
 @pytest.mark.parametrize(
     ("rule", "outcomes"),
     [
-        ("error", {"passed": 7, "warnings": 6}),
-        ("error::chainsim.testing.Untested", {"passed": 1, "failed": 6}),
+        ("error", {"passed": 8, "warnings": 7}),
+        ("error::chainsim.testing.Untested", {"passed": 1, "failed": 7}),
     ],
     ids=["blanket", "named"],
 )

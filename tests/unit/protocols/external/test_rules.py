@@ -28,6 +28,9 @@ for number, line in enumerate(sys.stdin):
     print(json.dumps(hello if kind == "hello" else answer), flush=True)
 """
 
+ONLY_MARKED_BYZANTINE = pytest.mark.filterwarnings("ignore:the fault byzantine did nothing")
+"""For tests in which the protocol itself misbehaves, and the fault only excuses the node."""
+
 
 @pytest.fixture(autouse=True)
 def low_limits(monkeypatch):
@@ -144,6 +147,7 @@ def test_what_a_node_no_longer_has_does_not_count(host, act, monkeypatch):
 
 
 @pytest.mark.parametrize("act", [lambda n: n.store(1), lambda n: n.send(["r1"] * 30, 1)])
+@ONLY_MARKED_BYZANTINE
 def test_a_byzantine_node_over_a_limit_only_falls_silent(host, act, monkeypatch):
     assert host(ticking(monkeypatch, act), 50_000, ("r0",)) == (set(), None)
 
@@ -157,6 +161,7 @@ def test_a_byzantine_node_over_a_limit_only_falls_silent(host, act, monkeypatch)
         (lambda n: 1 / 0, "panic", "ZeroDivisionError at node r0"),
     ],
 )
+@ONLY_MARKED_BYZANTINE
 def test_a_misuse_fails_an_honest_node_and_silences_a_byzantine_one(
     host, act, kind, text, monkeypatch
 ):
@@ -200,6 +205,7 @@ def snapshot_then_decision(node):
         (lambda n: n.set_leader(1, n.id), {"one-leader-per-term"}),
     ],
 )
+@ONLY_MARKED_BYZANTINE
 def test_reports_violate_a_rule_only_at_honest_nodes(host, act, violated, monkeypatch):
     protocol = ticking(monkeypatch, act, every_us=20_000, nodes=("r0", "r1"))
     assert host(protocol, 50_000, ())[0] == violated
