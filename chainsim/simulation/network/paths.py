@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from chainsim.simulation import draws
+from chainsim.simulation.draws import Identity
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.latency import LinkLatency, fixed_latency
 from chainsim.simulation.links import CERTAIN, LinkRule, Target
@@ -17,7 +18,6 @@ from chainsim.simulation.network.flight import (
     CHANCE_MASK,
     LOSS_SHIFT,
     Flight,
-    Identity,
     either,
     flight_of,
 )
