@@ -71,8 +71,8 @@ class FaultOperations(TimeOperations):
         it is healed. ``add-validator``, ``remove-validator`` and ``revoke-licence`` begin the verbs
         ``admit`` (with ``at_once``), ``expel`` and ``revoke``, and don't heal. Raises ``WrongUse``.
         """
-        if isinstance(kind, str) and not (kind in FAULTS and fields):
-            fields = fields_of_line(self._recording.whole(), kind, fields)
+        if kind not in FAULTS or not fields:
+            fields = fields_of_line(self._recording.whole(), str(kind), fields)
             kind = fields.pop("kind")
         if isinstance(fields.get("nodes"), tuple) and fields["nodes"]:
             fields["nodes"] = flattened(fields["nodes"])
