@@ -22,6 +22,7 @@ from chainsim.testing.untested import warn_untested
 from chainsim.trace.records import Record
 from scenarios.errors import did_you_mean
 from scenarios.expect_spec import ExpectMetric
+from scenarios.schema import Scenario
 
 
 class TimeOperations(Readings, ABC):
@@ -34,6 +35,15 @@ class TimeOperations(Readings, ABC):
     _oversights: Oversights
     _predicates: Predicates
     _invariants: list[Callable[[Any], object]]
+
+    @property
+    @abstractmethod
+    def scenario(self) -> Scenario:
+        """The scenario that is saved if the test fails."""
+
+    @abstractmethod
+    def reproduces(self) -> bool:
+        """Whether running ``scenario`` gives this run's digest."""
 
     @abstractmethod
     def _breaks_invariant(self, now_us: int) -> bool:

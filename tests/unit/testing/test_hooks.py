@@ -148,8 +148,8 @@ def test_a_replica_does_not_use_a_certificate_that_its_hook_refuses(base, refuse
 
     c = after_a_lagging_member_and_a_new_leader(
         variant(base, accepts_certificate=accepts_certificate),
-        # In this case, view 0 ends without a COMMIT for the last request anyway.
-        drops_commits=(base, refused) != (Pbft, "committed"),
+        # In this case, the member that lags is the next proposer, so round 0 has no COMMIT.
+        drops_commits=(base, refused) != (Qbft, "committed"),
     )
     assert [c.replica(f"r{i}").executed for i in range(4)] == executed
     assert refused or shown == {"prepared", "committed", "checkpoint", "new-view"}
