@@ -388,14 +388,6 @@ REFUSALS = {
     "shared-step": (lambda: api.load(TWO_WESTS.replace('"west" }', '"West Bank" }')), "east and"),
     "shared-party": (lambda: cluster(scenario=TWO_WESTS).party("West Bank"), "east and west"),
     "shared-balance": (lambda: cluster(scenario=TWO_WESTS).balance("West Bank"), "east and west"),
-    "line-file": (
-        lambda: api.load(MARKET, {"faults": [LINE]}),
-        '{ kind = "crash", KEY = "VALUE" }',
-    ),
-    "line-kit": (
-        lambda: cluster(scenario=MARKET).fault(LINE),
-        'fault("crash", node="ID", at="5s")',
-    ),
     "desk": (lambda: with_fault("East Exchange.desk"), '"east.desk"'),
     "owner": (lambda: with_fault("owner:East Exchange"), 'did you mean "east"'),
     "unquoted": (lambda: with_fault("Securities"), '"Securities Commission", in quotes'),
@@ -416,3 +408,11 @@ def test_party_that_registers_during_the_run_goes_by_its_display_name():
     body = {"id": "ama", "role": "investor", "name": "Ama Mensah", "public_key": "11" * 32}
     assert network.party("west").submit("PARTY_REGISTER", body).ok
     assert network.party("Ama Mensah").id == "ama"
+
+
+def test_the_text_of_a_fault_takes_a_name_in_python():
+    net = cluster(scenario=MARKET)
+    net.fault(LINE)
+    net.run_for("1500ms")
+    assert len(net.heights) == len(net.nodes) - 1
+    assert net.scenario.faults == api.load(MARKET, {"faults": [LINE]}).faults
