@@ -195,7 +195,7 @@ def missed_aside(run: RunResult | RunSummary) -> Iterator[str]:
     """Name the missed expectations about the network that a change by hand has set aside."""
     for line in run.expectations:
         if line.missed_keys:
-            yield f"set aside, and missed: {listed(line.missed_keys)}"
+            yield f"set aside, and missed: {listed(list(line.missed_keys))}"
 
 
 def remarks(summary: RunSummary) -> Iterator[str]:
