@@ -69,7 +69,7 @@ def make_scenario(
         if quorum is not None:
             changes += overrides({"consensus.quorum": quorum})
         if isinstance(protocol, type):
-            _warn_of_misspelt_hooks(protocol)
+            _warn_of_unused_members(protocol)
         if protocol is not None:
             name = json.dumps(protocol_name(protocol), ensure_ascii=False)
             changes.append(f"consensus.protocol={name}")
@@ -90,12 +90,16 @@ def make_scenario(
         return load(loaded, overrides({"expect.checks": [*(loaded.expect.checks or ()), *checks]}))
 
 
-def _warn_of_misspelt_hooks(variant: type) -> None:
-    """Nothing calls such a method, so the test would run the unchanged replica."""
+def _warn_of_unused_members(variant: type) -> None:
+    """Warn of a misspelt hook or a lone ``quorum``, with which the replica stays unchanged."""
     inherited = [hook for hook in HOOKS if hasattr(variant, hook) and hook not in vars(variant)]
     for name in vars(variant):
         if hint := typing_hint(name, inherited):
             warn_untested(f"{variant.__name__}.{name} overrides no hook{hint}")
+    has_methods = any(callable(value) for name, value in vars(variant).items() if name != "quorum")
+    is_of_shipped = bool(inherited) and not hasattr(variant.__base__, "quorum")
+    if "quorum" in vars(variant) and is_of_shipped and not has_methods:
+        warn_untested(f"nothing reads {variant.__name__}.quorum: write cluster(quorum=...)")
 
 
 def _warn(item: FileSummary | str) -> None:

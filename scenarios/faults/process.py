@@ -170,7 +170,7 @@ class ChangeView(NodeFault, frozen=True, kw_only=True, tag="change-view"):
         if not protocol.leaves_on_request:
             raise ValueError(
                 "change-view needs a protocol that changes its leader on request, such as pbft or "
-                "qbft; crash or isolate the leader instead"
+                "qbft; crash or isolate the leader instead, or give a variant their DECLARATION"
             )
 
     def primitives(self) -> tuple[Primitive, ...]:

@@ -11,6 +11,15 @@ class Misspelt(Replica):
         return False
 
 
+class Small(Replica):
+    quorum = 2
+
+
+def test_a_quorum_on_the_class_warns():
+    with pytest.warns(Untested, match=r"nothing reads Small\.quorum"):
+        cluster(protocol=Small)
+
+
 def test_a_misspelt_hook_warns():
     with pytest.warns(Untested, match='did you mean "counts_vote"'):
         cluster(protocol=Misspelt)
