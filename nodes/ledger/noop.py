@@ -13,6 +13,7 @@ class Noop(Body, frozen=True, kw_only=True, tag="NOOP"):
     """Changes nothing, except that it uses up one of the sender's request numbers."""
 
     DEAL = None
+    LINE = "use up a request number"
     SINCE = RuleSet.noop.since
 
 

@@ -150,7 +150,7 @@ def _earners(context: Context) -> set[str]:
     for load in (it for it in context.workloads if isinstance(it, Dvp)):
         held.update((f"{party}/{load.securities}", load.series) for party in load.between)
     earners, sold = set[str](), dict[str, str]()
-    acquiring = ("AUCTION_OPEN", "BID", "OFFER_OPEN", "SUBSCRIBE", "DVP_PROPOSE", "TRANSFER")
+    acquiring = ("AUCTION_OPEN", "BID", "OFFER_OPEN", "SUBSCRIBE", "DVP_PROPOSE", *tx.TRANSFERS)
     for _, body in outline(context, (*acquiring, "COUPON_PAY", "REDEEM")):
         match body:
             case tx.AuctionOpen(series=series) | tx.OfferOpen(amount=tx.Money(asset=series)):
@@ -159,8 +159,8 @@ def _earners(context: Context) -> set[str]:
                 held.add((body.securities_account, sold.get(sale, "")))
             case tx.DvpPropose():
                 held.add((body.delivery.target, body.delivery.amount.asset))
-            case tx.Transfer():
-                held.add((body.target, body.amount.asset))
+            case _ if tx.deal_kind(body) == "transfer":
+                held.update((leg.target, leg.amount.asset) for leg in body.legs())
             case tx.CouponPay() | tx.Redeem():
                 earners.update(account for account, asset in held if asset == body.series)
     return earners

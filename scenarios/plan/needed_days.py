@@ -112,7 +112,7 @@ def _rule_needs_day(
     """Whether a transaction meets a rule that depends on the date. ``limited`` has the series with
     a window, and ``owners`` the owner of each account in genesis."""
 
-    def is_limited(leg: tx.Leg | tx.Transfer) -> bool:
+    def is_limited(leg: tx.Leg) -> bool:
         has_one_owner = owners.get(leg.source, leg.source) == owners.get(leg.target, leg.target)
         return leg.amount.asset in limited and not has_one_owner
 
@@ -120,7 +120,7 @@ def _rule_needs_day(
         case tx.ClaimAdd(expires=date() as expires):  # Without days, it would stay valid.
             return expires < last_day
         case tx.DvpPropose():
-            return bool(body.settlement_date) or any(map(is_limited, (body.delivery, body.payment)))
-        case tx.Transfer():
-            return is_limited(body)
+            return bool(body.settlement_date) or any(map(is_limited, body.legs()))
+        case tx.Body() if tx.deal_kind(body) == "transfer":
+            return any(map(is_limited, body.legs()))
     return False

@@ -45,8 +45,8 @@ OPERATOR_TYPES: Final = frozenset({
     "VAULT_ATTEST",
 })  # fmt: skip
 """The types of operators' steps, for which all later steps wait. Every other type is business, and
-has a case in ``subjects_of``. A repayment is here because it frees securities in accounts that it
-doesn't name."""
+has legs or a case in ``subjects_of``. A repayment is here because it frees securities in accounts
+that it doesn't name."""
 
 _UNDOES: Final = {
     "CLAIM_ADD": "CLAIM_REVOKE",
@@ -110,21 +110,18 @@ def restricts(step: Submission) -> bool:
 
 def subjects_of(party: str, body: tx.Body | None) -> Subjects | None:
     """The deal and accounts that an order, bid, trade or payment names; None for other steps."""
+    if body is None or tx.TYPES[type(body)] in OPERATOR_TYPES:
+        return None
     match body:
-        case tx.Transfer():
-            return Subjects((body.source, body.target))
-        case tx.CashMint() | tx.CashBurn():
-            return Subjects((body.account,))
         case tx.PaymentQueue():
             deal = f"payment {body.id}" if body.id else ""
-            return Subjects((body.source, body.target), deal, opens=True)
+            return Subjects(_accounts(body), deal, opens=True)
         case tx.PaymentCancel() if "#" in body.id:
             return None  # The ledger chose this id, so any earlier step may be the payment.
         case tx.PaymentCancel():
             return Subjects(deal=f"payment {body.id}")
-        case tx.DvpPropose(delivery=delivery, payment=payment):
-            accounts = delivery.source, delivery.target, payment.source, payment.target
-            return Subjects(accounts, f"trade {body.id}", opens=True)
+        case tx.DvpPropose():
+            return Subjects(_accounts(body), f"trade {body.id}", opens=True)
         case tx.DvpAccept() | tx.DvpMatch() | tx.DvpSettle() | tx.DvpCancel():
             return Subjects(deal=f"trade {body.id}")
         case tx.BidCommit():
@@ -136,10 +133,14 @@ def subjects_of(party: str, body: tx.Body | None) -> Subjects | None:
             return Subjects((body.cash_account, body.securities_account))
         case tx.Noop():
             return Subjects()
-    assert body is None or tx.TYPES[type(body)] in OPERATOR_TYPES, (
-        f"declare the order of {type(body).__name__} in subjects_of or OPERATOR_TYPES"
-    )
-    return None
+    assert body.legs(), f"declare the order of {type(body).__name__} here or in OPERATOR_TYPES"
+    return Subjects(_accounts(body))
+
+
+def _accounts(body: tx.Body) -> tuple[str, ...]:
+    if tx.deal_kind(body) in ("mint", "burn"):
+        return tuple(leg.source or leg.target for leg in body.legs())
+    return tuple(account for leg in body.legs() for account in (leg.source, leg.target))
 
 
 def phase_of(step: Submission) -> int:
@@ -256,7 +257,8 @@ class _Placer:
             self._moved_us.update(dict.fromkeys(subjects.accounts, step.at_us))
             return Place(self._round, subjects)
         overlaps = step.ordering == "overlapping"
-        if isinstance(body, tx.Transfer):
+        is_transfer = tx.deal_kind(body) == "transfer"
+        if is_transfer:
             overlaps |= self._in_business.isdisjoint(subjects.accounts)
         elif step.ordering not in PHASES:
             self._in_business.update(subjects.accounts)
@@ -267,23 +269,20 @@ class _Placer:
         for account in subjects.accounts:
             if account in self._moved_us:  # The account may not even be open before the move ends.
                 overlap_us = min(overlap_us, max(0, step.at_us - self._moved_us[account] - 1))
-        needs_funds = isinstance(body, tx.Transfer | tx.DvpAccept)
+        needs_funds = is_transfer or isinstance(body, tx.DvpAccept)
         return Place(self._round, subjects, overlap_us, self._debits(body), needs_funds)
 
     def _debits(self, body: tx.Body | None) -> tuple[Debit, ...]:
         """The debits that a step states, or those of the trade that it agrees to."""
         match body:
-            case tx.Transfer() | tx.PaymentQueue():
-                return (_debit(body.source, body.amount),)
-            case tx.CashBurn():
-                return (_debit(body.account, body.amount),)
             case tx.DvpPropose():
-                legs = (_debit(leg.source, leg.amount) for leg in (body.delivery, body.payment))
-                self._trades.setdefault(body.id, tuple(legs))
+                self._trades.setdefault(body.id, _stated_debits(body))
             case tx.DvpAccept() | tx.DvpMatch():
                 return self._trades.get(body.id, ())
+            case tx.Body() if tx.deal_kind(body) != "mint":
+                return _stated_debits(body)
         return ()
 
 
-def _debit(account: str, money: tx.Money) -> Debit:
-    return (account, money.asset), money.amount
+def _stated_debits(body: tx.Body) -> tuple[Debit, ...]:
+    return tuple(((leg.source, leg.amount.asset), leg.amount.amount) for leg in body.legs())

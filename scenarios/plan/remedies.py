@@ -12,18 +12,8 @@ from typing import Final
 
 import msgspec
 
+from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import CURRENCIES
-from nodes.ledger.transactions import (
-    Bid,
-    BidReveal,
-    CashBurn,
-    PaymentQueue,
-    Subscribe,
-    Tender,
-    Transfer,
-    decode,
-    types_with,
-)
 from nodes.ledger.values import codes
 from scenarios.plan.order import Place, body_of
 from scenarios.workload.base import Submission
@@ -35,7 +25,7 @@ transaction type)."""
 UNFUNDED: Final = (codes.E_FREE_BAL, codes.E_FUNDS)
 """The receipt codes of a step that lacked money or securities."""
 REMEDIES: Final = {
-    **dict.fromkeys(UNFUNDED, tuple(sorted(types_with("meets obligations")))),
+    **dict.fromkeys(UNFUNDED, tuple(sorted(tx.types_with("meets obligations")))),
     codes.E_BACKING: ("VAULT_ATTEST", "ASSET_REGISTER"),
     codes.E_FX_STALE: ("FX_FIX", "PRICE_FIX"),
     codes.E_NO_REGULATION: ("REGULATIONS_COMMENCE",),
@@ -57,9 +47,9 @@ def provided(step: Submission, place: Place | None) -> list[Key]:
     """The keys, such as accounts and deals, whose state a step can change for later steps."""
     if place is not None and place.subjects is not None:
         accounts, body = place.subjects.accounts, body_of(step)
-        if isinstance(body, Transfer | PaymentQueue):
-            accounts = (body.target,)
-        elif isinstance(body, Bid | BidReveal | CashBurn | Subscribe | Tender):
+        if legs := tx.paid_legs(body):
+            accounts = tuple(leg.target for leg in legs)
+        elif tx.deal_kind(body) in ("burn", "order") or isinstance(body, tx.Bid | tx.BidReveal):
             accounts = ()  # these bring no money
         return [*(("account", account) for account in accounts), *deal_of(place)]
     return [("type", step.type), *(("name", name) for name in _names(body_of(step)))]
@@ -70,8 +60,7 @@ def lacked(step: Submission, place: Place | None, code: str) -> list[Key]:
     names = names_of(step, place)
     keys = [*(("name", name) for name in names), *deal_of(place)]
     if code in UNFUNDED:
-        body = body_of(step)
-        payers = [body.source] if isinstance(body, Transfer | PaymentQueue) else names
+        payers = [leg.source for leg in tx.paid_legs(body_of(step))] or names
         keys += (("account", name) for name in payers)
     return keys + [("type", type_) for type_ in REMEDIES.get(code, ())]
 
@@ -93,13 +82,13 @@ def may_be_repeated(step: Submission, code: str) -> bool:
     """Whether a step that got this refusal is sent again once the cause is removed."""
     if code in ("", codes.OK, codes.E_DUP, step.expect_code, *TOO_LATE) or step.type == "DAY_OPEN":
         return False
-    transaction = decode(step.operation)
+    transaction = tx.decode(step.operation)
     return transaction is not None and not transaction.reference  # which keeps its first result
 
 
 def has_reference(step: Submission) -> bool:
     """Whether a step has an idempotency key, and so only one attempt."""
-    transaction = decode(step.operation)
+    transaction = tx.decode(step.operation)
     return bool(transaction and transaction.reference)
 
 

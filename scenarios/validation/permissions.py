@@ -20,7 +20,7 @@ from scenarios.workload.log import Log, LogRow
 from scenarios.workload.onboarding import Onboarding
 from scenarios.workload.script import Script
 
-BUSINESS: Final = ("DVP_PROPOSE", "TRANSFER", "PAYMENT_QUEUE")
+BUSINESS: Final = ("DVP_PROPOSE", "PAYMENT_QUEUE", *sorted(tx.TRANSFERS))
 
 
 def permission_warnings(scenario: Scenario) -> Iterator[str]:
@@ -90,9 +90,9 @@ def _used_accounts(context: Context) -> Iterator[tuple[int, str, bool]]:
         if isinstance(body, tx.DvpPropose):
             yield index, body.delivery.source, False
             yield index, body.delivery.target, False
-        elif isinstance(body, tx.Transfer | tx.PaymentQueue):
-            yield index, body.source, False
-            yield index, body.target, True
+        for leg in tx.paid_legs(body):
+            yield index, leg.source, False
+            yield index, leg.target, True
 
 
 def _first_rows(log: Log) -> tuple[LogRow, ...]:

@@ -95,20 +95,16 @@ class CashAccounts:
         """Yield the source, target and asset of each payment. An account is empty if the body
         doesn't name it."""
         match body:
-            case tx.Transfer() | tx.PaymentQueue() | tx.ForcedTransfer():
-                yield body.source, body.target, body.amount.asset
-            case tx.DvpPropose():
-                for leg in (body.delivery, body.payment):
-                    yield leg.source, leg.target, leg.amount.asset
-            case tx.CashMint():
-                yield "", body.account, body.amount.asset
-            case tx.CashBurn():
-                yield body.account, "", body.amount.asset
+            case tx.CommodityMint() | tx.CommodityRedeem() | tx.SecuritiesCancel():
+                pass  # These move no cash, even if they name a currency.
             case tx.Subscribe() if body.amount.asset in self._names.series:
                 yield body.cash_account, "", self._names.series[body.amount.asset].currency
             case tx.Bid():  # It names only its auction, which may be in any currency.
                 for currency in self._names.currencies:
                     yield body.cash_account, "", currency
+            case _:
+                for leg in body.legs():
+                    yield leg.source, leg.target, leg.amount.asset
 
     def _is_frozen(self, account: Account, at_us: int) -> bool:
         in_force = set()

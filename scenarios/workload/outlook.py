@@ -51,9 +51,8 @@ class Outlook:
             case tx.DayOpen() if body.date > self._today:
                 self._today = body.date
                 self.openings_us[body.date] = at_us
-            case tx.Transfer() | tx.PaymentQueue():
-                self._deliver(self._today, body.source, body.amount)
-                self._receive(body.target, body.amount.asset)
+            case _ if legs := tx.paid_legs(body):
+                self._move(self._today, legs)
             case tx.DvpPropose():
                 self._trades.setdefault(body.id, body)
             case tx.DvpAccept() | tx.DvpMatch() if body.id in self._trades:
@@ -62,9 +61,7 @@ class Outlook:
                 # An acceptance reserves both legs at once, whatever the settlement date.
                 if isinstance(body, tx.DvpMatch) and trade.settlement_date:
                     day = max(day, payment_day(trade.settlement_date, self._closed))
-                for leg in (trade.delivery, trade.payment):
-                    self._deliver(day, leg.source, leg.amount)
-                    self._receive(leg.target, leg.amount.asset)
+                self._move(day, trade.legs())
             case tx.Tender():
                 self._deliver(self._today, body.securities_account, body.amount)
             case tx.Subscribe():
@@ -75,6 +72,11 @@ class Outlook:
                 self._auctioned.setdefault(body.id, body.series)
             case tx.Bid() | tx.BidReveal() if body.auction in self._auctioned:
                 self._receive(body.securities_account, self._auctioned[body.auction])
+
+    def _move(self, day: datetime.date, legs: tuple[tx.Leg, ...]) -> None:
+        for leg in legs:
+            self._deliver(day, leg.source, leg.amount)
+            self._receive(leg.target, leg.amount.asset)
 
     def _deliver(self, day: datetime.date, account: str, money: tx.Money) -> None:
         self.deliveries[day][account, money.asset] += money.amount

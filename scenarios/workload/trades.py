@@ -282,19 +282,14 @@ def _planned_changes(context: Context) -> Iterator[tuple[int, Holding, int]]:
 def _changes(body: tx.Body, series_of: dict[str, str]) -> Iterator[tuple[Holding, int]]:
     """The changes of holdings that a body states. ``series_of`` collects each auction's series."""
     match body:
-        case tx.Transfer() | tx.PaymentQueue():
-            yield (body.source, body.amount.asset), -body.amount.amount
-            yield (body.target, body.amount.asset), body.amount.amount
-        case tx.DvpPropose():
-            for leg in (body.delivery, body.payment):
-                yield (leg.source, leg.amount.asset), -leg.amount.amount
-                yield (leg.target, leg.amount.asset), leg.amount.amount
-        case tx.CashMint():
-            yield (body.account, body.amount.asset), body.amount.amount
-        case tx.CashBurn():
-            yield (body.account, body.amount.asset), -body.amount.amount
-        case tx.CommodityMint():
-            yield (body.account, body.series), body.amount
+        case tx.ForcedTransfer() | tx.CommodityRedeem() | tx.SecuritiesCancel():
+            pass  # Counting their legs would change the trades that existing scenarios draw.
+        case _ if legs := body.legs():
+            for leg in legs:
+                if leg.source:
+                    yield (leg.source, leg.amount.asset), -leg.amount.amount
+                if leg.target:
+                    yield (leg.target, leg.amount.asset), leg.amount.amount
         case tx.AuctionOpen():
             series_of[body.id] = body.series
         case tx.Bid() if body.auction in series_of:

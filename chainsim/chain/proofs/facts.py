@@ -20,7 +20,6 @@ from chainsim.support.text.amounts import Units, unit_of
 from chainsim.support.text.refusals import refusal
 from chainsim.support.text.subjects import Subjects
 from chainsim.support.text.transactions import (
-    LINES,
     SYSTEM_LINES,
     refusal_line,
     system_line,
@@ -290,7 +289,9 @@ def _proven_line(own: Executed, body: tx.Body | None, subjects: _ProvenSubjects)
     receipt = own.receipt
     if receipt.code in UNAUTHENTICATED:
         return None
-    template = (LINES if own.request else SYSTEM_LINES).get(receipt.type, "")
+    template = "" if own.request else SYSTEM_LINES.get(receipt.type, "")
+    if own.request and receipt.type in tx.BODIES:
+        template = tx.BODIES[receipt.type].LINE
     fields = asdict(body) if body else dict(receipt.data)
     used = {field: value for field, value in fields.items() if "{" + field in template}
     texts = list(texts_of({**used, "sender": receipt.client, "asset": subjects.asset_of(body)}))

@@ -144,7 +144,7 @@ class Preview:
 
     def _action(self, body: tx.Body) -> str:
         """A log's row (one or more transactions), like "bank-a pays bank-b 100.00 PKR"."""
-        leg, *payment = _legs(body)
+        leg, *payment = body.legs()
         giver, taker = self._holder(leg.source), self._holder(leg.target)
         moved = self._units.text(leg.amount.amount, leg.amount.asset)
         if payment:
@@ -155,7 +155,8 @@ class Preview:
     def _totals(self, bodies: Iterable[tx.Body]) -> Iterator[str]:
         """The total of each asset, and what its busiest parties give and receive."""
         given, received = (defaultdict[str, Counter[str]](Counter) for _ in range(2))
-        for leg in (leg for body in bodies for leg in _legs(body)):
+        deals = (body for body in bodies if tx.deal_kind(body) in ("transfer", "payment", "trade"))
+        for leg in (leg for body in deals for leg in body.legs()):
             given[leg.amount.asset][self._holder(leg.source)] += leg.amount.amount
             received[leg.amount.asset][self._holder(leg.target)] += leg.amount.amount
         for asset, givers in given.items():
@@ -199,15 +200,6 @@ def _latencies(latency: MatrixLatency) -> Iterator[str]:
 def _clock(time: str) -> str:
     """A log's time of day, without seconds if they are zero."""
     return time[:5] + time[5:].removesuffix(":00")
-
-
-def _legs(body: tx.Body) -> tuple[tx.Leg, ...]:
-    """The movements of a payment, a delivery or a trade; none for other transactions."""
-    if isinstance(body, tx.DvpPropose):
-        return body.delivery, body.payment
-    if isinstance(body, tx.Transfer | tx.PaymentQueue):
-        return (tx.Leg(body.source, body.target, body.amount),)
-    return ()
 
 
 def _quote(bid: tx.Bid) -> str:

@@ -72,7 +72,7 @@ class Arrears:
         plan = step.plan
         if plan.expect_code not in ("", OK):
             return
-        if plan.type == "TRANSFER":
+        if plan.type in tx.TRANSFERS:
             for holding, face in step.debits:
                 self._enter(step, _Delivery(step, holding, face, self._today))
         match body_of(plan) if plan.type in _TYPES else None:

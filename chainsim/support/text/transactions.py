@@ -27,82 +27,6 @@ from nodes.ledger.values import receipts
 from nodes.ledger.values.codes import OK
 from scenarios.market.genesis_spec import plain_role
 
-_BID: Final = "for {amount} in auction {auction}[ at a price of {price_e4}][ at {rate_e4} %]"
-_FROZEN: Final = "[{amount} in ][{account}][all accounts of {party}][, citing {order}]"
-
-LINES: Final = {
-    "ACCOUNT_OPEN": "open account {id} for {owner}",
-    "ASSET_REGISTER": "register asset {id}, worth {value}",
-    "AUCTION_ALLOT": "allot auction {auction} to {allotments:bid}",
-    "AUCTION_CLOSE": "close auction {auction}, accepting {amount} at a cut-off of {cutoff_e4}",
-    "AUCTION_OPEN": "open auction {id} for {target}",
-    "AUCTION_SETTLE": "run the settlement of auction {auction}",
-    "BID": f"bid {_BID}",
-    "BID_COMMIT": "submit sealed bid {reference} in auction {auction}",
-    "BID_REVEAL": f"reveal a bid {_BID}",
-    "CASH_BURN": "burn {amount} in {account}",
-    "CASH_MINT": "mint {amount} into {account}",
-    "CLAIM_ADD": "grant {subject} the credential {topic}[ for {scope}][, up to {amount}]",
-    "CLAIM_REVOKE": "revoke the credential {topic} of {subject}[ for {scope}]",
-    "COLLATERAL_SET": "value {series} as collateral at {value_e4}, less {haircut_e4} %",
-    "COMMODITY_MINT": "mint {amount} into {account}",
-    "COMMODITY_REDEEM": "withdraw {amount} in {account} from the vault",
-    "COUPON_DECLARE": "declare coupon {number} of {series}",
-    "COUPON_PAY": "pay coupon {number} of {series}[ to at most {limit:account}]",
-    "CREDIT_DRAW": "draw credit against {series}[, pledging {face}]",
-    "CREDIT_REPAY": "repay [{amount} of ]its credit in {currency}",
-    "DAY_OPEN": "open the business day {date}",
-    "DVP_ACCEPT": "accept trade {id}",
-    "DVP_CANCEL": "cancel trade {id}",
-    "DVP_MATCH": "agree to trade {id}",
-    "DVP_PROPOSE": "propose trade {id} to {counterparty}: {delivery} against {payment}",
-    "DVP_SETTLE": "settle trade {id}",
-    "EVIDENCE": "submit evidence against a validator[, for its removal{propose_removal}]",
-    "FORCED_TRANSFER": "force a transfer of {amount} from {source} to {target}[, citing {order}]",
-    "FREEZE": f"freeze {_FROZEN}",
-    "FX_FIX": "set the exchange rate of {date} to {rate_e4}[ {currency}] per USD",
-    "GOAML_ATTEST": "attest that {party} is registered with goAML",
-    "HOLIDAYS_ADD": "add {dates:holiday} to the calendar",
-    "KEY_RECOVER": "replace the key of {party}",
-    "KEY_ROTATE": "replace its own key",
-    "LICENCE_SET": "set the licence of {party} to {state}",
-    "MINTER_AUTHORISE": "authorise {party} to mint up to a supply of {limit}",
-    "MINTER_REVOKE": "revoke the authority of {party} to mint {currency}",
-    "NOOP": "use up a request number",
-    "OFFER_CLOSE": "close offer {offer}[, cancelling it{cancel}]",
-    "OFFER_OPEN": "open [buy-back {buyback}][direct {direct}]offer {id} for {amount}"
-    " at a price of {price_e4}",
-    "OFFER_SETTLE": "run the settlement of offer {offer}[ for at most {limit:order}]",
-    "PARTY_BAR": "bar {party} from the market[, citing {order}]",
-    "PARTY_READMIT": "readmit {party} to the market[, citing {order}]",
-    "PARTY_REGISTER": "register {id}[ ({name})] with the role {role}",
-    "PAUSE": "pause the ledger",
-    "PAYMENT_CANCEL": "cancel queued payment {id}",
-    "PAYMENT_QUEUE": "queue a[n urgent{urgent}] payment of {amount}[ from {source:foreign}]"
-    " to {target:owner}",
-    "PRICE_FIX": "set the price of {metal} on {date} to {price_e4}",
-    "RATE_FIX": "set the reference rate of coupon {number} of {series} to {rate_e4} %",
-    "REDEEM": "redeem {series}[ in at most {limit:account}]",
-    "REGULATIONS_COMMENCE": "put the regulations in force",
-    "RULES_UPGRADE": "upgrade the ledger's rules to version {version}",
-    "SECP_INCORPORATE": "record that {party} has incorporated its subsidiary",
-    "SECURITIES_CANCEL": "cancel {amount} in {account}",
-    "SERIES_DEFINE": "define series {id} ({instrument})",
-    "SUBSCRIBE": "order {amount} in offer {offer}[ for {securities_account:foreign}]",
-    "TAX_RATE_SET": "set the withholding tax of {party} on {series} to {rate_e4} %",
-    "TENDER": "tender {amount} in offer {offer}[ from {securities_account:foreign}]",
-    "TRANSFER": "pay {target:owner} {amount}[ from {source:foreign}]",
-    "UNFREEZE": f"lift its freeze of {_FROZEN}",
-    "UNPAUSE": "end the ledger's pause",
-    "VALIDATOR_UPDATE": "schedule a change of validators: {change} {validator}",
-    "VAULT_ATTEST": "attest {bars:bar} for {series}",
-}
-"""The template of each transaction type. It begins with a verb whose third person adds an "s".
-
-``{field}`` is a field of the body, and a part in brackets is left out unless its fields are set.
-After a colon, ``owner`` gives an account's owner, ``foreign`` treats the sender's own account as
-unset, and any other word is the noun of a count.
-"""
 _DELIVERY: Final = "transfer {amount}[ from {source:foreign}] to {target:owner}"
 """The template of a TRANSFER of securities."""
 _MOVE: Final = "move {amount} from {source} to {target}"
@@ -146,7 +70,7 @@ def transaction_line(
     actor = name or sender
     if body is None:
         return one_line(f"{actor} sends an operation that the ledger cannot read")
-    template = LINES[tx.TYPES[type(body)]]
+    template = body.LINE
     if isinstance(body, tx.Transfer) and body.amount.asset in subjects.units.series:
         template = _DELIVERY
     if is_move(body, subjects.owners.get):

@@ -37,6 +37,7 @@ class ClaimAdd(Body, frozen=True, kw_only=True, tag="CLAIM_ADD"):
     """Adds a claim about a party, like a verified identity or accreditation."""
 
     DEAL = None
+    LINE = "grant {subject} the credential {topic}[ for {scope}][, up to {amount}]"
 
     subject: Name
     topic: Name
@@ -81,6 +82,7 @@ class ClaimRevoke(Body, frozen=True, kw_only=True, tag="CLAIM_REVOKE"):
     """Revokes a claim that the sender made."""
 
     DEAL = None
+    LINE = "revoke the credential {topic} of {subject}[ for {scope}]"
 
     subject: Name
     topic: Name

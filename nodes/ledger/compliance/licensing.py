@@ -43,6 +43,7 @@ class RegulationsCommence(Body, frozen=True, kw_only=True, tag="REGULATIONS_COMM
     """Puts the regulations in force, so that exchanges can apply for licences."""
 
     DEAL = None
+    LINE = "put the regulations in force"
 
 
 def commence_regulations(ctx: TxContext, body: RegulationsCommence) -> None:
@@ -59,6 +60,7 @@ class LicenceSet(Body, frozen=True, kw_only=True, tag="LICENCE_SET"):
     """
 
     DEAL = None
+    LINE = "set the licence of {party} to {state}"
 
     party: Name
     state: Licence
@@ -92,6 +94,7 @@ class GoamlAttest(Body, frozen=True, kw_only=True, tag="GOAML_ATTEST"):
     """Attests that an exchange is registered with goAML, the anti-money-laundering system."""
 
     DEAL = None
+    LINE = "attest that {party} is registered with goAML"
 
     party: Name
 
@@ -105,6 +108,7 @@ class SecpIncorporate(Body, frozen=True, kw_only=True, tag="SECP_INCORPORATE"):
     """Records that an exchange has incorporated its subsidiary."""
 
     DEAL = None
+    LINE = "record that {party} has incorporated its subsidiary"
 
     party: Name
 

@@ -21,6 +21,7 @@ class MinterAuthorise(Body, frozen=True, kw_only=True, tag="MINTER_AUTHORISE"):
     """Lets an exchange or dealer mint and burn a cash token, or changes its limit."""
 
     DEAL = None
+    LINE = "authorise {party} to mint up to a supply of {limit}"
     SINCE = RuleSet.minters.since
 
     party: Name
@@ -42,6 +43,7 @@ class MinterRevoke(Body, frozen=True, kw_only=True, tag="MINTER_REVOKE"):
     """Ends a party's authority over a cash token. Tokens in circulation stay valid."""
 
     DEAL = None
+    LINE = "revoke the authority of {party} to mint {currency}"
     SINCE = RuleSet.minters.since
 
     party: Name

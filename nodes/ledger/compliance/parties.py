@@ -47,6 +47,7 @@ class PartyRegister(Body, frozen=True, kw_only=True, tag="PARTY_REGISTER"):
     version 8, a second authority co-signs for an authority, registrar, bank or vault."""
 
     DEAL = None
+    LINE = "register {id}[ ({name})] with the role {role}"
 
     id: NewName
     """From rules version 9: without ``/``, and unlike every party and account, ignoring case."""
@@ -122,6 +123,7 @@ class KeyRotate(Body, frozen=True, kw_only=True, tag="KEY_ROTATE"):
     """Replaces the sender's key; the new key co-signs."""
 
     DEAL = None
+    LINE = "replace its own key"
 
     new_public_key: PublicKey
 
@@ -135,6 +137,7 @@ class KeyRecover(Body, frozen=True, kw_only=True, tag="KEY_RECOVER"):
     """Replaces a lost or stolen key. Either custodian and licensor sign, or two authorities."""
 
     DEAL = None
+    LINE = "replace the key of {party}"
 
     party: Name
     public_key: PublicKey
@@ -179,6 +182,7 @@ class PartyBar(Body, frozen=True, kw_only=True, tag="PARTY_BAR"):
     """Bars a party from the market, even if its identity and other claims are valid."""
 
     DEAL = None
+    LINE = "bar {party} from the market[, citing {order}]"
 
     party: Name
     order: Text
@@ -201,6 +205,7 @@ class PartyReadmit(Body, frozen=True, kw_only=True, tag="PARTY_READMIT"):
     """Readmits a party that PARTY_BAR excluded from the market."""
 
     DEAL = None
+    LINE = "readmit {party} to the market[, citing {order}]"
 
     party: Name
     order: Text
@@ -219,6 +224,7 @@ class AccountOpen(Body, frozen=True, kw_only=True, tag="ACCOUNT_OPEN"):
     """Opens an account for the sender or for one of its customers."""
 
     DEAL = None
+    LINE = "open account {id} for {owner}"
 
     id: NewName
     """From rules version 9: the id of the owner or of the sender, a ``/``, and any name."""

@@ -29,6 +29,7 @@ class Evidence(Body, frozen=True, kw_only=True, tag="EVIDENCE"):
     """Submits proof of a validator's misbehaviour: messages that it signed."""
 
     DEAL = None
+    LINE = "submit evidence against a validator[, for its removal{propose_removal}]"
 
     misbehaviour: Annotated[bytes, msgspec.Meta(max_length=1 << 20)]
     """Encoded ``consensus.misbehaviour.Misbehaviour``."""

@@ -20,6 +20,7 @@ class RulesUpgrade(Body, frozen=True, kw_only=True, tag="RULES_UPGRADE"):
     """Puts a later version of the ledger's rules in force; a quorum of validators signs."""
 
     DEAL = None
+    LINE = "upgrade the ledger's rules to version {version}"
 
     version: Annotated[int, msgspec.Meta(ge=RULES_V2, le=LATEST_RULES)]
 

@@ -65,6 +65,7 @@ class ValidatorUpdate(Body, frozen=True, kw_only=True, tag="VALIDATOR_UPDATE"):
     """Adds a validator (last in proposer order), removes one, or gives one a new key."""
 
     DEAL = None
+    LINE = "schedule a change of validators: {change} {validator}"
 
     change: Literal["add", "remove", "rotate"]
     validator: Name

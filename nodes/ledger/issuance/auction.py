@@ -69,6 +69,7 @@ class AuctionOpen(Body, frozen=True, kw_only=True, tag="AUCTION_OPEN"):
     """Opens an auction that takes bids today and settles some business days later."""
 
     DEAL = DealStep("auction", "opens", "id")
+    LINE = "open auction {id} for {target}"
     TRAITS = ("dated",)
 
     id: NewName
@@ -132,6 +133,7 @@ class Bid(BidTerms, frozen=True, kw_only=True, tag="BID"):
     """Bids in an auction. A bid without price or rate is non-competitive, made for an investor."""
 
     DEAL = DealStep("bid", "opens", "auction")
+    LINE = "bid for {amount} in auction {auction}[ at a price of {price_e4}][ at {rate_e4} %]"
 
 
 def take_bid(ctx: TxContext, body: Bid) -> None:
@@ -261,6 +263,7 @@ class AuctionClose(Body, frozen=True, kw_only=True, tag="AUCTION_CLOSE"):
     """Closes an auction with the central bank's decision: the cut-off and the accepted amount."""
 
     DEAL = DealStep("auction", "advances", "auction")
+    LINE = "close auction {auction}, accepting {amount} at a cut-off of {cutoff_e4}"
 
     auction: Name
     cutoff_e4: Quote

@@ -61,6 +61,7 @@ class AuctionAllot(Body, frozen=True, kw_only=True, tag="AUCTION_ALLOT"):
     """Lists each winning bid's share, in any order. The shares must follow from AUCTION_CLOSE."""
 
     DEAL = DealStep("auction", "allots", "auction")
+    LINE = "allot auction {auction} to {allotments:bid}"
 
     auction: Name
     allotments: tuple[Allotment, ...]
@@ -161,6 +162,7 @@ class AuctionSettle(Body, frozen=True, kw_only=True, tag="AUCTION_SETTLE"):
     """Settles an auction: mints securities against cash, atomically per bid."""
 
     DEAL = DealStep("auction", "settles", "auction")
+    LINE = "run the settlement of auction {auction}"
     TRAITS = ("meets obligations",)
 
     auction: Name

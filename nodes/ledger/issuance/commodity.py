@@ -30,7 +30,7 @@ from nodes.ledger.issuance.series import check_backing
 from nodes.ledger.servicing.days import current_fx, current_price
 from nodes.ledger.store.kinds import ATTESTATION, BAR
 from nodes.ledger.values import details
-from nodes.ledger.values.bodies import Amount, Body, DealStep, Name
+from nodes.ledger.values.bodies import Amount, Body, DealStep, Leg, Money, Name
 from nodes.ledger.values.codes import E_BACKING, E_DUP, E_FREE_BAL, E_ROLE, E_STALE_ATTEST, Refused
 from nodes.ledger.values.records import Attestation, Series
 
@@ -50,6 +50,7 @@ class VaultAttest(Body, frozen=True, kw_only=True, tag="VAULT_ATTEST"):
     """Attests all bars or other lots that the vault keeps for a commodity series today."""
 
     DEAL = None
+    LINE = "attest {bars:bar} for {series}"
     TRAITS = ("dated",)
 
     series: Name
@@ -91,11 +92,15 @@ class CommodityMint(Body, frozen=True, kw_only=True, tag="COMMODITY_MINT"):
     """Creates tokens of a commodity, in thousandths of its unit, against a vault's attestation."""
 
     DEAL = DealStep("mint", "settles")
+    LINE = "mint {amount} into {account}"
     TRAITS = ("payment", "dated")
 
     series: Name
     account: Name
     amount: Amount
+
+    def legs(self) -> tuple[Leg, ...]:
+        return (Leg("", self.account, Money(self.series, self.amount)),)
 
 
 def mint(ctx: TxContext, body: CommodityMint) -> None:
@@ -122,11 +127,15 @@ class CommodityRedeem(Body, frozen=True, kw_only=True, tag="COMMODITY_REDEEM"):
     """Takes a commodity out of the vault, which co-signs."""
 
     DEAL = DealStep("burn", "settles")
+    LINE = "withdraw {amount} in {account} from the vault"
     TRAITS = ("payment",)
 
     series: Name
     account: Name
     amount: Amount
+
+    def legs(self) -> tuple[Leg, ...]:
+        return (Leg(self.account, "", Money(self.series, self.amount)),)
 
 
 def redeem(ctx: TxContext, body: CommodityRedeem) -> None:

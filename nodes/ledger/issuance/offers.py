@@ -66,6 +66,9 @@ class OfferOpen(Body, frozen=True, kw_only=True, tag="OFFER_OPEN"):
     """Offers to sell a series at a fixed price, or to buy it back."""
 
     DEAL = DealStep("offer", "opens", "id")
+    LINE = (
+        "open [buy-back {buyback}][direct {direct}]offer {id} for {amount} at a price of {price_e4}"
+    )
     SINCE = RuleSet.offers.since
     TRAITS = ("dated",)
 
@@ -196,6 +199,7 @@ class Subscribe(_Order, frozen=True, kw_only=True, tag="SUBSCRIBE"):
     """Orders securities through a licensed exchange or a bank, and reserves their cost."""
 
     DEAL = DealStep("order", "opens", "offer")
+    LINE = "order {amount} in offer {offer}[ for {securities_account:foreign}]"
 
 
 def subscribe(ctx: TxContext, body: Subscribe) -> None:
@@ -221,6 +225,7 @@ class Tender(_Order, frozen=True, kw_only=True, tag="TENDER"):
     """Offers securities to the issuer in a buy-back, and reserves them."""
 
     DEAL = DealStep("order", "opens", "offer")
+    LINE = "tender {amount} in offer {offer}[ from {securities_account:foreign}]"
 
 
 def tender(ctx: TxContext, body: Tender) -> None:
@@ -276,6 +281,7 @@ class OfferClose(Body, frozen=True, kw_only=True, tag="OFFER_CLOSE"):
     """Closes an offer to new orders. If it is oversubscribed, all orders will be scaled down."""
 
     DEAL = DealStep("offer", "advances", "offer")
+    LINE = "close offer {offer}[, cancelling it{cancel}]"
     SINCE = RuleSet.offers.since
 
     offer: Name

@@ -35,6 +35,7 @@ class BidCommit(Body, frozen=True, kw_only=True, tag="BID_COMMIT"):
     """Submits a sealed bid: the hash of its later BID_REVEAL (``sealed_bids.commitment_to``)."""
 
     DEAL = DealStep("bid", "opens", "auction")
+    LINE = "submit sealed bid {reference} in auction {auction}"
 
     auction: Name
     reference: Index
@@ -56,6 +57,9 @@ class BidReveal(BidTerms, frozen=True, kw_only=True, tag="BID_REVEAL"):
     """Reveals a bid that BID_COMMIT sealed."""
 
     DEAL = DealStep("bid", "advances", "auction")
+    LINE = (
+        "reveal a bid for {amount} in auction {auction}[ at a price of {price_e4}][ at {rate_e4} %]"
+    )
 
     salt: Annotated[bytes, msgspec.Meta(min_length=16, max_length=32)]
     """At least 128 secret bits, so that the bid cannot be guessed from its hash."""

@@ -35,6 +35,7 @@ class SeriesDefine(Body, frozen=True, kw_only=True, tag="SERIES_DEFINE"):
     """Defines a series: a bond, bill, sukuk or commodity."""
 
     DEAL = None
+    LINE = "define series {id} ({instrument})"
 
     id: NewName
     instrument: InstrumentName
@@ -124,6 +125,7 @@ class AssetRegister(Body, frozen=True, kw_only=True, tag="ASSET_REGISTER"):
     """Registers a federal asset that may back one sukuk."""
 
     DEAL = None
+    LINE = "register asset {id}, worth {value}"
 
     id: NewName
     title: Annotated[str, msgspec.Meta(min_length=1, max_length=256)]

@@ -42,6 +42,7 @@ class RateFixing(Body, frozen=True, kw_only=True, tag="RATE_FIX"):
     """Sets a floating coupon's reference rate, in percent. The series' spread is added to it."""
 
     DEAL = None
+    LINE = "set the reference rate of coupon {number} of {series} to {rate_e4} %"
     SINCE = RuleSet.coupon_fixings.since
     TRAITS = ("dated",)
 
@@ -75,6 +76,7 @@ class CouponDeclare(Body, frozen=True, kw_only=True, tag="COUPON_DECLARE"):
     """Declares coupon ``number`` (from 1) of a series, and fixes what each account is due."""
 
     DEAL = None
+    LINE = "declare coupon {number} of {series}"
     TRAITS = ("dated",)
 
     series: Name
@@ -111,6 +113,7 @@ class CouponPay(Body, frozen=True, kw_only=True, tag="COUPON_PAY"):
     """Pays a declared coupon, to all holders or to the next ``limit`` unpaid accounts."""
 
     DEAL = DealStep("coupon", "settles")
+    LINE = "pay coupon {number} of {series}[ to at most {limit:account}]"
     TRAITS = ("meets obligations",)
 
     series: Name

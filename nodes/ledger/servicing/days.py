@@ -38,6 +38,7 @@ class DayOpen(Body, frozen=True, kw_only=True, tag="DAY_OPEN"):
     """Opens the next business day; the ledger has no other source of dates."""
 
     DEAL = None
+    LINE = "open the business day {date}"
 
     date: datetime.date
 
@@ -71,6 +72,7 @@ class FxFixing(Body, frozen=True, kw_only=True, tag="FX_FIX"):
     """Sets the exchange rate of the current business day: units of a currency per USD, 10^-4."""
 
     DEAL = None
+    LINE = "set the exchange rate of {date} to {rate_e4}[ {currency}] per USD"
     TRAITS = ("dated",)
 
     date: datetime.date
@@ -100,6 +102,7 @@ class PriceFixing(Body, frozen=True, kw_only=True, tag="PRICE_FIX"):
     """Sets a commodity's price on the current business day: home currency per unit, 10^-4."""
 
     DEAL = None
+    LINE = "set the price of {metal} on {date} to {price_e4}"
     TRAITS = ("dated",)
 
     date: datetime.date

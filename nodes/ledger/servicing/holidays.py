@@ -29,6 +29,7 @@ class HolidaysAdd(Body, frozen=True, kw_only=True, tag="HOLIDAYS_ADD"):
     """Adds future bank holidays to the calendar, so that days of those years can be opened."""
 
     DEAL = None
+    LINE = "add {dates:holiday} to the calendar"
     SINCE = RuleSet.added_holidays.since
 
     dates: Annotated[tuple[date, ...], msgspec.Meta(min_length=1, max_length=1000)]

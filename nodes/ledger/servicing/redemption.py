@@ -26,7 +26,7 @@ from nodes.ledger.settlement.entitlement import is_issuers
 from nodes.ledger.settlement.offer_book import live_offers
 from nodes.ledger.settlement.restraint import adjust_freeze, orders_on
 from nodes.ledger.store.kinds import DISCOUNT, REDEEMED, UPCOMING
-from nodes.ledger.values.bodies import Body, DealStep, Money, Name
+from nodes.ledger.values.bodies import Body, DealStep, Leg, Money, Name
 from nodes.ledger.values.codes import (
     E_DUP,
     E_FREE_BAL,
@@ -46,6 +46,7 @@ class Redeem(Body, frozen=True, kw_only=True, tag="REDEEM"):
     """Redeems a series: the issuer pays the face value, and the securities are destroyed."""
 
     DEAL = DealStep("redemption", "settles")
+    LINE = "redeem {series}[ in at most {limit:account}]"
     TRAITS = ("meets obligations", "cancels trades", "dated")
 
     series: Name
@@ -80,10 +81,14 @@ class SecuritiesCancel(Body, frozen=True, kw_only=True, tag="SECURITIES_CANCEL")
     """Destroys securities that the ministry holds itself, which reduces the outstanding debt."""
 
     DEAL = DealStep("burn", "settles")
+    LINE = "cancel {amount} in {account}"
 
     account: Name
     """The ministry's account that holds the securities."""
     amount: Money
+
+    def legs(self) -> tuple[Leg, ...]:
+        return (Leg(self.account, "", self.amount),)
 
 
 def cancel(ctx: TxContext, body: SecuritiesCancel) -> None:

@@ -50,6 +50,7 @@ class CollateralSet(Body, frozen=True, kw_only=True, tag="COLLATERAL_SET"):
     """Sets the value and haircut at which banks can borrow against a bond or bill."""
 
     DEAL = None
+    LINE = "value {series} as collateral at {value_e4}, less {haircut_e4} %"
     SINCE = RuleSet.intraday_credit.since
 
     series: Name
@@ -71,6 +72,7 @@ class CreditDraw(Body, frozen=True, kw_only=True, tag="CREDIT_DRAW"):
     """Pledges a bank's securities to the central bank, which lends it new cash."""
 
     DEAL = DealStep("credit", "settles")
+    LINE = "draw credit against {series}[, pledging {face}]"
     SINCE = RuleSet.intraday_credit.since
 
     cash_account: Name
@@ -116,6 +118,7 @@ class CreditRepay(Body, frozen=True, kw_only=True, tag="CREDIT_REPAY"):
     """Repays a bank's credit, and frees the securities that its remaining debt doesn't need."""
 
     DEAL = DealStep("repayment", "settles")
+    LINE = "repay [{amount} of ]its credit in {currency}"
     SINCE = RuleSet.intraday_credit.since
 
     cash_account: Name

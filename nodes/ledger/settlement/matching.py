@@ -32,6 +32,7 @@ class DvpMatch(Body, frozen=True, kw_only=True, tag="DVP_MATCH"):
     """Agrees to a proposed trade without reserving funds; it settles once both sides have them."""
 
     DEAL = DealStep("trade", "advances", "id")
+    LINE = "agree to trade {id}"
     TRAITS = ("queues",)
     SINCE = RuleSet.queues.since
 

@@ -12,7 +12,7 @@ from nodes.ledger.compliance.conditions import (
 )
 from nodes.ledger.compliance.minters import check_authority
 from nodes.ledger.context import TxContext
-from nodes.ledger.values.bodies import Body, DealStep, Digest, Money, Name
+from nodes.ledger.values.bodies import Body, DealStep, Digest, Leg, Money, Name, OneLeg
 from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS, E_ROLE, Refused
 
 __all__ = ["CashBurn", "CashMint", "Transfer"]
@@ -22,12 +22,16 @@ class CashMint(Body, frozen=True, kw_only=True, tag="CASH_MINT"):
     """Creates central-bank money, or a cash token that the sender is authorised to mint."""
 
     DEAL = DealStep("mint", "settles")
+    LINE = "mint {amount} into {account}"
     TRAITS = ("payment",)
 
     account: Name
     amount: Money
     physical: bool = False
     """Whether the cash was paid in as banknotes."""
+
+    def legs(self) -> tuple[Leg, ...]:
+        return (Leg("", self.account, self.amount),)
 
 
 def mint_cash(ctx: TxContext, body: CashMint) -> None:
@@ -44,11 +48,15 @@ class CashBurn(Body, frozen=True, kw_only=True, tag="CASH_BURN"):
     """Destroys central-bank money or a cash token; the account's owner co-signs."""
 
     DEAL = DealStep("burn", "settles")
+    LINE = "burn {amount} in {account}"
     TRAITS = ("payment",)
 
     account: Name
     amount: Money
     physical: bool = False
+
+    def legs(self) -> tuple[Leg, ...]:
+        return (Leg(self.account, "", self.amount),)
 
 
 def burn_cash(ctx: TxContext, body: CashBurn) -> None:
@@ -64,15 +72,13 @@ def _check_currency(ctx: TxContext, asset: str) -> None:
         raise Refused(E_FUNDS, f"{asset} is not a currency of this chain")
 
 
-class Transfer(Body, frozen=True, kw_only=True, tag="TRANSFER"):
+class Transfer(OneLeg, frozen=True, kw_only=True, tag="TRANSFER"):
     """Moves free cash or securities out of the sender's own account."""
 
     DEAL = DealStep("transfer", "settles")
+    LINE = "pay {target:owner} {amount}[ from {source:foreign}]"
     TRAITS = ("payment",)
 
-    source: Name
-    target: Name
-    amount: Money
     travel_hash: Digest | None = None
     """The salted SHA-256 hash of the payer's and payee's details (IVMS101 format). Cash transfers
     between exchanges need it if they reach the policy ``travel_rule_threshold``."""

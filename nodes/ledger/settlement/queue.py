@@ -23,7 +23,7 @@ from nodes.ledger.context import TxContext
 from nodes.ledger.queues.queue_rules import QueueRules
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.store.kinds import PAYMENT, QUEUE, QUEUE_SHARE
-from nodes.ledger.values.bodies import Body, DealStep, Digest, Money, Name, NewName, Text, TimeUs
+from nodes.ledger.values.bodies import Body, DealStep, Digest, NewName, OneLeg, Text, TimeUs
 from nodes.ledger.values.codes import E_AMOUNT, E_DEADLINE, E_DUP, E_FUNDS, E_ROLE, E_STATE, Refused
 from nodes.ledger.values.market_records import Arrival, Lot, Payment, QueueCount
 from nodes.ledger.values.records import Account
@@ -31,16 +31,14 @@ from nodes.ledger.values.records import Account
 __all__ = ["PaymentCancel", "PaymentQueue"]
 
 
-class PaymentQueue(Body, frozen=True, kw_only=True, tag="PAYMENT_QUEUE"):
+class PaymentQueue(OneLeg, frozen=True, kw_only=True, tag="PAYMENT_QUEUE"):
     """Queues a payment of cash, which settles once the balance or incoming payments cover it."""
 
     DEAL = DealStep("payment", "opens", "id")
+    LINE = "queue a[n urgent{urgent}] payment of {amount}[ from {source:foreign}] to {target:owner}"
     TRAITS = ("payment", "queues")
     SINCE = RuleSet.queues.since
 
-    source: Name
-    target: Name
-    amount: Money
     id: NewName | None = None
     """By default ``SENDER#N``, for the Nth payment or trade that the sender queues or matches."""
     deadline_us: TimeUs | None = None
@@ -88,6 +86,7 @@ class PaymentCancel(Body, frozen=True, kw_only=True, tag="PAYMENT_CANCEL"):
     """Takes a payment of the sender out of the queue."""
 
     DEAL = DealStep("payment", "cancels", "id")
+    LINE = "cancel queued payment {id}"
     SINCE = RuleSet.queues.since
 
     id: Text

@@ -21,7 +21,7 @@ from nodes.ledger.settlement.dvp import release_for_order
 from nodes.ledger.settlement.entitlement import move_coupons
 from nodes.ledger.store.kinds import FREEZE, FROZEN, PAUSED, STOPPED, KeyOf
 from nodes.ledger.values import details
-from nodes.ledger.values.bodies import Body, DealStep, Money, Name, Text
+from nodes.ledger.values.bodies import Body, DealStep, Money, Name, OneLeg, Text
 from nodes.ledger.values.codes import E_AMOUNT, E_DUP, E_NO_ORDER, E_STATE, E_UNVERIFIED, Refused
 from nodes.ledger.values.records import Flag, Freeze, Order, Stopped
 
@@ -50,6 +50,7 @@ class FreezeOrder(_FreezeTarget, frozen=True, kw_only=True, tag="FREEZE"):
     """Freezes an amount, a whole account, or all accounts of a party, by order of an authority."""
 
     DEAL = None
+    LINE = "freeze [{amount} in ][{account}][all accounts of {party}][, citing {order}]"
     TRAITS = ("cancels trades",)
 
 
@@ -85,6 +86,7 @@ class UnfreezeOrder(_FreezeTarget, frozen=True, kw_only=True, tag="UNFREEZE"):
     """Lifts a freeze that the sender ordered; a frozen amount can be freed in parts."""
 
     DEAL = None
+    LINE = "lift its freeze of [{amount} in ][{account}][all accounts of {party}][, citing {order}]"
 
 
 def unfreeze(ctx: TxContext, body: UnfreezeOrder) -> None:
@@ -124,15 +126,13 @@ def _blanket_key(body: FreezeOrder | UnfreezeOrder) -> KeyOf[Freeze, str, str]:
     return (FROZEN, "account", body.account) if body.account else (FROZEN, "party", body.party)
 
 
-class ForcedTransfer(Body, frozen=True, kw_only=True, tag="FORCED_TRANSFER"):
+class ForcedTransfer(OneLeg, frozen=True, kw_only=True, tag="FORCED_TRANSFER"):
     """Moves an amount, even if frozen or reserved, by official order and without consent."""
 
     DEAL = DealStep("seizure", "settles", "order")
+    LINE = "force a transfer of {amount} from {source} to {target}[, citing {order}]"
     TRAITS = ("payment", "cancels trades")
 
-    source: Name
-    target: Name
-    amount: Money
     order: Text
     with_coupons: bool | msgspec.UnsetType = msgspec.UNSET
     """Whether ``target`` also gets the amount's unpaid coupons whose record date has passed."""
@@ -211,6 +211,7 @@ class Pause(Body, frozen=True, kw_only=True, tag="PAUSE"):
     """Pauses payments, trading and minting. Freezes, licence changes and new keys still work."""
 
     DEAL = None
+    LINE = "pause the ledger"
 
 
 def pause(ctx: TxContext, body: Pause) -> None:
@@ -226,6 +227,7 @@ class Unpause(Body, frozen=True, kw_only=True, tag="UNPAUSE"):
     """Ends a pause."""
 
     DEAL = None
+    LINE = "end the ledger's pause"
 
 
 def unpause(ctx: TxContext, body: Unpause) -> None:

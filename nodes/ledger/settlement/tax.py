@@ -24,6 +24,7 @@ class TaxRateSet(Body, frozen=True, kw_only=True, tag="TAX_RATE_SET"):
     """Sets one holder's rate of withholding tax on a series, in percent; 0 exempts it."""
 
     DEAL = None
+    LINE = "set the withholding tax of {party} on {series} to {rate_e4} %"
     SINCE = RuleSet.holder_rates.since
 
     series: Name

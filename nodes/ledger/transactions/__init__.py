@@ -51,7 +51,7 @@ from nodes.ledger.settlement.payments import *
 from nodes.ledger.settlement.queue import *
 from nodes.ledger.settlement.restraint import *
 from nodes.ledger.settlement.tax import *
-from nodes.ledger.values.bodies import Approval, Approvals, Body, Money, Name, Trait
+from nodes.ledger.values.bodies import Approval, Approvals, Body, DealKind, Leg, Money, Name, Trait
 from nodes.wal import decoded
 
 TYPES: Final[dict[type[Body], str]] = {
@@ -141,6 +141,20 @@ def type_of(operation: bytes) -> str:
 def types_with(trait: Trait) -> frozenset[str]:
     """The names of the transaction types that declare ``trait``."""
     return frozenset(name for name, body in BODIES.items() if trait in body.TRAITS)
+
+
+def deal_kind(body: Body | type[Body] | None) -> DealKind:
+    """The kind of deal that a body is part of; "none" also for a malformed one."""
+    return body.DEAL.kind if body and body.DEAL else "none"
+
+
+TRANSFERS: Final = frozenset(name for name in BODIES if deal_kind(BODIES[name]) == "transfer")
+"""The types with which a sender pays at once from its own account."""
+
+
+def paid_legs(body: Body | None) -> tuple[Leg, ...]:
+    """The legs of a transfer or a queued payment; none for any other transaction."""
+    return body.legs() if body and deal_kind(body) in ("transfer", "payment") else ()
 
 
 def body_of(type_name: str, fields: dict[str, Any]) -> AnyBody:

@@ -68,6 +68,14 @@ class Money(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     amount: Amount
 
 
+class Leg(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """A payment or one side of a DvP: ``amount`` from ``source`` to ``target`` (accounts)."""
+
+    source: Name
+    target: Name
+    amount: Money
+
+
 class Approval(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """One party's signature over ``approvals.approved_digest``."""
 
@@ -95,9 +103,21 @@ class Body(msgspec.Struct, frozen=True, kw_only=True, tag_field="type", forbid_u
 
     DEAL: ClassVar[DealStep | None]
     """Every type states this itself; None if it is part of no deal."""
+    LINE: ClassVar[str]
+    """The template of its line of text. It begins with a verb whose third person adds an "s".
+
+    ``{field}`` is a field of the body, and a part in brackets is left out unless its fields are
+    set. After a colon, ``owner`` gives an account's owner, ``foreign`` treats the sender's own
+    account as unset, and any other word is the noun of a count.
+    """
     SINCE: ClassVar[int] = RULES_V1
     """The rules version that introduces the type."""
     TRAITS: ClassVar[tuple[Trait, ...]] = ()
+
+    def legs(self) -> tuple[Leg, ...]:
+        """What the body asks to move; nothing if the ledger's state decides that, as for a coupon.
+        A mint's source and a burn's target are empty. The audit must not rely on this."""
+        return ()
 
     def rules_needed(self) -> int:
         """The first rules version that can read this body; earlier ones refuse it with E_SCHEMA.
@@ -106,3 +126,14 @@ class Body(msgspec.Struct, frozen=True, kw_only=True, tag_field="type", forbid_u
         uses it. Such a field defaults to ``msgspec.UNSET``, which keeps it out of the encoding.
         """
         return self.SINCE
+
+
+class OneLeg(Body, frozen=True, kw_only=True):
+    """Base class of the bodies that move one amount between two accounts."""
+
+    source: Name
+    target: Name
+    amount: Money
+
+    def legs(self) -> tuple[Leg, ...]:
+        return (Leg(self.source, self.target, self.amount),)

@@ -82,7 +82,7 @@ def test_modules_with_handlers_export_only_data_types() -> None:
             assert inspect.isclass(exported), name
             assert issubclass(exported, msgspec.Struct), name
             methods = {method for method, _ in inspect.getmembers(exported, inspect.isfunction)}
-            assert methods <= {"rules_needed", "__post_init__"}, name
+            assert methods <= {"legs", "rules_needed", "__post_init__"}, name
 
 
 def test_each_trait_selects_the_expected_transaction_types() -> None:

@@ -11,7 +11,6 @@ from chainsim.checks.results import ENVELOPE_CODES, body_in
 from chainsim.results.money.ending import Ending, refusal
 from chainsim.results.money.movement import Leg, Movement
 from chainsim.results.money.rows import deals
-from chainsim.results.money.summary.obligations import Kind
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from consensus.types import Digest
@@ -22,7 +21,8 @@ from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Receipt
 
 PAYMENTS: Final = tx.types_with("payment")
-IMMEDIATE: Final = (PAYMENTS - tx.types_with("queues")) | {"SECURITIES_CANCEL"}
+_KINDS: Final = ("transfer", "seizure", "mint", "burn")
+IMMEDIATE: Final = frozenset(name for name in tx.BODIES if tx.deal_kind(tx.BODIES[name]) in _KINDS)
 """The transaction types that move value as they execute, without any obligation."""
 REQUESTING: Final = IMMEDIATE | PAYMENTS | {"DVP_PROPOSE"}
 """The transaction types that state all accounts and amounts of a movement."""
@@ -34,29 +34,17 @@ def row_of(books: Books, body: tx.Body | None, at_us: int) -> Movement | None:
         return deals.proposal(books, body, body.deadline_us, at_us)
     if isinstance(body, tx.PaymentQueue):
         return replace(deals.payment(body.id or "", body, body.deadline_us, at_us), is_owed=False)
-    stated = _kind_and_leg(body)
-    return stated and deals.immediate(books, *stated, at_us)
+    kind = tx.deal_kind(body)
+    if body is None or kind not in _KINDS:
+        return None
+    (leg,) = body.legs()
+    moved = Leg(leg.source, leg.target, leg.amount.asset, leg.amount.amount)
+    return deals.immediate(books, kind, moved, at_us)
 
 
 def changes_custodian(books: Books, body: tx.Body | None) -> bool:
     """Whether a transaction belongs to a ``move``, which changes no owner and so has no row."""
     return is_move(body, lambda id_: books.accounts[id_].owner if id_ in books.accounts else None)
-
-
-def _kind_and_leg(body: tx.Body | None) -> tuple[Kind, Leg] | None:
-    match body:
-        case tx.Transfer() | tx.ForcedTransfer():
-            leg = Leg(body.source, body.target, body.amount.asset, body.amount.amount)
-            return "seizure" if isinstance(body, tx.ForcedTransfer) else "transfer", leg
-        case tx.CashMint():
-            return "mint", Leg("", body.account, body.amount.asset, body.amount.amount)
-        case tx.CashBurn() | tx.SecuritiesCancel():
-            return "burn", Leg(body.account, "", body.amount.asset, body.amount.amount)
-        case tx.CommodityMint():
-            return "mint", Leg("", body.account, body.series, body.amount)
-        case tx.CommodityRedeem():
-            return "burn", Leg(body.account, "", body.series, body.amount)
-    return None
 
 
 class Requested:

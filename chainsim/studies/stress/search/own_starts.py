@@ -64,14 +64,14 @@ def instructions_of(plan: Iterable[Submission], valuation: Valuation) -> list[In
                 money, deadline_us = trade.payment.amount, trade.deadline_us
         elif isinstance(body, tx.PaymentQueue):
             money, deadline_us = body.amount, body.deadline_us
-        elif isinstance(body, tx.Transfer):
-            money = body.amount
+        elif legs := tx.paid_legs(body):
+            money = legs[0].amount
         if money is None:
             instructions.append(Instruction(step.party, step.at_us))
             continue
         unit = valuation.unit_of(money.asset)
         value = round(valuation.worth(money.amount, money.asset))
-        is_payment = isinstance(body, tx.PaymentQueue | tx.Transfer)
+        is_payment = bool(tx.paid_legs(body))
         instructions.append(
             Instruction(step.party, step.at_us, unit, value, deadline_us, is_payment)
         )

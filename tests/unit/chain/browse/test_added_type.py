@@ -15,6 +15,7 @@ __all__ += ["Gift"]
 
 class Gift(Transfer, frozen=True, kw_only=True, tag="PAYMENT_GIFT"):
     DEAL = DealStep("transfer", "settles")
+    LINE = "give {target:owner} {amount}"
 
 def give(ctx: TxContext, body: Gift) -> None:
     transfer(ctx, body)
@@ -25,11 +26,9 @@ import chainsim
 from chainsim.api.proofs import prove
 from chainsim.checks.money.audit import RULES
 from chainsim.chain.proofs.wording import sentence
-from chainsim.support.text.transactions import LINES
 from nodes.ledger import transactions as tx
 
 RULES[tx.Gift] = RULES[tx.Transfer]
-LINES["PAYMENT_GIFT"] = "give {target:owner} {amount}"
 body = {"source": "bob/cash", "target": "alice/cash", "amount": "7.00 USD"}
 steps = [{"at": "1s", "from": "bob", "tx": "PAYMENT_GIFT", "body": body}]
 scenario = tomllib.loads(sys.argv[1]) | {"steps": steps}

@@ -11,7 +11,6 @@ from chainsim.support.text.amounts import Units
 from chainsim.support.text.refusals import REFUSALS
 from chainsim.support.text.subjects import Subjects
 from chainsim.support.text.transactions import (
-    LINES,
     SYSTEM_LINES,
     refusal_line,
     stored_transaction,
@@ -45,7 +44,8 @@ def stored(body: Body) -> str:
 
 
 def test_every_type_and_code_has_its_words() -> None:
-    assert set(LINES) == set(BODIES)
+    for name, body in BODIES.items():
+        assert "LINE" in vars(body), f"{name} needs LINE, the template of its line of text"
     assert set(SYSTEM_LINES) == set(SYSTEM_TYPES)
     assert set(REFUSALS) == {name for name in vars(codes) if name.startswith("E_")} | {"REPEAT"}
 
