@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from scenarios import shell
 from scenarios.errors import ScenarioError, did_you_mean, join, nearest
-from scenarios.files.references import is_file
+from scenarios.paths import is_file
 from scenarios.syntax.toml_remedies import WHOLE_ARRAY
 
 BY_ID: Final = (

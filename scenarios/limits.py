@@ -11,19 +11,20 @@ from scenarios.metrics import METRICS, figure_named
 from scenarios.syntax.raw import array_at
 
 EXAMPLE: Final = '"longest outage <= 3s"'
-_LIMIT: Final = re.compile(r"\s*([\w ]+?)\s*(<=|>=|<|>|==|!=)\s*(\S.*?)\s*")
+_LIMIT: Final = re.compile(r"([\w ]++)\s*+(<=|>=|<|>|==|!=)\s*+(.+)")
+"""The quantifiers are possessive, so that a run of spaces is read only once."""
 _WHOLE_NUMBER: Final = re.compile(r"\d+|\d{1,3}(,\d{3})+")
 
 
 def read_limit(text: str) -> dict[str, Any]:
     """The table of ``expect.metric`` that a limit stands for. Raises ``ValueError``."""
-    found = _LIMIT.fullmatch(text)
+    found = _LIMIT.fullmatch(text.strip())
     if found is None:
         problem = f"expected FIGURE OPERATOR VALUE, like {EXAMPLE}, got {quoted(text)}"
         raise ValueError(f"{problem}; equality is ==, and checks such as safety always run")
     figure, op, value = found.groups()
     bound = int(value.replace(",", "")) if _WHOLE_NUMBER.fullmatch(value) else value
-    return _resolved({"name": figure, "op": op, "value": bound})
+    return _resolved({"name": figure.rstrip(), "op": op, "value": bound})
 
 
 def _resolved(limit: dict[str, Any]) -> dict[str, Any]:

@@ -61,12 +61,12 @@ from scenarios.saved_by import is_saved, states_defaults
 from scenarios.schema import Calendar, Network, Scenario, declared, is_long
 from scenarios.short_forms import ShortForms
 from scenarios.sources import Source, check_depth, read_text
-from scenarios.syntax import overrides as setting
 from scenarios.syntax import shorthands
 from scenarios.syntax.conversion import Converter, Families, struct_type
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.field_remedies import Homes, homes_of
 from scenarios.syntax.minor_units import from_minor, minor_codes, to_minor
+from scenarios.syntax.overrides import Setting, apply, parse_setting, undecodable
 from scenarios.syntax.raw import Raw, table_at, tables
 from scenarios.syntax.toml_writer import to_toml
 from scenarios.units import show_duration
@@ -92,6 +92,7 @@ from scenarios.workload.days import Days
 from scenarios.workload.log import Log
 from scenarios.workload.market import Market
 from scenarios.workload.requests import Requests
+from scenarios.written_amounts import with_written_amount, written_texts
 
 __all__ = [
     "ScenarioError",
@@ -163,7 +164,9 @@ def load_text(
 ) -> Scenario:
     """Load a scenario from TOML text. ``source`` names it in errors; data files are resolved
     against ``folder``, by default the current directory."""
-    settings = [*overrides, *([f"seed={seed}"] if seed is not None else [])]
+    settings = [parse_setting(override) for override in overrides]
+    if seed is not None:
+        settings.append(parse_setting(f"seed={seed}"))
     attempt = partial(_load, text, source, settings, folder or Path(), report, stored)
     return older_schemas.load_guessing_days(attempt)
 
@@ -171,7 +174,7 @@ def load_text(
 def _load(
     text: str,
     source: str,
-    settings: list[str],
+    settings: list[Setting],
     folder: Path,
     report: Report | None,
     stored: bool,
@@ -183,10 +186,11 @@ def _load(
     errors: list[ScenarioError] = []
     by_hand = HandChanges(document)
     lost_cities: list[str] = []
+    changed = [setting.field for setting in settings]
     for override in settings:
         lost_cities += lost_city_warnings(document, override)
         if not by_hand.apply(override):
-            errors += setting.apply(document, [override])
+            errors += apply(document, [override])
         shorthands.expand_validators(document)
         shorthands.expand_latency(document)
     by_hand.read_fault_lines()
@@ -211,6 +215,7 @@ def _load(
         check_depth(document, source)
     earlier = EarlierReading(document)
     wrong_limits = expand_limits(document)
+    texts = {} if stored else written_texts(document)
     rewrite_early(document)
     placement = shorthands.CityPlacement(document)
     programmes = Programmes(document)
@@ -223,7 +228,7 @@ def _load(
     unread, located = expand(document, folder, read.append, earlier)
     unread += wrong_limits
     errors += unread
-    if not_text := setting.undecodable(document, settings):
+    if not_text := undecodable(document, settings):
         raise ScenarioErrors(source, [*errors, *not_text])
     short.complete_validators()
     resolve_nodes(document, cities=unify_cities(document))
@@ -253,7 +258,7 @@ def _load(
         errors += notation.bare_clock_problems(scenario, short.written_path)
         scenario = scenario if errors else with_owners_resolved(scenario)
         if not errors:
-            is_timed = any(override.startswith("duration=") for override in settings)
+            is_timed = "duration" in changed
             scenario = lengthening.fit(
                 scenario, by_hand, is_open_ended=source in OPEN_ENDED, may_extend=not is_timed
             )
@@ -276,14 +281,14 @@ def _load(
         {} if stored else notation.doubts | in_cells, document, origin
     )
     errors += refused
-    errors = located(programmes.located(errors))
+    errors = located([with_written_amount(error, texts) for error in programmes.located(errors)])
     errors = [placement.located(it) for it in errors if not (stored and it.only_new_runs)]
     days.confirm(document, has_errors=bool(errors))
     if errors:
         errors = [msgspec.structs.replace(it, path=short.written_path(it.path)) for it in errors]
         errors = [msgspec.structs.replace(it, path=by_hand.written_path(it.path)) for it in errors]
         errors = [*_likely_causes(errors, read), *errors]
-        errors = _with_lines(errors, parsed, [*settings, *by_hand.lines], set(conflicts))
+        errors = _with_lines(errors, parsed, [*changed, *by_hand.lines], set(conflicts))
         if conflicts:
             errors += (ScenarioError("--set", likely_cause) for likely_cause in lost_cities)
         raise ScenarioErrors(source, by_hand.located(errors))
@@ -301,7 +306,7 @@ def _load(
             read += price_warnings(document, imported, origin)
             read += limit_warnings(scenario)
             # A user can't act on advice about a shipped genesis.
-            if not parsed.is_shipped or any(each.startswith("genesis") for each in settings):
+            if not parsed.is_shipped or any(path.startswith("genesis") for path in changed):
                 read += holding_warnings(scenario)
         if not (stored or is_day_stated) and scenario.calendar.day == Calendar().day:
             clock_paths = map(short.written_path, notation.times_of_day())
@@ -380,16 +385,16 @@ def _state_clock(parsed: Source, short: ShortForms, origin: Origin) -> None:
             document["calendar"] = calendar | {"day": show_duration(day_us)}
 
 
-def _is_shipped_business(parsed: Source, settings: list[str]) -> bool:
+def _is_shipped_business(parsed: Source, settings: list[Setting]) -> bool:
     """Whether a shipped scenario runs with its own schema, workloads and faults. Its user can't
     act on advice about its schema."""
     changes = ("schema", "workload", "faults", FAULT)
-    return parsed.is_shipped and not any(setting.startswith(changes) for setting in settings)
+    return parsed.is_shipped and not any(setting.field.startswith(changes) for setting in settings)
 
 
-def _origin(parsed: Source, settings: list[str], path: str) -> Source | None:
+def _origin(parsed: Source, settings: list[Setting], path: str) -> Source | None:
     """The file that states the value at ``path``; None if an override does."""
-    if any(_touches(path, setting.partition("=")[0].strip()) for setting in settings):
+    if any(_touches(path, setting.field) for setting in settings):
         return None
     return parsed.defining(path)
 
@@ -467,7 +472,7 @@ def files_of(argument: str, overrides: Iterable[str] = ()) -> list[Path]:
     """The data files that loading this scenario would read."""
     folder = Path() if argument in shipped() else Path(argument).parent
     document = Source(read_text(argument), argument, folder).document
-    setting.apply(document, overrides)
+    apply(document, map(parse_setting, overrides))
     return named_files(document, folder)
 
 
@@ -509,11 +514,10 @@ def brief_toml(scenario: Scenario) -> str:
 
 
 def _with_lines(
-    errors: list[ScenarioError], parsed: Source, settings: list[str], conflicts: set[ScenarioError]
+    errors: list[ScenarioError], parsed: Source, changed: list[str], conflicts: set[ScenarioError]
 ) -> list[ScenarioError]:
     """Deduplicate errors, add their line numbers and sort them in file order. ``conflicts`` are
     the errors across fields, which a variant can cause in a base that is valid by itself."""
-    changed = [setting.partition("=")[0].strip() for setting in settings]
     located = []
     for error in dict.fromkeys(errors):
         from_file = not any(_touches(error.path, path) for path in changed)

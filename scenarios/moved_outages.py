@@ -28,13 +28,12 @@ def with_moved_outages(scenario: Scenario, settings: Sequence[str]) -> Scenario 
     if not all(fault.OUTAGE for fault in scenario.faults):
         return None
     tables = [to_document(fault, brief=True) for fault in scenario.faults]
-    for setting in settings:
-        path, _, text = setting.partition("=")
-        match overrides.parse_path(path):
+    for setting in map(overrides.parse_setting, settings):
+        match overrides.parse_path(setting.path):
             case "faults", int(index), "node" | "nodes" | "at" | "for" as field:
                 for target in ("node", "nodes") if field.startswith("node") else ():
                     tables[index].pop(target, None)  # an owner has become a list of nodes
-                tables[index][field] = overrides.parse_value(text)
+                tables[index][field] = overrides.parse_value(setting.value)
             case _:
                 return None
     timetable = timetable_of(scenario, drawn=False)

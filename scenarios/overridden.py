@@ -8,6 +8,7 @@ from typing import Any
 from scenarios.plan.clients import fault_selectors
 from scenarios.schema import Scenario
 from scenarios.sources import Source
+from scenarios.syntax.overrides import Setting
 from scenarios.syntax.raw import tables
 
 
@@ -32,9 +33,8 @@ def override_warnings(scenario: Scenario, source: Source) -> Iterator[str]:
             )
 
 
-def lost_city_warnings(document: dict[str, Any], override: str) -> Iterator[str]:
+def lost_city_warnings(document: dict[str, Any], setting: Setting) -> Iterator[str]:
     """Warn if an override is about to replace validators that have cities with a number."""
-    path, _, value = (part.strip() for part in override.partition("="))
     is_placed = any("city" in node for node in tables(document, "validators"))
-    if path == "validators" and value.isdecimal() and is_placed:
+    if setting.field == "validators" and setting.value.isdecimal() and is_placed:
         yield "validators=N discards names, roles and cities; run --validators N keeps them"

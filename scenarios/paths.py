@@ -3,12 +3,18 @@
 from __future__ import annotations
 
 import os
+import re
 from pathlib import Path
 
 
 def has_folder(argument: str) -> bool:
     """Whether a command's argument is a path through a folder, and so no mere name."""
     return "/" in argument or os.sep in argument
+
+
+def is_file(value: object) -> bool:
+    """Whether a value is a file path rather than the name of a shipped data set."""
+    return isinstance(value, str) and bool(re.search(r"(?i)[/\\]|\.[a-z]{1,8}\d?$", value))
 
 
 def with_slashes(path: str, folder: Path) -> str:

@@ -32,6 +32,7 @@ from chainsim.support.text.foreign import harmless
 from scenarios.files.summary import FileSummary
 from scenarios.metrics import METRICS
 from scenarios.schema import Scenario
+from scenarios.syntax.overrides import parse_setting
 
 if TYPE_CHECKING:
     from chainsim.api.browsing import RunChain
@@ -282,10 +283,10 @@ class Variation(Outcome):
         """``values`` maps the ``PATH=VALUE`` texts in ``rows`` to the caller's Python values.
         With ``ranking``, the worst runs come first, each with the ``command`` that repeats it."""
 
-        paths = {setting.partition("=")[0]: None for row in rows for setting in row.point}
+        paths = {parse_setting(setting).path: None for row in rows for setting in row.point}
 
         def settings(point: Point) -> dict[str, object]:
-            own = {it.partition("=")[0]: values.get(it, it.partition("=")[2]) for it in point}
+            own = {parse_setting(it).path: values.get(it, parse_setting(it).value) for it in point}
             return paths | own
 
         rows, further = rank_cells(ranking, command) if ranking else (rows, [{}] * len(rows))

@@ -21,7 +21,6 @@ from chainsim.studies.stress.findings.notes import unchecked_runs
 from chainsim.studies.stress.findings.wording import wordings
 from chainsim.studies.stress.journal import Journal
 from chainsim.studies.stress.outages.grid import Load, OutageGrid
-from chainsim.studies.stress.outages.planned import path_of
 from chainsim.studies.stress.outages.variants import Variants, Varied
 from chainsim.studies.stress.page.sheets import stress_page
 from chainsim.studies.stress.ranking import Ranking
@@ -31,6 +30,7 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import valid_unicode, write_or_refuse
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios import shell
+from scenarios.syntax.overrides import parse_setting
 
 PAGE: Final = "stress.html"
 ROWS: Final = "rows.csv"
@@ -150,7 +150,8 @@ def _check(options: Options) -> None:
     for option, us in (("--for", options.length_us), ("--every", options.step_us)):
         if us <= 0:
             raise Refused(f"{option}: expected a time above zero, like 90m")
-    paths = [*map(path_of, options.overrides), *(path for path, _ in options.varied)]
+    paths = [parse_setting(text).path for text in options.overrides]
+    paths += (path for path, _ in options.varied)
     for path in paths:
         if path.strip().partition("[")[0] == "faults":
             raise Refused(

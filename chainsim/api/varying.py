@@ -10,6 +10,7 @@ from chainsim.studies.planning.money import HARM
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.ranking import Ranking
 from scenarios.metrics import METRICS, MONEY_FIGURES, URGENT_FIGURES
+from scenarios.syntax.overrides import parse_setting
 
 FIGURES: Final = (
     *("seed", "offered_per_hour", "sent_per_hour", "final_per_hour"),
@@ -27,7 +28,7 @@ def csv_lines(rows: Sequence[RunRow]) -> list[dict[str, object]]:
     has_urgent = any(harm.urgent for row in rows for harm in row.money.total_harm)
     names = [name for name in MONEY_FIGURES if has_urgent or name not in URGENT_FIGURES]
     # A pair of targets has another setting than a single one, but all lines need the same columns.
-    paths = {setting.partition("=")[0]: None for row in rows for setting in row.point}
+    paths = {parse_setting(setting).path: None for row in rows for setting in row.point}
     paths.pop("seed", None)
     return [
         paths | dict((*cells(row), *_money_cells(row, assets), *_figure_cells(row, names, valued)))
@@ -97,10 +98,9 @@ def _money_cells(row: RunRow, assets: Iterable[str]) -> Iterator[tuple[str, obje
 
 def cells(row: RunRow) -> Iterator[tuple[str, object]]:
     """The heading and value of each setting and figure of one run."""
-    for setting in row.point:
-        path, _, value = setting.partition("=")
-        if path != "seed":  # already one of FIGURES
-            yield path, value
+    for setting in map(parse_setting, row.point):
+        if setting.path != "seed":  # already one of FIGURES
+            yield setting.path, setting.value
     for name in FIGURES:
         yield name, getattr(row, name, row.metrics.get(name))
     yield "rising", " ".join(sorted(_lower_bounds(row)))

@@ -18,6 +18,7 @@ from scenarios.loader import shipped
 from scenarios.market.genesis_merge import merged
 from scenarios.schema import ledger_nodes
 from scenarios.short_lists import listed
+from scenarios.syntax.overrides import parse_setting
 from scenarios.syntax.shorthands import MAX_VALIDATORS
 
 _SYNTAX: Final = (
@@ -33,7 +34,7 @@ def for_dashboard(overrides: tuple[str, ...]) -> tuple[str, ...]:
     """The overrides that keep an open-ended market going while a user watches it."""
     from chainsim.dashboard.drawing import terminal
 
-    if not terminal.usable() or any(setting.startswith("duration=") for setting in overrides):
+    if not terminal.usable() or any(parse_setting(text).field == "duration" for text in overrides):
         return overrides
     return (f"{LIVE}=45m", "workload[0].stop=40m", *overrides)
 
@@ -68,7 +69,7 @@ def with_options(
         added.insert(0, f"{VALIDATORS}={sizes[0]}")
     place = 0
     for index, override in enumerate(overrides):
-        if override.partition("=")[0].strip() in ("validators", "faults", "calendar.start"):
+        if parse_setting(override).field in ("validators", "faults", "calendar.start"):
             place = index + 1
     return (*overrides[:place], *added, *overrides[place:])
 

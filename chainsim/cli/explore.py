@@ -16,7 +16,7 @@ from chainsim.protocols.external.commands import flag
 from chainsim.support.cores import available_cores
 from chainsim.support.exit_codes import ExitCode, Refused, decisive
 from scenarios import shell
-from scenarios.syntax.overrides import split_values
+from scenarios.syntax.overrides import parse_setting, split_values
 
 if TYPE_CHECKING:
     from chainsim.explore.sweep.job import Job
@@ -193,12 +193,12 @@ def combinations(vary: tuple[str, ...]) -> list[dict[str, str]]:
 
     choices: dict[str, list[str]] = {}
     for option in vary:
-        path, equals, values = option.partition("=")
-        listed = [value.strip() for value in split_values(values)]
-        if not equals or not path.strip() or not listed or not all(listed):
+        setting = parse_setting(option)
+        listed = [value.strip() for value in split_values(setting.value)]
+        if not setting.path or not listed or not all(listed):
             raise Refused(f'--vary: expected PATH=A,B,C, like network.loss=0,0.1, got "{option}"')
-        if path.strip() in choices:
-            raise Refused(f'--vary: "{path.strip()}" is varied twice')
-        choices[path.strip()] = listed
+        if setting.path in choices:
+            raise Refused(f'--vary: "{setting.path}" is varied twice')
+        choices[setting.path] = listed
     require_small_grid(map(len, choices.values()))
     return [dict(zip(choices, values, strict=True)) for values in product(*choices.values())]

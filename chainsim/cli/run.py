@@ -220,8 +220,6 @@ def _check_varied(request: Request, *, several: bool) -> None:
         )
     if request.as_json and request.as_csv:
         raise Refused("--json and --csv exclude each other")
-    if request.limits and (request.strict or request.junit):
-        raise Refused("--limit searches for runs that fail: leave out --strict and --junit")
 
 
 def _check_single(request: Request) -> None:

@@ -46,8 +46,9 @@ from chainsim.support.cores import available_cores
 from chainsim.support.exit_codes import ExitCode, Refused, decisive
 from chainsim.support.output_files import write_or_refuse
 from scenarios import shell
+from scenarios.by_hand import LIMIT
 from scenarios.schema import Scenario
-from scenarios.syntax.overrides import split_values
+from scenarios.syntax.overrides import parse_setting, split_values
 
 RANGE: Final = ".."
 PAGE: Final = ".html"
@@ -62,14 +63,20 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
     limit_s = None if request.time is None else options.seconds("--time", request.time)
     listed = parsed(request.vary)
     varied = [_split(text) for text in request.vary]
+    has_range = any(is_range(path, it) for path, values in listed for it in values)
     if request.chart is not None:
-        has_range = any(is_range(path, it) for path, values in varied for it in values_of(values))
         _check_chart(request.chart, is_ranked=has_range or request.rank is not None)
     ranges = [(path, values) for path, values in varied if _is_searched(path, values)]
     jobs = request.jobs or available_cores()
-    if not ranges and not request.limits:
+    if request.limits and (has_range or request.rank is not None or request.screen):
+        raise Refused("--limit doesn't work with a stress test's ranges, --rank or --screen")
+    if not ranges:
+        if request.burst or request.time is not None:
+            raise Refused("--burst and --time require a search, with --vary PATH=LOW..HIGH")
         return _compare(request, jobs, listed, suites)
-    if len(varied) != 1 or not ranges or not request.limits:
+    if request.limits and len(varied) > 1:
+        raise Refused("a search requires one range, and a single value for every other setting")
+    if not request.limits:
         is_start = any(START_PATH.fullmatch(path) for path, _ in ranges)
         raise Refused(
             'a search requires one range and a limit, like --vary "network.loss=0..0.5" '
@@ -80,10 +87,8 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
                 else "; to compare values, list them with commas"
             )
         )
-    if request.rank is not None:
-        raise Refused("--limit searches for one value: leave out --rank")
-    if request.screen:
-        raise Refused("--limit searches for one value: leave out --screen")
+    if request.strict or request.junit:
+        raise Refused("--limit searches for runs that fail: leave out --strict and --junit")
     answer = _search(request, jobs, limit_s, *ranges[0])
     _print_in_order(request, answer.rows, answer)
     return answer.exit_code
@@ -108,9 +113,10 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
         if warning and not screens:
             output.note(f"warning: {warning}")
 
+    limits = [f"{LIMIT}={text}" for text in request.limits]
     with watching("scenarios prepared") as show:
         variants = Variants(
-            partial(_load, request, None),
+            lambda point: _load(request, None, (*point, *limits)),
             varied,
             request.rank,
             reloads=not screens,
@@ -127,7 +133,8 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
         _print_in_order(request, runs.rows, None, is_interrupted=not runs.is_complete)
     elif runs.rows:
         _print_ranked(request, variants, runs.ranking(asks_screening=request.screen))
-    return conclude(runs, request.sources[0], suites, stop_code, strict=request.strict)
+    strict = request.strict or bool(limits)  # a missed limit fails, as it does in a single run
+    return conclude(runs, request.sources[0], suites, stop_code, strict=strict)
 
 
 def conclude(
@@ -139,10 +146,7 @@ def conclude(
     suites.append(junit.of_rows(name, rows, runs.total, is_interrupted=is_interrupted))
     if strict and (failing := [row for row in rows if row.exit_code]):
         reason = "; ".join(failing[0].failures) or failing[0].verdict
-        output.note(
-            f"--strict: {len(failing):,} of {len(rows):,} runs fail, as "
-            f"{failing[0].title}: {reason}"
-        )
+        output.note(f"{len(failing):,} of {len(rows):,} runs fail, as {failing[0].title}: {reason}")
     codes = [ExitCode(row.exit_code) for row in rows if row.exit_code]
     codes = [it for it in codes if strict or it == ExitCode.SAFETY]
     if len(rows) < runs.total:
@@ -227,10 +231,10 @@ def parsed(texts: Sequence[str]) -> Varied:
 
 
 def _split(text: str) -> tuple[str, str]:
-    path, equals, values = text.partition("=")
-    if not equals or not values_of(values):
+    setting = parse_setting(text)
+    if not values_of(setting.value):
         raise Refused(f'--vary requires PATH=A,B,C, like "network.loss=0,0.05,0.1", got "{text}"')
-    return path.strip(), values.strip()
+    return setting.path, setting.value
 
 
 def values_of(text: str) -> list[str]:
@@ -262,7 +266,7 @@ def _overrides(request: Request, point: Point) -> Point:
     if not request.resizes:
         return (*request.overrides, *point)
     size, *others = point
-    return with_options((*request.overrides, *others), [size.removeprefix("validators=")], ())
+    return with_options((*request.overrides, *others), [parse_setting(size).value], ())
 
 
 def _load(request: Request, seed: int | None, point: Point) -> Scenario:

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, Final
 
 from scenarios.errors import ScenarioError
-from scenarios.paths import with_slashes
+from scenarios.paths import is_file, with_slashes
 from scenarios.syntax.raw import placed_tables, table_at
 
 SUFFIXES: Final = (
@@ -51,11 +50,6 @@ def move_files(document: dict[str, Any], folder: Path) -> None:
 
     for table, key, _, _ in file_fields(document):
         table[key] = moved(table[key])
-
-
-def is_file(value: Any) -> bool:
-    """Whether a value is a file path rather than the name of a shipped data set."""
-    return isinstance(value, str) and bool(re.search(r"(?i)[/\\]|\.[a-z]{1,8}\d?$", value))
 
 
 def data_file_advice(path: str) -> str:

@@ -34,7 +34,7 @@ from scenarios.files.logs.log_columns import SIZE as LOG_SIZE
 from scenarios.files.matrix import SIZE as LATENCY_SIZE
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines, answered
 from scenarios.files.questions import refusal, sampled, settle_proposals
-from scenarios.files.references import Located, is_country_or_market, is_file, is_reference
+from scenarios.files.references import Located, is_country_or_market, is_reference
 from scenarios.files.remedies import explained, skipping
 from scenarios.files.sheets import WORKBOOK, FileError, Remedy, decoded, file_bytes, sheets
 from scenarios.files.summary import FileSummary, Report, Shift
@@ -42,7 +42,7 @@ from scenarios.files.worksheets import read_chosen
 from scenarios.market.genesis import USUAL_START
 from scenarios.market.party_names import matches_note
 from scenarios.meanings import Meanings
-from scenarios.paths import with_slashes
+from scenarios.paths import is_file, with_slashes
 from scenarios.short_lists import listed
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.earlier_amounts import EarlierReading

@@ -12,16 +12,35 @@ import re
 import tomllib
 from collections.abc import Iterable
 from decimal import Decimal
-from typing import Any, Final
+from functools import lru_cache
+from typing import Any, Final, NamedTuple
 
 from scenarios import shell
 from scenarios.errors import ScenarioError, kind_of, quoted
 
 _STEP: Final = re.compile(r"""(?:^|\.)(?:([A-Za-z0-9_-]+)|"([^"]+)"|'([^']+)')|\[([0-9]{1,9})\]""")
+_NEEDLESS_QUOTES: Final = re.compile(r"""(["'])([A-Za-z0-9_-]+)\1""")
 _SURROGATE: Final = re.compile(r"[\ud800-\udfff]")
 """Matches the characters that stand for an argument's undecodable bytes (PEP 383)."""
 
 Step = str | int
+
+
+class Setting(NamedTuple):
+    """``PATH=VALUE`` as it was written, and its two parts without the spaces around them."""
+
+    text: str
+    path: str
+    value: str
+    field: str
+    """The path without needless quotes, to compare with the name of a field."""
+
+
+@lru_cache(4096)  # the rows of a study keep their settings as text
+def parse_setting(text: str) -> Setting:
+    """Split a setting. ``apply`` reports one that is malformed."""
+    path, _, value = (part.strip() for part in text.partition("="))
+    return Setting(text, path, value, _NEEDLESS_QUOTES.sub(r"\2", path).removeprefix("."))
 
 
 def parse_path(path: str) -> tuple[Step, ...] | None:
@@ -58,8 +77,8 @@ def for_shell(override: str) -> str:
 
 
 def _meaning(override: str) -> tuple[tuple[Step, ...] | None, Any]:
-    path, _, text = override.partition("=")
-    return parse_path(path.strip()), parse_value(text.strip())
+    setting = parse_setting(override)
+    return parse_path(setting.path), parse_value(setting.value)
 
 
 def split_values(text: str) -> list[str]:
@@ -80,26 +99,25 @@ def split_values(text: str) -> list[str]:
     return [value for value in (*found, text[start:]) if value]
 
 
-def apply(document: dict[str, Any], overrides: Iterable[str]) -> list[ScenarioError]:
+def apply(document: dict[str, Any], settings: Iterable[Setting]) -> list[ScenarioError]:
     """Apply ``PATH=VALUE`` overrides to ``document`` in order; return the errors."""
     errors = []
-    for override in overrides:
-        path, equals, text = override.partition("=")
-        steps = parse_path(path.strip())
-        if not equals or steps is None:
-            message = f'expected PATH=VALUE, like "faults[0].at=3s", got "{override}"'
+    for setting in settings:
+        steps = parse_path(setting.path)
+        if "=" not in setting.text or steps is None:
+            message = f'expected PATH=VALUE, like "faults[0].at=3s", got "{setting.text}"'
             errors.append(ScenarioError("--set", message))
             continue
-        problem = _set(document, steps, parse_value(text.strip()))
+        problem = _set(document, steps, parse_value(setting.value))
         if problem:
-            errors.append(ScenarioError(path.strip(), f"{problem} (--set {override})"))
+            errors.append(ScenarioError(setting.path, f"{problem} (--set {setting.text})"))
     return errors
 
 
-def undecodable(document: dict[str, Any], overrides: Iterable[str]) -> list[ScenarioError]:
+def undecodable(document: dict[str, Any], settings: Iterable[Setting]) -> list[ScenarioError]:
     """The errors for overrides that have put bytes which are no text into ``document``. The name of
     a data file may have such bytes, so the files must have been replaced by their contents."""
-    suspects = [override for override in overrides if _SURROGATE.search(override)]
+    suspects = [setting.text for setting in settings if _SURROGATE.search(setting.text)]
     if not suspects or not _has_surrogate(document):
         return []
     remedy = "write it in UTF-8, or put the value into the scenario"

@@ -9,6 +9,7 @@ from typing import Any, Final
 import msgspec
 
 from scenarios.errors import ScenarioError, quoted
+from scenarios.paths import is_file
 from scenarios.syntax.field_remedies import unquoted
 from scenarios.syntax.raw import array_at, table_at, tables
 
@@ -43,8 +44,9 @@ def expand_validators(document: dict[str, Any]) -> None:
 def expand_latency(document: dict[str, Any]) -> None:
     """Expand a duration in ``network.latency`` into a constant latency on all links."""
     network = table_at(document, "network")
-    # Any other text names a matrix or a file, such as "2024.csv".
-    if isinstance(text := network.get("latency"), str) and re.fullmatch(r"\d+(\.\d+)? ?\w*", text):
+    text = network.get("latency")
+    # The names of matrices have no digits, but those of files may, such as "2024.csv".
+    if isinstance(text, str) and re.search(r"\d", text) and not is_file(text):
         network["latency"] = {"kind": "constant", "value": text}
 
 

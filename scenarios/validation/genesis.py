@@ -199,7 +199,7 @@ def _unit_problems(
     for name, value in {"denomination": series.denomination, **amounts}.items():
         if value is not None and parse_amount(value).asset not in allowed:
             got = as_written(value, spec.decimals or {})
-            message = f"expected an amount in {' or '.join(allowed)}, got {got}"
+            message = f"expected an amount in {' or '.join(allowed)}, got {quoted(got)}"
             yield ScenarioError(f"{path}.{name}", message)
 
 

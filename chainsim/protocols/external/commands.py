@@ -20,6 +20,7 @@ from chainsim.support.exit_codes import Refused
 from consensus.external import command_of, name_of
 from consensus.protocol import is_external
 from scenarios import shell
+from scenarios.syntax.overrides import parse_setting
 
 T = TypeVar("T")
 
@@ -126,14 +127,14 @@ def cpu_ns() -> int:
 def resolved(overrides: Iterable[str]) -> list[str]:
     """Allow and start each external protocol in ``overrides``, and add what it declares."""
     done = []
-    for override in overrides:
-        path, _, value = (part.strip() for part in override.partition("="))
+    for override in map(parse_setting, overrides):
         command = None
-        if path == PATH:
+        if override.field == PATH:
+            value = override.value
             with suppress(tomllib.TOMLDecodeError):
                 value = str(tomllib.loads(f"value = {value}")["value"])
             command = command_of(value)
-        done.append(override if command is None else setting(command))
+        done.append(override.text if command is None else setting(command))
     return done
 
 
@@ -141,7 +142,7 @@ def resolved_name(protocol: str) -> str:
     """Allow and start an external protocol; return its name, extended with what it declares in the
     handshake. Built-in names are returned unchanged. Raises ``Refused``."""
     command = command_of(protocol)
-    return protocol if command is None else str(json.loads(setting(command).partition("=")[2]))
+    return protocol if command is None else str(json.loads(parse_setting(setting(command)).value))
 
 
 def declared_name(child: Child) -> str:

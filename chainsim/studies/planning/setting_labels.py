@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from scenarios.syntax.overrides import parse_value
+from scenarios.syntax.overrides import parse_setting, parse_value
 
 if TYPE_CHECKING:
     from chainsim.studies.planning.variation import Point
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 def headings(point: Point) -> list[str]:
     """A heading per setting: the last part of its path, or the full path if that is ambiguous."""
-    paths = [setting.partition("=")[0] for setting in point]
+    paths = [parse_setting(setting).path for setting in point]
     last = [path.rpartition(".")[2] for path in paths]
     return last if len(set(last)) == len(last) else paths
 
@@ -22,7 +22,7 @@ def labels(points: Sequence[Point]) -> list[tuple[str, ...]]:
     """Short table labels for each combination of varied settings; distinct for distinct values."""
     columns = zip(*points, strict=True)
     labelled = (
-        _value_labels([setting.partition("=")[2] for setting in column]) for column in columns
+        _value_labels([parse_setting(setting).value for setting in column]) for column in columns
     )
     return list(zip(*labelled, strict=True))
 

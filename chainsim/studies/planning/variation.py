@@ -40,6 +40,7 @@ from scenarios.expect_spec import ExpectMetric
 from scenarios.limits import read_limit
 from scenarios.metrics import METRICS, MONEY_FIGURES, comparable, shown
 from scenarios.schema import Scenario
+from scenarios.syntax.overrides import parse_setting
 
 Point = tuple[str, ...]
 """One combination of overrides, such as ``("network.loss=0.05",)``."""
@@ -126,7 +127,7 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def varies_liquidity(self) -> bool:
         """Whether a varied setting changes the parties' cash or credit."""
-        paths = (setting.partition("=")[0] for setting in self.point)
+        paths = (parse_setting(setting).path for setting in self.point)
         return any(path.endswith((".cash_scale", ".haircut")) for path in paths)
 
     @property

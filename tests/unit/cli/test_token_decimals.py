@@ -203,7 +203,7 @@ def test_amounts_in_data_files_use_the_declared_decimals_of_their_token(tmp_path
         ("decimals.USDT=6", "genesis.decimals.USDT: must be one of the currencies"),
         ("rules_version=2", "genesis.decimals.USDC: this needs rules version 3"),
         ('accounts[0].balance=["1.625 USDC"]', "more precise than its 2 decimal places"),
-        ('series[0].currency="USD"', "expected an amount in USD or B, got 50.00 USDC"),
+        ('series[0].currency="USD"', 'expected an amount in USD or B, got "50 USDC"'),
     ],
 )
 def test_invalid_token_decimals_setting_is_refused(setting: str, error: str) -> None:

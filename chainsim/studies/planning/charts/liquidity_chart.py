@@ -14,7 +14,7 @@ from chainsim.studies.planning.medians import by_point, median_figure
 from chainsim.studies.planning.setting_labels import headings, labels
 from chainsim.studies.planning.variation import RunRow
 from scenarios.metrics import METRICS, OVERNIGHT
-from scenarios.syntax.overrides import parse_value
+from scenarios.syntax.overrides import parse_setting, parse_value
 from scenarios.units import MINUTE_US
 
 LATE: Final = "value_settled_late"
@@ -52,7 +52,7 @@ def plot_liquidity(figure: Figure, rows: Sequence[RunRow]) -> None:
 
 def _curves(rows: Sequence[RunRow]) -> tuple[str, Curves]:
     """The label of the horizontal axis, and the curves along it."""
-    paths = [setting.partition("=")[0] for setting in rows[0].point]
+    paths = [parse_setting(setting).path for setting in rows[0].point]
     index, (label, percent) = next(
         (index, axis)
         for ending, axis in AXES.items()

@@ -14,6 +14,7 @@ from chainsim.studies.planning.medians import by_point, in_business_currency, me
 from chainsim.studies.planning.setting_labels import labels
 from chainsim.studies.planning.variation import RunRow
 from scenarios.metrics import METRICS
+from scenarios.syntax.overrides import parse_setting
 
 SIZE: Final = (8, 6)
 """Figure size in inches."""
@@ -48,7 +49,7 @@ def _plot_load(figure: Figure, rows: Sequence[RunRow]) -> None:
         axes.set_ylim(bottom=0)
         axes.grid(alpha=0.3)
         axes.legend()
-    panels[-1].set_xlabel(literal(", ".join(it.partition("=")[0] for it in rows[0].point)))
+    panels[-1].set_xlabel(literal(", ".join(parse_setting(it).path for it in rows[0].point)))
 
 
 def _line(axes: Any, ticks: list[str], groups: list[list[RunRow]], name: str, unit: int) -> None:

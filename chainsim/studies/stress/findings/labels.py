@@ -11,11 +11,11 @@ from chainsim.results.story.setting_values import distinct_words
 from chainsim.results.story.settings import Settings, noun
 from chainsim.studies.planning import setting_labels
 from chainsim.studies.planning.variation import Point, RunRow
-from chainsim.studies.stress.outages.planned import DAY_PATH, path_of
+from chainsim.studies.stress.outages.planned import DAY_PATH
 from chainsim.studies.stress.outages.ranges import START_PATH, TARGET_PATH
 from chainsim.studies.stress.ranking import Ranking
 from scenarios.plan.owners import ALL_VALIDATORS
-from scenarios.syntax.overrides import parse_value
+from scenarios.syntax.overrides import parse_setting, parse_value
 from scenarios.units import parse_duration, parse_start
 
 DATED: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2} ")
@@ -35,8 +35,8 @@ def labels(ranking: Ranking) -> dict[Point, tuple[str, ...]]:
 
 def _labels_of(ranking: Ranking, settings: Sequence[str]) -> list[str]:
     """The labels of the different values of one setting."""
-    path = path_of(settings[0])
-    texts = [setting.partition("=")[2] for setting in settings]
+    path = parse_setting(settings[0]).path
+    texts = [parse_setting(setting).value for setting in settings]
     if path == "faults":
         return [label for (label,) in setting_labels.labels([(own,) for own in settings])]
     if not is_outage(path):
@@ -65,7 +65,7 @@ def _target(ranking: Ranking, selector: str) -> str:
 
 def other_settings(ranking: Ranking) -> dict[int, str]:
     """The names of the settings that vary besides target and start, by their place in a point."""
-    paths = [setting.partition("=")[0] for setting in ranking.rows[0].point]
+    paths = [parse_setting(setting).path for setting in ranking.rows[0].point]
 
     def name(path: str) -> str:
         is_replaced = any(path.startswith(f"{array}[") for array in paths)
@@ -77,13 +77,13 @@ def other_settings(ranking: Ranking) -> dict[int, str]:
 def start_index(point: Point) -> int | None:
     """The position of the first setting that is a fault's start; None if there is none."""
     return next(
-        (n for n, it in enumerate(point) if START_PATH.fullmatch(it.partition("=")[0])), None
+        (n for n, it in enumerate(point) if START_PATH.fullmatch(parse_setting(it).path)), None
     )
 
 
 def is_outage(setting: str) -> bool:
     """Whether a setting is the target or the start of a fault."""
-    path = setting.partition("=")[0]
+    path = parse_setting(setting).path
     return bool(TARGET_PATH.fullmatch(path) or START_PATH.fullmatch(path))
 
 
@@ -107,9 +107,9 @@ def cases(ranking: Ranking) -> dict[Point, Case]:
     """The labels of each combination, in the order of the user's values."""
     first, others = ranking.rows[0].point, other_settings(ranking)
     index = start_index(first)
-    nouns = others if len(others) > 1 else {n: noun(first[n].partition("=")[0]) for n in others}
+    nouns = others if len(others) > 1 else {n: noun(parse_setting(first[n]).path) for n in others}
 
-    days = [place for place in others if DAY_PATH.fullmatch(path_of(first[place]))]
+    days = [place for place in others if DAY_PATH.fullmatch(parse_setting(first[place]).path)]
     remedies = {place: name for place, name in others.items() if place not in days}
 
     def case(values: Sequence[str]) -> Case:
@@ -145,7 +145,9 @@ class Axes:
         for row in ranking.worst_seeds(asset):
             case = labelled[row.point]
             self.targets.setdefault(case.name, {}).setdefault(case.start, row)
-            times[case.start] = _time("" if index is None else row.point[index].partition("=")[2])
+            times[case.start] = _time(
+                "" if index is None else parse_setting(row.point[index]).value
+            )
         self.starts: Final = sorted(times, key=times.__getitem__)
         """All starts, in order of time."""
 

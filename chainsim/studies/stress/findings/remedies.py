@@ -21,13 +21,13 @@ from chainsim.results.story.settings import Value
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.findings.labels import Case, cases
 from chainsim.studies.stress.findings.labels import labels as value_labels
-from chainsim.studies.stress.outages.planned import PlannedOutage, path_of
+from chainsim.studies.stress.outages.planned import PlannedOutage
 from chainsim.studies.stress.ranking import Ranking
 from chainsim.studies.stress.selection import by_sample
 from chainsim.support.text.prose import listed
 from scenarios.places.sites import stated_standbys
 from scenarios.schema import Scenario, seats
-from scenarios.syntax.overrides import parse_value
+from scenarios.syntax.overrides import parse_setting, parse_value
 
 HALT_US: Final = 60_000_000
 """The shortest stop of the network that counts as a halt. Replacing a leader takes seconds."""
@@ -162,13 +162,13 @@ def _change(ranking: Ranking, first: RunRow, other: RunRow, remark: str = "") ->
         if setting in changed:
             old = Value(_stated(first.point[place]), values[first.point][place] + remark)
             new = Value(_stated(setting), values[other.point][place])
-            phrases.append(ranking.settings.change(path_of(setting), old, new))
+            phrases.append(ranking.settings.change(parse_setting(setting).path, old, new))
     return listed(phrases)
 
 
 def _stated(setting: str) -> object:
     """The parsed value of a ``PATH=VALUE``."""
-    return parse_value(setting.partition("=")[2])
+    return parse_value(parse_setting(setting).value)
 
 
 def _largest_rise(

@@ -17,6 +17,7 @@ from chainsim.studies.stress.selection import by_sample
 from chainsim.support.text.names import fit_names
 from chainsim.support.text.quantities import plural
 from scenarios.metrics import ESCAPED, METRICS, OVERNIGHT, URGENT_FIGURES
+from scenarios.syntax.overrides import parse_setting
 
 SHOWN: Final = 10
 """The number of runs, and of targets, that are shown for each asset."""
@@ -197,7 +198,7 @@ class StressTables:
         return f"{zero}; the worst by the other figures{self._unit}"
 
     def _settings(self, rows: Sequence[RunRow]) -> list[Column]:
-        paths = [setting.partition("=")[0] for setting in rows[0].point]
+        paths = [parse_setting(setting).path for setting in rows[0].point]
         heads = list(map(noun, paths))
         if len(set(heads)) < len(heads):
             heads = list(map(self._ranking.settings.name, paths))

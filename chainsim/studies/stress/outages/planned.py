@@ -12,7 +12,7 @@ import msgspec
 from chainsim.studies.planning.variation import MAX_GRID, Point
 from chainsim.studies.stress.outages.ranges import START_PATH, TARGET_PATH, as_value
 from scenarios.plan.owners import ALL_VALIDATORS, OWNER
-from scenarios.syntax.overrides import parse_value
+from scenarios.syntax.overrides import parse_setting, parse_value
 from scenarios.syntax.toml_writer import inline
 from scenarios.units import parse_duration, parse_start
 
@@ -76,11 +76,6 @@ class PlannedOutage(msgspec.Struct, frozen=True, kw_only=True):
         return target, f"faults[0].at={start.isoformat()}", *self.settings
 
 
-def path_of(setting: str) -> str:
-    """The path of a ``PATH=VALUE``."""
-    return setting.partition("=")[0]
-
-
 @lru_cache(MAX_GRID)
 def read_outage(point: Point) -> PlannedOutage:
     """The outage that a user of ``run --vary`` has written as overrides."""
@@ -88,18 +83,17 @@ def read_outage(point: Point) -> PlannedOutage:
     starts: list[datetime | int] = []
     day: list[str] = []
     remedy: list[str] = []
-    for setting in point:
-        path, _, text = setting.partition("=")
-        if TARGET_PATH.fullmatch(path):
-            value = parse_value(text)
+    for setting in map(parse_setting, point):
+        if TARGET_PATH.fullmatch(setting.path):
+            value = parse_value(setting.value)
             target += map(str, value) if isinstance(value, list) else [str(value)]
-        elif START_PATH.fullmatch(path):
-            value = parse_value(text)
+        elif START_PATH.fullmatch(setting.path):
+            value = parse_value(setting.value)
             starts.append(parse_start(value) or parse_duration(value))
-        elif DAY_PATH.fullmatch(path):
-            day.append(setting)
+        elif DAY_PATH.fullmatch(setting.path):
+            day.append(setting.text)
         else:
-            remedy.append(setting)
+            remedy.append(setting.text)
     return PlannedOutage(
         target=tuple(target), starts=tuple(starts), day=tuple(day), remedy=tuple(remedy)
     )

@@ -26,6 +26,7 @@ from scenarios.metrics import MONEY_FIGURES, figure_named
 from scenarios.moved_outages import with_moved_outages
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
+from scenarios.syntax.overrides import parse_setting
 from scenarios.units import MINUTE_US
 
 Varied = Sequence[tuple[str, Sequence[str]]]
@@ -124,7 +125,7 @@ class Variants:
     @property
     def fixed_faults(self) -> int:
         """The number of faults that no setting varies, if another fault is varied."""
-        paths = {it.partition("=")[0].partition(".")[0] for it in self.points[0]}
+        paths = {parse_setting(it).path.partition(".")[0] for it in self.points[0]}
         count = len(self.scenarios[self.points[0]].faults)
         varied = sum(f"faults[{index}]" in paths for index in range(count))
         return count - varied if varied else 0
@@ -136,7 +137,7 @@ class Variants:
             return {}
         markets: dict[Point, tuple[Scenario, list[Fault]]] = {}
         for point, scenario in self.scenarios.items():
-            paths = {setting.partition("=")[0] for setting in point}
+            paths = {parse_setting(setting).path for setting in point}
             _, outages = markets.setdefault(market_settings(point), (scenario, []))
             outages += (
                 fault
