@@ -14,7 +14,7 @@ from chainsim.testing.untested import Caller, caller
 
 
 class Oversights:
-    """What a test has asked of one cluster, and what it has been shown."""
+    """The faults that a test has injected into one cluster, and the verdicts that it has seen."""
 
     def __init__(self) -> None:
         self.created: Final = caller()

@@ -29,7 +29,7 @@ class ThreadCall(NamedTuple):
     """A call of ``trio.from_thread`` by a thread of ``to_thread.run_sync``."""
 
     borrower: object
-    """What stands for the thread at its limiter."""
+    """The object that borrows the limiter's token for the thread."""
     is_abandoned: bool
     has_system_task: bool
     """Whether a system task is serving the call."""

@@ -115,7 +115,7 @@ class Body(msgspec.Struct, frozen=True, kw_only=True, tag_field="type", forbid_u
     TRAITS: ClassVar[tuple[Trait, ...]] = ()
 
     def legs(self) -> tuple[Leg, ...]:
-        """What the body asks to move; nothing if the ledger's state decides that, as for a coupon.
+        """The requested movements; none if the ledger's state decides them, as for a coupon.
         A mint's source and a burn's target are empty. The audit must not rely on this."""
         return ()
 
