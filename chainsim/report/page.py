@@ -38,7 +38,7 @@ from chainsim.report.templates import asset, environment
 from chainsim.results.changes import wording as changes_wording
 from chainsim.results.fork.wording import scope, side
 from chainsim.results.judging.outcome import Tone
-from chainsim.results.judging.verdict import counted, notes, verdict
+from chainsim.results.judging.verdict import counted, missed_aside, notes, verdict
 from chainsim.results.measuring.measures import REASONS
 from chainsim.results.money.summary import row_wording as wording
 from chainsim.results.money.summary import wording as money_wording
@@ -120,6 +120,7 @@ def page(observed: Observed) -> str:
             tones=TONES,
             verdict=verdict(summary),
             notes=notes(summary),
+            caveats=[*missed_aside(summary), *(it.note for it in summary.expectations if it.note)],
             story=story,
             failed_steps=failed_steps(summary, observed.names),
             sentences_of=sentences_of,

@@ -135,6 +135,9 @@ def test_a_missed_key_that_is_set_aside_is_named_in_every_closing_text(chainsim,
     options = ("run", str(path), "--fault", "crash node=primary at=2s")
     for further in (("--out", str(tmp_path)), ("--vary", "consensus.signatures=fast")):
         assert words in " ".join(chainsim(*options, *further).stdout.split())
+    (folder,) = tmp_path.glob("*-1-*")
+    chainsim("report", str(folder))
+    assert words in (folder / "report.html").read_text("utf-8").partition("</header>")[0]
 
 
 def test_a_balance_whose_party_a_change_has_removed_is_missed():
