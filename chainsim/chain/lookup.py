@@ -108,6 +108,12 @@ class RequestRow(NamedTuple):
     ticket: int | None = None
     start_us: int | None = None
 
+    @property
+    def was_held(self) -> bool:
+        """Whether it waited for another step, even if that time counts in none of its waits."""
+        starts_later = self.due_us is not None and (self.start_us or 0) > self.due_us
+        return bool(self.held_us) or starts_later
+
 
 def headers(database: Database) -> dict[int, HeaderRow]:
     """All headers by height, in ascending order."""

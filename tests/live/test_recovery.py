@@ -35,6 +35,6 @@ def test_recovery_after_losing_two_disks_keeps_each_payment_exactly_once(tmp_pat
         assert again.out.count("of an earlier chain") == 3
         payer.pay(payments[3])
         paid = sum(it.paisa for it in payments)
-        balance = {"account": "payee/cash", "asset": "PKR", "partition": "free"}
+        balance = {"account": "payee/cash", "asset": "PKR", "partition": "free", "freeze": ""}
         tables = (network.export(name) for name in FOUNDERS)
         assert any(balance | {"amount": str(paid)} in it["balances"] for it in tables)

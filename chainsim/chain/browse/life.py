@@ -63,7 +63,7 @@ class Lives:
         spans = [self._span(request) for _, request in rows if request]
         records = list(traced.records(self._source.trace, _TRACED, spans)) if spans else []
         records.sort(key=_TIME)
-        held_us = [self._span(request)[1] for _, request in rows if request and request.held_us]
+        held_us = [self._span(request)[1] for _, request in rows if request and request.was_held]
         held = holds(self._source, max(held_us)) if held_us else {}
         pairs = zip(entries, rows, strict=True)
         return [self._transaction(entry, *row, records, held) for entry, row in pairs]
@@ -101,7 +101,7 @@ class Lives:
             events += self._faults(start_us, end_us + (entry.queued_us or 0))
             waits = {part: getattr(request, f"{part}_us") for part in WAITS}
             fields["waits_us"] = {part: wait_us for part, wait_us in waits.items() if wait_us}
-            if request.held_us:
+            if request.was_held:
                 fields["held"] = held.get(request, "")
             events += self._at_client(request, records)
             events += self._view_changes(records)
@@ -130,7 +130,7 @@ class Lives:
         return Transaction(notes, **fields, life=tuple(events))
 
     def _at_client(self, request: RequestRow, records: list[Record]) -> Iterator[Event]:
-        is_held_up = request.held_us or request.client_down_us or request.window_us
+        is_held_up = request.was_held or request.client_down_us or request.window_us
         if request.sent_us is None or is_held_up:
             yield Event(request.due_us, "due", "due")
         if request.sent_us is None:

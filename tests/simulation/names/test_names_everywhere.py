@@ -209,6 +209,7 @@ def forked():
     network.submit("one payment", client="dealer-a")
     network.submit("another", client="dealer-b")
     network.run_for("20s")
+    assert not network.result().ok
     return network
 
 
