@@ -6,6 +6,7 @@ import pytest
 
 from chainsim.checks import CHECKS, COVERAGE, CheckSuite
 from chainsim.trace.records import (
+    VIEW_CHANGE_REQUESTED,
     Accused,
     Claimed,
     Executed,
@@ -148,6 +149,7 @@ def test_every_check_result_has_its_registered_name_a_kind_and_a_detail() -> Non
 def test_a_checks_name_filter_covers_each_record_type_it_subscribes_to(name: str) -> None:
     check = CHECKS[name](Story().context())
     events = {word.strip(".,") for word in (Milestone.__doc__ or "").split()}
+    events.add(VIEW_CHANGE_REQUESTED)  # The host records this one, not a replica.
     types = {kind.TYPE for kind in MESSAGE_TYPES}
     asked = set(check.names)
     assert asked <= types | events
