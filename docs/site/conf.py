@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
+from sphinx import addnodes
 from sphinx.application import Sphinx
 
 import chainsim
@@ -81,6 +82,14 @@ def append_generated(app: Sphinx, page: str, source: list[str]) -> None:
         source[0] += "".join(generate())
 
 
+def keep_builtin_type(app: Sphinx, page: addnodes.document) -> None:
+    """Keeps an annotation ``type[X]`` from being linked to any attribute that is called type."""
+    for reference in page.findall(addnodes.pending_xref):
+        if reference["reftarget"] == "type":
+            reference.attributes.pop("refspecific", None)
+
+
 def setup(app: Sphinx) -> None:
-    """Registers the hook with Sphinx."""
+    """Registers the hooks with Sphinx."""
     app.connect("source-read", append_generated)
+    app.connect("doctree-read", keep_builtin_type)
