@@ -64,7 +64,7 @@ if TYPE_CHECKING:
     from chainsim.support.exit_codes import Refused
     from nodes.byzantine.users import Attack
     from scenarios.schema import Scenario
-    from scenarios.users_checks import Block, Check, ViewChange, Vote
+    from scenarios.user_code.users_checks import Block, Check, ViewChange, Vote
 else:
     _MODULES = {
         **dict.fromkeys(
@@ -73,7 +73,9 @@ else:
         ),
         **dict.fromkeys(("Run", "Sweep", "Variation"), "chainsim.api.results"),
         **dict.fromkeys(("capacity", "costs", "seats"), "chainsim.api.planning"),
-        **dict.fromkeys(("Block", "Check", "ViewChange", "Vote"), "scenarios.users_checks"),
+        **dict.fromkeys(
+            ("Block", "Check", "ViewChange", "Vote"), "scenarios.user_code.users_checks"
+        ),
         "Attack": "nodes.byzantine.users",
         "AttackTest": "chainsim.api.attack",
         "Capacity": "chainsim.api.capacity",

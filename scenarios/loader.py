@@ -1,7 +1,7 @@
 """Loads a scenario from a path or by shipped name, reporting all errors at once.
 
 The stages are: parse the TOML with its bases (``sources``), apply ``--set`` overrides, expand
-shorthands and data files, convert each field (see ``scenarios.notation`` for dates), expand
+shorthands and data files, convert each field (see ``converting.notation`` for dates), expand
 repeated auctions, and validate across fields. After parsing, each stage continues with the parts
 that are still valid.
 """
@@ -20,19 +20,20 @@ from typing import Any, Final
 import msgspec
 
 from nodes.ledger.versions import RULES_V1
-from scenarios import lengthening, older_schemas
-from scenarios.by_hand import FAULT, OPEN_ENDED, HandChanges, Note
 from scenarios.calendar import default_times
 from scenarios.calendar.calendar_gaps import warn_of_calendar_gaps
 from scenarios.calendar.timetable import timetable_of
-from scenarios.data_files import shipped, shipped_text
+from scenarios.converting import lengthening, older_schemas
+from scenarios.converting.limits import expand_limits
+from scenarios.converting.notation import Notation, rewrite_early, written
+from scenarios.converting.short_forms import ShortForms
+from scenarios.converting.written_amounts import with_written_amount, written_texts
 from scenarios.errors import Advisory, ScenarioError, ScenarioErrors, printable
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.network import Link
 from scenarios.files import expand
 from scenarios.files.references import named_files
 from scenarios.files.summary import FileSummary, Report
-from scenarios.limits import expand_limits
 from scenarios.market.genesis import (
     USUAL_START,
     first_business_day,
@@ -44,10 +45,6 @@ from scenarios.market.implied import with_implied
 from scenarios.market.market_warnings import market_warnings
 from scenarios.market.party_names import matches_note
 from scenarios.market.raw_genesis import RawGenesis
-from scenarios.meanings import Meanings
-from scenarios.misleading import Origin, judge_amounts, price_warnings
-from scenarios.notation import Notation, rewrite_early, written
-from scenarios.overridden import lost_city_warnings, override_warnings
 from scenarios.places.city_names import unify_cities
 from scenarios.plan import needed_days
 from scenarios.plan.context import cheap_context
@@ -56,11 +53,11 @@ from scenarios.plan.selectors import with_owners_resolved
 from scenarios.programmes.expansion import Programmes
 from scenarios.programmes.first_week import first_week_warnings
 from scenarios.programmes.rollover import rollover_warnings
-from scenarios.qbft_spec import expand_preset
-from scenarios.saved_by import is_saved, states_defaults
+from scenarios.reading.by_hand import FAULT, OPEN_ENDED, HandChanges, Note
+from scenarios.reading.saved_by import is_saved, states_defaults
+from scenarios.reading.sources import Source, check_depth, read_text
 from scenarios.schema import Calendar, Network, Scenario, declared, is_long
-from scenarios.short_forms import ShortForms
-from scenarios.sources import Source, check_depth, read_text
+from scenarios.support.data_files import shipped, shipped_text
 from scenarios.syntax import shorthands
 from scenarios.syntax.conversion import Converter, Families, struct_type
 from scenarios.syntax.earlier_amounts import EarlierReading
@@ -69,7 +66,8 @@ from scenarios.syntax.minor_units import from_minor, minor_codes, to_minor
 from scenarios.syntax.overrides import Setting, apply, parse_setting, undecodable
 from scenarios.syntax.raw import Raw, table_at, tables
 from scenarios.syntax.toml_writer import to_toml
-from scenarios.units import show_duration
+from scenarios.tables.meanings import Meanings
+from scenarios.tables.qbft_spec import expand_preset
 from scenarios.validation.backlog import backlog_warnings
 from scenarios.validation.behaviours import behaviour_warnings
 from scenarios.validation.closed_days import closed_day_warnings
@@ -85,6 +83,9 @@ from scenarios.validation.placement import city_warnings
 from scenarios.validation.replaced_keys import replaced_key_warnings
 from scenarios.validation.rules import problems
 from scenarios.validation.scripted_rates import scripted_rate_warnings
+from scenarios.values.units import show_duration
+from scenarios.warning.misleading import Origin, judge_amounts, price_warnings
+from scenarios.warning.overridden import lost_city_warnings, override_warnings
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.commodity import Commodity
 from scenarios.workload.coupons import Coupons
@@ -92,7 +93,6 @@ from scenarios.workload.days import Days
 from scenarios.workload.log import Log
 from scenarios.workload.market import Market
 from scenarios.workload.requests import Requests
-from scenarios.written_amounts import with_written_amount, written_texts
 
 __all__ = [
     "ScenarioError",

@@ -14,7 +14,7 @@ from chainsim.support.advisories import warn_of_scenario
 from chainsim.support.exit_codes import Refused
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
-from scenarios.units import UnitError, parse_duration
+from scenarios.values.units import UnitError, parse_duration
 
 MAX_JOBS: Final = 1024
 MAX_VARIED_SEEDS: Final = 1000

@@ -18,9 +18,9 @@ from chainsim.studies.stress.runs import seeded
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.stopping import POLL_S, Abandoned, checkpoint, is_interrupted, time_limit
 from chainsim.support.text.quantities import long_duration, per_second, seconds
-from scenarios import shell
-from scenarios.metrics import METRICS, shown
 from scenarios.schema import Scenario
+from scenarios.support import shell
+from scenarios.tables.metrics import METRICS, shown
 
 
 class SearchInterrupted(KeyboardInterrupt):

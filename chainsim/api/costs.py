@@ -21,7 +21,7 @@ from chainsim.studies.planning.trades import Kind, Trades
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.text.quantities import byte_count, long_duration, percent, plural
 from scenarios.schema import Scenario, declared
-from scenarios.units import CLOCK_DAY_US, HOUR_US
+from scenarios.values.units import CLOCK_DAY_US, HOUR_US
 from scenarios.workload.days import Days
 
 VOLUME: Final = re.compile(r"([0-9]{1,15})/(day|hour)")

@@ -31,7 +31,7 @@ from chainsim.support.exit_codes import ExitCode, decisive
 from chainsim.support.stopping import Abandoned, is_interrupted, left_s, shorten_limit, time_limit
 from chainsim.support.text.quantities import plural
 from scenarios.schema import Scenario, is_long
-from scenarios.users_code import users_code
+from scenarios.user_code.users_code import users_code
 
 SAVED: Final = 10
 """Maximum number of failure groups that are saved after a sweep, besides those of errors."""

@@ -35,9 +35,9 @@ from chainsim.support.exit_codes import writing
 from chainsim.support.output_files import write_or_refuse
 from chainsim.support.stopping import Abandoned, checkpoint, grace
 from consensus.protocol import is_external
-from scenarios import shell
 from scenarios.loader import brief_toml
 from scenarios.schema import Scenario
+from scenarios.support import shell
 from scenarios.workload.script import Script
 
 SMALLEST: Final = "smallest.toml"

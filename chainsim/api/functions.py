@@ -51,10 +51,10 @@ from chainsim.studies.stress.runs import MAX_SEED, Runs
 from chainsim.support.exit_codes import Refused
 from chainsim.trace.recorder import Level
 from consensus.protocol import without_users_code
-from scenarios import shell
 from scenarios.errors import did_you_mean
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
+from scenarios.support import shell
 
 
 def load(

@@ -17,7 +17,7 @@ from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.summary import CheckLine, ExpectationLine, RunSummary
 from chainsim.support.text.foreign import harmless
-from scenarios.expect_spec import Expect
+from scenarios.tables.expect_spec import Expect
 
 if TYPE_CHECKING:
     from chainsim.explore.sweep.failures import Group

@@ -24,10 +24,10 @@ from chainsim.results.transactions.log_table import LogLine
 from chainsim.support.exit_codes import Refused
 from consensus.protocol import without_users_code
 from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PKR
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
-from scenarios.units import places_of
+from scenarios.support.keys import Keys
+from scenarios.values.units import places_of
 
 _T = TypeVar("_T")
 _AMOUNT: Final = ("amount_minor", "amount_major")

@@ -22,7 +22,7 @@ from chainsim.processes.deployed.submit import OperatorClient, submit
 from chainsim.processes.deployed.turns import NoTurn, turns_of
 from chainsim.support.exit_codes import Refused, require_real_nodes
 from scenarios.syntax.minor_units import LATER_CODES
-from scenarios.units import UnitError, parse_duration
+from scenarios.values.units import UnitError, parse_duration
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import travel_hash
 from scenarios.verbs.spec import FIELDS, VerbError

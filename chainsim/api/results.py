@@ -30,9 +30,9 @@ from chainsim.studies.stress.ranking import Ranking
 from chainsim.support.exit_codes import ExitCode, decisive
 from chainsim.support.text.foreign import harmless
 from scenarios.files.summary import FileSummary
-from scenarios.metrics import METRICS
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_setting
+from scenarios.tables.metrics import METRICS
 
 if TYPE_CHECKING:
     from chainsim.api.browsing import RunChain

@@ -28,10 +28,10 @@ from scenarios.places.cities import city_matrix, matrix_names
 from scenarios.places.sites import standby_cities
 from scenarios.plan.node_names import NodeNames
 from scenarios.plan.owners import named_owners, owner_of
-from scenarios.reliability_spec import ADDED_PREFIX, OVERRIDES, Reliability
 from scenarios.schema import Scenario, Validator, declared, seats
 from scenarios.syntax.shorthands import city_key
-from scenarios.table import ROLES
+from scenarios.tables.reliability_spec import ADDED_PREFIX, OVERRIDES, Reliability
+from scenarios.tables.table import ROLES
 
 
 class Seats:

@@ -29,7 +29,7 @@ from chainsim.studies.stress.selection import quoted_rows
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import valid_unicode, write_or_refuse
 from chainsim.support.text.quantities import long_duration, plural
-from scenarios import shell
+from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting
 
 PAGE: Final = "stress.html"

@@ -9,8 +9,8 @@ from chainsim.results.money.summary.values import COLUMNS
 from chainsim.studies.planning.money import HARM
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.ranking import Ranking
-from scenarios.metrics import METRICS, MONEY_FIGURES, URGENT_FIGURES
 from scenarios.syntax.overrides import parse_setting
+from scenarios.tables.metrics import METRICS, MONEY_FIGURES, URGENT_FIGURES
 
 FIGURES: Final = (
     *("seed", "offered_per_hour", "sent_per_hour", "final_per_hour"),

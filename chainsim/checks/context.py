@@ -23,9 +23,9 @@ from nodes.chain_spec import Clients
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.records import BalanceKey
 from nodes.mempool import limit_reached
-from scenarios.expect_spec import ExpectAdvisory
 from scenarios.faults import Fault
 from scenarios.plan.order import Place
+from scenarios.tables.expect_spec import ExpectAdvisory
 from scenarios.workload.base import Submission
 
 

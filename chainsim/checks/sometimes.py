@@ -21,7 +21,7 @@ from chainsim.trace.records import (
 )
 from consensus.declaration import LEADER_ELECTED, Declaration
 from consensus.types import NodeId
-from scenarios.expect_spec import SOMETIMES
+from scenarios.tables.expect_spec import SOMETIMES
 
 _MILESTONES: Final = {"checkpoint-stable": "checkpoint", "state-transferred": "state-transfer"}
 _TIMEOUT_KEYS: Final = ("request", "new-view")

@@ -19,8 +19,8 @@ from chainsim.trace.records import Executed, Reached, Signed
 from consensus.errors import ReturnedValue
 from consensus.types import Sequence
 from nodes.block import Block
-from scenarios import users_checks
-from scenarios.users_checks import Holdings, ViewChange, Vote, find_check, hooks_of
+from scenarios.user_code import users_checks
+from scenarios.user_code.users_checks import Holdings, ViewChange, Vote, find_check, hooks_of
 
 NOUNS: Final = {"on_block": "block", "on_vote": "vote", "on_view_change": "view-change step"}
 STARTED: Final = "view-change-started"

@@ -13,7 +13,7 @@ from chainsim.cli.scenario_argument import complete, load
 from chainsim.support.cores import available_cores
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.text.columns import aligned
-from scenarios import shell
+from scenarios.support import shell
 
 if TYPE_CHECKING:
     from chainsim.studies.attack.wording import AttackWording

@@ -11,13 +11,13 @@ from chainsim.cli import output
 from chainsim.cli.scenario_argument import load
 from chainsim.support.exit_codes import Refused
 from nodes.byzantine import BEHAVIOURS
-from scenarios import shell
-from scenarios.by_hand import DEFAULT_AT, FAULT, LIVE, VALIDATORS, example
-from scenarios.fault_line import EXAMPLES
 from scenarios.loader import shipped
 from scenarios.market.genesis_merge import merged
+from scenarios.reading.by_hand import DEFAULT_AT, FAULT, LIVE, VALIDATORS, example
+from scenarios.reading.fault_line import EXAMPLES
 from scenarios.schema import ledger_nodes
-from scenarios.short_lists import listed
+from scenarios.support import shell
+from scenarios.support.short_lists import listed
 from scenarios.syntax.overrides import parse_setting
 from scenarios.syntax.shorthands import MAX_VALIDATORS
 

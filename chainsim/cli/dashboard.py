@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from chainsim.cli import output
 from chainsim.support.exit_codes import Refused
-from scenarios.units import UnitError
+from scenarios.values.units import UnitError
 
 if TYPE_CHECKING:
     from chainsim.dashboard.app import App
@@ -64,7 +64,7 @@ def player(speed: int | None, *, is_lengthened: bool = False) -> Player:
     from chainsim.dashboard.playback.live_run import LiveRun
     from chainsim.runs.recorded import Played
     from chainsim.trace.recorder import Recorder
-    from scenarios.by_hand import SANDBOX
+    from scenarios.reading.by_hand import SANDBOX
 
     def play(scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
         run = LiveRun(scenario, new_recorder, is_lengthened=is_lengthened)

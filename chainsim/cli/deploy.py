@@ -12,7 +12,7 @@ from chainsim.cli.scenario_argument import complete, load
 from chainsim.protocols.external.commands import require_internal
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.columns import aligned
-from scenarios import shell
+from scenarios.support import shell
 
 
 @click.command("deploy")

@@ -13,9 +13,9 @@ from chainsim.support.exit_codes import ExitCode, Refused
 from consensus.crypto import SCHEMES, Scheme
 from consensus.evidence import Verdict
 from consensus.types import Member
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
+from scenarios.support.keys import Keys
 
 MAX_ROTATIONS: Final = 64
 """Maximum number of rotated keys per validator derived from the seed when matching a key."""

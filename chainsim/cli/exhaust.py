@@ -16,7 +16,7 @@ from chainsim.cli.scenario_argument import load
 from chainsim.protocols.external.commands import require_internal
 from chainsim.support.exit_codes import ExitCode, Refused
 from consensus.protocol import PROTOCOLS
-from scenarios import shell
+from scenarios.support import shell
 
 if TYPE_CHECKING:
     from chainsim.explore.exhaust.bound import Bound

@@ -15,7 +15,7 @@ from chainsim.cli.scenario_argument import load
 from chainsim.protocols.external.commands import flag
 from chainsim.support.cores import available_cores
 from chainsim.support.exit_codes import ExitCode, Refused, decisive
-from scenarios import shell
+from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting, split_values
 
 if TYPE_CHECKING:

@@ -126,8 +126,8 @@ def _of_run(run: str) -> Iterator[_Source]:
     from chainsim.api.chains import read_genesis
     from chainsim.chain.schema import NO_LEDGER
     from consensus.protocol import without_users_code
-    from scenarios.keys import Keys
     from scenarios.market.genesis import make_genesis
+    from scenarios.support.keys import Keys
 
     folder = run_folder.find(run)
     with without_users_code():

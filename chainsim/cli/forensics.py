@@ -12,7 +12,7 @@ from chainsim.cli.scenario_argument import reading_recorded
 from chainsim.protocols.external.commands import require_internal
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
-from scenarios import shell
+from scenarios.support import shell
 
 if TYPE_CHECKING:
     from chainsim.results.misbehaviour.logs import Investigation

@@ -11,7 +11,7 @@ from chainsim.cli import output
 from chainsim.cli.scenario_argument import as_argument
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import write_new
-from scenarios import shell
+from scenarios.support import shell
 
 
 @click.command("new")
@@ -22,7 +22,7 @@ def command(name: str) -> None:
     NAME may be a path. The scenario is named after the file.
     """
     from scenarios import loader
-    from scenarios.data_files import data_text
+    from scenarios.support.data_files import data_text
 
     target = Path(name if name.endswith(".toml") else f"{name}.toml")
     shown = shell.quote(as_argument(target))

@@ -17,7 +17,7 @@ from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import require_writable_folder, valid_unicode
 from chainsim.support.system.files import require_unlocked, require_valid_name
-from scenarios.units import UnitError, parse_duration
+from scenarios.values.units import UnitError, parse_duration
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem

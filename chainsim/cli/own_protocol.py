@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from scenarios.schema import Scenario
-    from scenarios.users_code import UsersCode
+    from scenarios.user_code.users_code import UsersCode
 
 MISUSES: Final = {
     "protocol": "it violates ConsensusProtocol (consensus/protocol.py)",
@@ -44,7 +44,7 @@ def allow_local_imports() -> None:
 def note_loaded(scenario: Scenario) -> None:
     """Remember the user's code in a scenario, to which ``error_message`` attributes exceptions."""
     from chainsim.protocols.external import hash_seed
-    from scenarios.users_code import users_code
+    from scenarios.user_code.users_code import users_code
 
     LOADED.set(users_code(scenario))
     PREFIX.set(PREFIX.get() or hash_seed.prefix(scenario.consensus.protocol))

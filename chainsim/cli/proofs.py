@@ -16,7 +16,7 @@ from chainsim.chain.verdict import paragraph
 from chainsim.cli import options, output
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_files import write_or_refuse
-from scenarios import shell
+from scenarios.support import shell
 
 if TYPE_CHECKING:
     from chainsim.chain.browse.values import Shown

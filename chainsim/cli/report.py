@@ -15,7 +15,7 @@ from chainsim.cli.scenario_argument import reading_recorded
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_files import write_or_refuse
-from scenarios import shell
+from scenarios.support import shell
 
 if TYPE_CHECKING:
     from chainsim.report.observed import Observed

@@ -11,7 +11,7 @@ from chainsim.cli import options, output
 from chainsim.cli.options import FILE, Decorator
 from chainsim.support.exit_codes import ExitCode, Refused
 from nodes.ledger.rules import RuleSet
-from scenarios import shell
+from scenarios.support import shell
 
 if TYPE_CHECKING:
     from chainsim.processes.deployed.folder import Folder

@@ -161,7 +161,7 @@ def command(
     from chainsim.api.junit import of_run
     from chainsim.cli import batch, by_hand
     from chainsim.cli.junit_file import collecting
-    from scenarios.by_hand import LIMIT, OPEN_ENDED, SANDBOX
+    from scenarios.reading.by_hand import LIMIT, OPEN_ENDED, SANDBOX
 
     request = Request(sources=scenario or (SANDBOX,), **given)
     sources, overrides, vary = request.sources, request.overrides, request.vary

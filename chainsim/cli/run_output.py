@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 from chainsim.cli import options, output
 from chainsim.protocols.external.commands import flag
 from chainsim.support.exit_codes import ExitCode
-from scenarios import shell
+from scenarios.support import shell
 
 if TYPE_CHECKING:
     from chainsim.results.summary import RunSummary

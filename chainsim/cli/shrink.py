@@ -15,7 +15,7 @@ from chainsim.protocols.external.commands import flag
 from chainsim.results.storage.run_folder import RUNS
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.stopping import Abandoned, is_interrupted, time_limit
-from scenarios import shell
+from scenarios.support import shell
 
 if TYPE_CHECKING:
     from chainsim.explore.shrink.shrinker import Shrunk

@@ -27,7 +27,7 @@ from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.text.foreign import harmless
 from chainsim.support.text.moments import parse_time
 from scenarios.plan.node_names import NodeNames
-from scenarios.units import UnitError
+from scenarios.values.units import UnitError
 
 LINES: Final = 56
 """The lines that the default timeline aims at below its heading, which takes about four."""

@@ -26,7 +26,7 @@ from chainsim.studies.planning.setting_labels import headings, labels
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.ranking import DELAY, HELD_UP
 from chainsim.support.text.quantities import long_duration
-from scenarios.metrics import ESCAPED, METRICS, OVERNIGHT, URGENT_FIGURES
+from scenarios.tables.metrics import ESCAPED, METRICS, OVERNIGHT, URGENT_FIGURES
 
 HARMS: Final = {harm: f"money {harm}" for harm in reversed(get_args(Harm))}
 """The verdicts that replace ``holds`` if money came to harm."""

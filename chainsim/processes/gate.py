@@ -28,7 +28,7 @@ from nodes.ledger.store.kinds import PARTY
 from nodes.ledger.versions import LATEST_RULES
 from nodes.observer import Observer
 from nodes.validator import Validator
-from scenarios.client_ids import client_id
+from scenarios.values.client_ids import client_id
 
 MAX_EPOCHS: Final = 16
 """Epoch proofs per greeting. A node that is further behind gets the rest on reconnecting."""

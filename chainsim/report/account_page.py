@@ -12,7 +12,7 @@ from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.judging.verdict import full_verdict
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.schedule_values import Line, ScheduleRun
-from scenarios.schedule_spec import TWIN
+from scenarios.tables.schedule_spec import TWIN
 
 LANE_PX: Final = 56
 SYMBOLS: Final = {

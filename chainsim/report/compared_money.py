@@ -20,7 +20,7 @@ from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
 from chainsim.support.text.prose import listed, sentences
 from nodes.ledger.values.codes import E_FROZEN
-from scenarios.metrics import ESCAPED
+from scenarios.tables.metrics import ESCAPED
 
 HARMS: Final[tuple[Column, ...]] = ("failed", "late", "open")
 

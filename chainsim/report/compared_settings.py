@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 from chainsim.results.story.settings import Settings, targets_of
 from chainsim.support.text.prose import first_few, listed
 from scenarios.syntax.raw import Raw
-from scenarios.units import UnitError, parse_duration
+from scenarios.values.units import UnitError, parse_duration
 
 ABSENT: Final = "(none)"
 """Placeholder for a value that a run lacks."""

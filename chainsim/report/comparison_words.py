@@ -24,8 +24,8 @@ from chainsim.results.story.settings import Settings
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import RunSummary
 from chainsim.support.text.prose import sentences
-from scenarios.metrics import METRICS
 from scenarios.syntax.overrides import parse_path
+from scenarios.tables.metrics import METRICS
 
 BESIDE_MONEY: Final = ("time_down", "longest_wait")
 """The only figures that the opening mentions if money was due."""

@@ -16,7 +16,7 @@ from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.values import Curve, Settlements
 from chainsim.support.text.foreign import harmless
 from chainsim.support.text.moments import Clock
-from scenarios.units import MINUTE_US
+from scenarios.values.units import MINUTE_US
 
 _TOP_PX: Final = 16
 _BOTTOM_PX: Final = 130

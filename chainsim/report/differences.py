@@ -33,7 +33,7 @@ from chainsim.results.summary import RunSummary
 from chainsim.runs.replay import Difference, milestones, record_text
 from chainsim.support.text.amounts import Units
 from chainsim.support.text.quantities import long_duration, seconds
-from scenarios.metrics import METRICS
+from scenarios.tables.metrics import METRICS
 
 ITEM_KEYS: Final = ("kind", "series", "reference", "debtor", "creditor", "bid")
 """The fields that identify an obligation, auction, bid or log row in a list of the settlement."""

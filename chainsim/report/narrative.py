@@ -16,7 +16,7 @@ from chainsim.results.summary import RunSummary
 from chainsim.results.transactions.requests import Requests
 from chainsim.support.text.prose import first_few, listed, sentences
 from chainsim.support.text.quantities import plural, seconds
-from scenarios.short_lists import capped
+from scenarios.support.short_lists import capped
 
 MAX_SEATS: Final = 12
 """The number of validators that the first screen names."""

@@ -13,7 +13,7 @@ from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
 from chainsim.support.text.prose import MAX_NAMED
 from chainsim.support.text.quantities import long_duration
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 
 class Day(NamedTuple):

@@ -8,7 +8,7 @@ from chainsim.results.measuring.window import stated_window
 from chainsim.results.story import alarms
 from chainsim.results.summary import RunSummary
 from scenarios.faults import FAULTS
-from scenarios.metrics import METRICS
+from scenarios.tables.metrics import METRICS
 
 LASTING: Final = {kind: fault.PHRASE for kind, fault in FAULTS.items() if not fault.SUDDEN}
 """Phrases for the kinds of fault that last for a time."""

@@ -23,7 +23,7 @@ from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
 from chainsim.results.transactions.requests import Requests
 from chainsim.support.text.moments import Clock
-from scenarios.units import SECOND_US
+from scenarios.values.units import SECOND_US
 
 SIZE: Final = (10, 5.6)
 """Figure size in inches, 16:9."""

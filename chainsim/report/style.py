@@ -22,7 +22,7 @@ from bokeh.plotting import figure
 from chainsim.results.service.periods import State
 from chainsim.results.summary import RunSummary
 from consensus.declaration import Declaration
-from scenarios.units import HOUR_US, MINUTE_US, SECOND_US
+from scenarios.values.units import HOUR_US, MINUTE_US, SECOND_US
 
 INK: Final = "#1f2933"
 MUTED: Final = "#52606d"

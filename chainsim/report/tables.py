@@ -25,7 +25,7 @@ from chainsim.support.text.names import shown_node
 from chainsim.support.text.parties import with_labels
 from chainsim.support.text.quantities import per_second, percent, ppm_percent, seconds
 from consensus.protocol import known
-from scenarios.metrics import METRICS
+from scenarios.tables.metrics import METRICS
 
 KEY_FIGURES: Final = ("uptime_ppm", "time_down", "time_slow", "longest_wait", "finality_p50")
 """The figures that may appear on the report's first screen, most important first."""

@@ -112,7 +112,7 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @property
     def metrics(self) -> dict[str, int]:
-        """The values of the known figures, by their names in ``scenarios.metrics``."""
+        """The values of the known figures, by their names in ``scenarios.tables.metrics``."""
         return self.measures.values | self.measures.unrecovered
 
     @property

@@ -58,8 +58,8 @@ from chainsim.support.text.quantities import percent, seconds
 from chainsim.trace.unsafe_quorum import UnsafeQuorum
 from consensus.protocol import DEFAULT
 from consensus.rejections import Rejection
-from scenarios.metrics import METRICS
-from scenarios.units import PPM
+from scenarios.tables.metrics import METRICS
+from scenarios.values.units import PPM
 
 __all__ = [
     "IGNORED",
@@ -162,7 +162,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     rules_version: int = 1
     """The version of the ledger's rules in the chain's genesis."""
     figures: dict[str, int] = {}
-    """Every known figure, by its name in ``scenarios.metrics``; empty up to release 0.3.0."""
+    """Every known figure, by its name in ``scenarios.tables.metrics``; empty up to 0.3.0."""
     at_least: tuple[str, ...] = ()
     """The figures that are only lower bounds."""
     observers: tuple[NodeLine, ...] = ()

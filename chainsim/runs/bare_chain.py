@@ -10,7 +10,7 @@ from consensus.messages import Batch, Certificate, CoSignature, Request
 from nodes.block import block_of
 from nodes.ledger.execution import Ledger
 from nodes.ledger.store.kinds import PARTY
-from scenarios.keys import Keys
+from scenarios.support.keys import Keys
 
 
 class BareChain:

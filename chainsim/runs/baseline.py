@@ -8,9 +8,9 @@ from typing import Final, Literal
 from msgspec.structs import replace
 
 from chainsim.results.run_result import RunResult
-from scenarios.expect_spec import Expect
-from scenarios.metrics import METRICS
 from scenarios.schema import Scenario
+from scenarios.tables.expect_spec import Expect
+from scenarios.tables.metrics import METRICS
 
 BESIDE: Final = "expect.beside=undisturbed"
 """The override that asks for the comparison."""

@@ -24,8 +24,8 @@ from consensus.messages import Message
 from consensus.messages.common import M_co
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Committee, Member, NodeId
-from scenarios.keys import Keys
 from scenarios.schema import Scenario, configured_bound, declared
+from scenarios.support.keys import Keys
 
 
 class StoredForks(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):

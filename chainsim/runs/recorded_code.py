@@ -10,7 +10,7 @@ from chainsim.support.exit_codes import Refused
 from consensus.errors import ConfigurationError
 from consensus.external import command_of
 from scenarios.schema import Scenario
-from scenarios.users_code import users_code
+from scenarios.user_code.users_code import users_code
 
 CodeState = Literal["same", "changed", "missing", "unknown"]
 

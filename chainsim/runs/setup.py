@@ -43,14 +43,14 @@ from nodes.byzantine.users import UsersBehaviour
 from nodes.hostile_clients import ATTACKS, ClientAttacker, Rogue, Tactics
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.memo import Memo
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.attackers import purse_of
 from scenarios.plan.newcomers import newcomers
 from scenarios.plan.order import Place, places
 from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario, configured_bound
-from scenarios.users_classes import find_attack
+from scenarios.support.keys import Keys
+from scenarios.user_code.users_classes import find_attack
 from scenarios.workload.base import Submission
 
 NO_SIMULATION: Final = (

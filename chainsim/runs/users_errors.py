@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from chainsim._packages import PACKAGES
 from chainsim.support.guard import make_portable
 from scenarios.schema import Scenario
-from scenarios.users_code import UsersCode, users_code
+from scenarios.user_code.users_code import UsersCode, users_code
 
 _KEPT: Final = "_chainsim_origin"
 

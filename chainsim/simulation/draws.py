@@ -20,7 +20,7 @@ from zlib import crc32
 
 from consensus.messages import MESSAGE_TYPES, Message, Reply, Request
 from consensus.types import Sequence, View
-from scenarios.rng import derive
+from scenarios.support.rng import derive
 
 T = TypeVar("T")
 

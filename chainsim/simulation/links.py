@@ -9,7 +9,7 @@ import msgspec
 from chainsim.simulation.latency import LinkLatency
 from chainsim.simulation.mangling import Clogged, Flapping, Holding, Mangler, Ranks
 from nodes.touched import Touched
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 CHANCE_BITS: Final = 20
 CERTAIN: Final = 1 << CHANCE_BITS

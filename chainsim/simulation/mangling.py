@@ -11,7 +11,7 @@ from chainsim.simulation.draws import ATTEMPT_SHIFT, Identity
 from consensus.messages import Batch, Message
 from consensus.rejections import DAMAGED
 from scenarios.faults.primitives import PICKED, Mangle, Priorities
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 Arrival = tuple[int, int, Any, Message, "Claims"]
 """A buffered message: (undelayed arrival time, event id, ``links.Target``, message, claims)."""

@@ -10,7 +10,7 @@ import msgspec
 
 from chainsim.trace.records import DELAY_RESOLUTION, Delayed, Queue
 from consensus.types import NodeId
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 MAX_WINDOWS: Final = 32
 """The maximum length of a usage time series; longer runs merge neighbouring intervals."""

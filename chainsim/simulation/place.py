@@ -24,7 +24,7 @@ from nodes.durable import FORMATS, Format
 from nodes.node import Node
 from nodes.touched import Touched
 from scenarios.places.standby_spec import Standby
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 Kind = Literal["validator", "client", "observer"]
 

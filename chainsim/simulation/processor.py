@@ -29,7 +29,7 @@ from nodes.node import Node
 from nodes.proof_server import QUESTIONS
 from nodes.touched import ASKED, SLOWED, Touched
 from nodes.validator import Validator
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 OF_CLIENTS: Final = frozenset((Request, EntryRequest, *QUESTIONS))
 """Client message types; they have lower priority than consensus messages (PBFT rule 32)."""

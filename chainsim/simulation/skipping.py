@@ -38,7 +38,7 @@ from chainsim.simulation.scheduler import HALT, INSTANCE_SHIFT, KERNEL, TIMER, E
 from chainsim.trace.records import Persisted, Skipped
 from consensus.effects import TimerKey
 from consensus.idle import Idle, Skip, shorten
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 LOOK_INTERVALS: Final = 4
 """The number of status intervals between two checks whether a busy world has become idle."""

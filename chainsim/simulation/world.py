@@ -50,7 +50,7 @@ from consensus.types import Committee, FaultBound, NodeId
 from nodes.node import Node
 from nodes.touched import SLOW_FSYNCS
 from scenarios.faults import Fault
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 from scenarios.workload.base import Submission
 
 Prosecutor = Callable[[int, Misbehaviour], tuple[int, NodeId, bytes] | None]

@@ -33,7 +33,7 @@ from chainsim.testing.errors import WrongUse, explains_unknown_arguments
 from chainsim.testing.messages import MessageRow
 from chainsim.testing.orders import Order
 from consensus.types import Quorum
-from scenarios.users_checks import Check
+from scenarios.user_code.users_checks import Check
 
 __all__ = [
     "CheckFailed",

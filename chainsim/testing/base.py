@@ -17,8 +17,8 @@ from consensus.protocol import ConsensusProtocol, Environment
 from consensus.types import Quorum
 from scenarios.errors import typing_hint
 from scenarios.files.summary import FileSummary
-from scenarios.qbft_spec import usual_spelling
 from scenarios.schema import Scenario
+from scenarios.tables.qbft_spec import usual_spelling
 
 ProtocolFactory = Callable[[Environment], ConsensusProtocol] | type[Node]
 

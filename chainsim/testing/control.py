@@ -47,10 +47,10 @@ from chainsim.testing.stepper import Stepper
 from chainsim.testing.truth import guarded_run
 from chainsim.testing.untested import warn_untested
 from nodes.ledger.transactions import Transaction
-from scenarios.expect_spec import ExpectMetric
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
-from scenarios.units import show_duration
+from scenarios.tables.expect_spec import ExpectMetric
+from scenarios.values.units import show_duration
 from scenarios.verbs.spec import FIELDS, Verb
 
 __all__ = ["CheckFailed", "Cluster", "ClusterFailure", "Duration", "Injected", "NotReached"]

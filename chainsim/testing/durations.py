@@ -6,7 +6,7 @@ from typing import Final
 
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.untested import warn_untested
-from scenarios.units import UnitError, parse_duration, show_duration
+from scenarios.values.units import UnitError, parse_duration, show_duration
 
 Duration = str | int
 """``"5s"``, ``"20ms"``, or whole microseconds."""

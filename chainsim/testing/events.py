@@ -10,7 +10,7 @@ from chainsim.testing.untested import warn_untested
 from chainsim.trace.records import Executed, NodeChanged, Persisted, Reached, Record, TimerExpired
 from chainsim.trace.records import Final as FinalRecord
 from consensus.types import NodeId, Sequence, View
-from scenarios.expect_spec import MILESTONES
+from scenarios.tables.expect_spec import MILESTONES
 
 EVENTS: Final = (
     *MILESTONES,

@@ -27,11 +27,11 @@ from scenarios import schema
 from scenarios.loader import load_text, resolved_toml
 from scenarios.market.genesis_spec import AccountSpec, GenesisSpec, PartySpec
 from scenarios.places.cities import city_matrix
-from scenarios.qbft_spec import Qbft, usual_spelling
-from scenarios.rng import Stream
 from scenarios.schema import Scenario
-from scenarios.units import HOUR_US, MILLISECOND_US, MINUTE_US, SECOND_US
+from scenarios.support.rng import Stream
+from scenarios.tables.qbft_spec import Qbft, usual_spelling
 from scenarios.validation.rules import largest_round_trip_us
+from scenarios.values.units import HOUR_US, MILLISECOND_US, MINUTE_US, SECOND_US
 from scenarios.workload.transfers import Transfers
 
 PROTOCOLS: Final = ("pbft", "qbft")

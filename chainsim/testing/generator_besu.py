@@ -9,9 +9,9 @@ from msgspec.structs import replace
 from chainsim.runs.settings import world_settings
 from chainsim.testing.generator_faults import end_us, spread
 from scenarios.loader import load_text
-from scenarios.rng import Stream
 from scenarios.schema import Scenario
-from scenarios.units import SECOND_US
+from scenarios.support.rng import Stream
+from scenarios.values.units import SECOND_US
 
 MAX_MESSAGES: Final = 6_000
 """About the messages that the blocks of a run may take; there is one in every period."""

@@ -11,9 +11,9 @@ from chainsim.explore.generate.model import possible
 from consensus.protocol import CLOCK_DRIFT_US, declaration_of
 from consensus.types import max_byzantine, quorum_size
 from scenarios.faults import FAULTS, Fault, When
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
-from scenarios.units import HOUR_US, MILLISECOND_US, MINUTE_US, SECOND_US
+from scenarios.support.rng import PPM, Stream
+from scenarios.values.units import HOUR_US, MILLISECOND_US, MINUTE_US, SECOND_US
 from scenarios.workload.transfers import Transfers
 
 _NODE_KINDS: Final = (

@@ -11,9 +11,9 @@ from chainsim.runs.settings import world_settings
 from chainsim.testing.generator_faults import spread
 from consensus.limits import MAX_PAYLOAD_BYTES
 from consensus.types import quorum_size, weak_quorum_size
-from scenarios.rng import Stream
 from scenarios.schema import ClientSettings, OwnCpu, OwnDisk, Scenario, Validator, declared
-from scenarios.units import SECOND_US
+from scenarios.support.rng import Stream
+from scenarios.values.units import SECOND_US
 
 T = TypeVar("T")
 

@@ -27,10 +27,10 @@ from nodes.hostile_clients import ATTACKS
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.client import FASTEST_US
 from scenarios.loader import load
-from scenarios.rng import Stream
 from scenarios.schema import Observer, Scenario
-from scenarios.units import HOUR_US, MILLISECOND_US, SECOND_US
+from scenarios.support.rng import Stream
 from scenarios.validation.rules import problems
+from scenarios.values.units import HOUR_US, MILLISECOND_US, SECOND_US
 from scenarios.workload.market import Market
 from scenarios.workload.transfers import Transfers
 

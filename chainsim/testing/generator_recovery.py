@@ -17,10 +17,10 @@ from chainsim.testing.generator_machines import MESSAGE_BITS
 from consensus.parameters import DEFAULT_LIMITS
 from scenarios.faults import FAULTS
 from scenarios.market.genesis_spec import CrowdSpec
-from scenarios.rng import Stream
 from scenarios.schema import ConsensusLimits, Scenario, conduct, declared
-from scenarios.units import HOUR_US, MILLISECOND_US, SECOND_US
+from scenarios.support.rng import Stream
 from scenarios.validation.rules import largest_round_trip_us
+from scenarios.values.units import HOUR_US, MILLISECOND_US, SECOND_US
 from scenarios.workload.transfers import Transfers
 
 MAX_MESSAGES: Final = 20_000

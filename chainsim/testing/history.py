@@ -9,7 +9,7 @@ from chainsim.trace.records import Final as FinalRecord
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
 from nodes.ledger.transactions import Transaction, decode
-from scenarios.client_ids import party_of
+from scenarios.values.client_ids import party_of
 
 Name = tuple[bytes, str, int]
 """Identifies a request: (operation, party, request number)."""

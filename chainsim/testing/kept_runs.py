@@ -15,14 +15,14 @@ from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Interrupted
 from chainsim.support.output_files import write_file
 from chainsim.support.text.quantities import seconds
-from scenarios import shell
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
+from scenarios.support import shell
 
 if TYPE_CHECKING:
     from chainsim.results.summary import ExpectationLine, RunSummary
     from chainsim.simulation.status import Progress
-    from scenarios.expect_spec import ExpectMetric
+    from scenarios.tables.expect_spec import ExpectMetric
 
 LONGEST_S: Final = 60.0
 """The wall-clock limit for re-running a failed test's cluster; a longer run is saved in part."""

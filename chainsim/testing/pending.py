@@ -21,7 +21,7 @@ from chainsim.trace import records
 from nodes.ledger.store.kinds import REFERENCE
 from nodes.ledger.transactions import decode
 from nodes.ledger.values.receipts import Receipt
-from scenarios.client_ids import party_of
+from scenarios.values.client_ids import party_of
 from scenarios.verbs.spec import CATCH_UP_US
 from scenarios.workload import Submission
 

@@ -33,8 +33,8 @@ from consensus.types import max_faulty
 from nodes.ledger.transactions import Money, Transaction, Transfer
 from scenarios.faults import Fault
 from scenarios.faults.membership import LASTING
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import PPM, Stream
 
 DEALERS: Final = ("dealer-a", "dealer-b", "dealer-c", "dealer-d")
 """The parties with cash in the network of ``cluster(n)``."""

@@ -20,7 +20,7 @@ from chainsim.testing.party import READ_US, Controls
 from chainsim.testing.pending import Pending
 from chainsim.testing.stalls import STALL_RETRIES, STALL_WAKE_UPS, Stall
 from chainsim.testing.trio_seed import timers
-from scenarios.client_ids import party_of
+from scenarios.values.client_ids import party_of
 
 T = TypeVar("T")
 

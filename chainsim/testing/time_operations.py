@@ -21,8 +21,8 @@ from chainsim.testing.truth import guarded_run
 from chainsim.testing.untested import warn_untested
 from chainsim.trace.records import Record
 from scenarios.errors import did_you_mean
-from scenarios.expect_spec import ExpectMetric
 from scenarios.schema import Scenario
+from scenarios.tables.expect_spec import ExpectMetric
 
 
 class TimeOperations(Readings, ABC):

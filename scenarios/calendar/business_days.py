@@ -19,7 +19,7 @@ from nodes.ledger.conventions.calendar import (
     previous_business_day,
 )
 from nodes.ledger.conventions.closed_days import ClosedDays
-from scenarios.units import CLOCK_DAY_US, PPM, UnitError
+from scenarios.values.units import CLOCK_DAY_US, PPM, UnitError
 
 TICK: Final = datetime.timedelta(microseconds=1)
 LAST_DAY: Final = datetime.date(9998, 12, 31)

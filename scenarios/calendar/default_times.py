@@ -15,7 +15,7 @@ from scenarios.calendar.business_days import DayGrid
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.schema import Calendar
 from scenarios.syntax.raw import placed_tables, tables
-from scenarios.units import UnitError, parse_hours
+from scenarios.values.units import UnitError, parse_hours
 from scenarios.workload import WORKLOADS
 from scenarios.workload.steady import Steady
 

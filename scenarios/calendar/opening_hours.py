@@ -10,7 +10,7 @@ import msgspec
 from consensus.lazy import lazy
 from scenarios.calendar.business_days import DayGrid
 from scenarios.calendar.real_weeks import StoredWeeks
-from scenarios.units import CLOCK_DAY_US, parse_hours
+from scenarios.values.units import CLOCK_DAY_US, parse_hours
 
 
 class OpeningHours(msgspec.Struct, frozen=True, dict=True):

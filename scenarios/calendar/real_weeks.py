@@ -13,7 +13,7 @@ import msgspec
 
 from nodes.ledger.conventions.closed_days import ClosedDays, Weekend
 from scenarios.calendar.business_days import LAST_DAY, TICK, Timetable
-from scenarios.units import CLOCK_DAY_US
+from scenarios.values.units import CLOCK_DAY_US
 
 
 class RealWeeks(Timetable):

@@ -13,7 +13,7 @@ import msgspec
 
 from consensus.declaration import LEADER_ELECTED, Declaration
 from scenarios.faults.primitives import BOTH_WAYS, EVERYBODY, Primitive
-from scenarios.units import Duration, Time
+from scenarios.values.units import Duration, Time
 
 Selector = Annotated[
     str,

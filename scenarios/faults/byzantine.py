@@ -18,8 +18,8 @@ from scenarios.errors import did_you_mean
 from scenarios.faults.base import NodeFault, Selector, Whole
 from scenarios.faults.primitives import Hostile, HostileInRound, Primitive
 from scenarios.market.genesis_spec import PartyId
-from scenarios.units import Duration, Probability
-from scenarios.users_classes import find_attack
+from scenarios.user_code.users_classes import find_attack
+from scenarios.values.units import Duration, Probability
 
 ALTER: Final = AlterMessages.NAME
 STALL: Final = StallView.NAME

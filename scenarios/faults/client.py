@@ -10,7 +10,7 @@ from typing import ClassVar, Final
 
 from scenarios.faults.base import NodeFault, Selector
 from scenarios.faults.primitives import HostileClient, Primitive
-from scenarios.units import HOUR_US, Rate
+from scenarios.values.units import HOUR_US, Rate
 
 FASTEST_US: Final = 100
 """The minimum interval between attack steps; one machine cannot exceed 10,000 a second."""

@@ -12,7 +12,7 @@ from typing import Final
 from consensus.protocol import CLOCK_DRIFT_US
 from scenarios.faults.base import NodeFault, by_kind
 from scenarios.faults.primitives import Pace, Primitive, Step
-from scenarios.units import PPM, Factor, SignedDuration
+from scenarios.values.units import PPM, Factor, SignedDuration
 
 
 class ClockFault(NodeFault, frozen=True, kw_only=True):

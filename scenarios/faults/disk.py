@@ -16,7 +16,7 @@ from scenarios.faults.primitives import (
     SlowDisk,
     TornDisk,
 )
-from scenarios.units import Factor
+from scenarios.values.units import Factor
 
 
 class SlowFsync(NodeFault, frozen=True, kw_only=True, tag="slow-fsync"):

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar, Final, Literal
 
-from scenarios.client_ids import party_of
 from scenarios.faults.base import Fault, NodeFault, Selector, by_kind
 from scenarios.faults.primitives import NewKey, Primitive, RecoverNext
-from scenarios.units import Duration, show_duration
+from scenarios.values.client_ids import party_of
+from scenarios.values.units import Duration, show_duration
 from scenarios.verbs.spec import VerbError
 
 Change = Literal["add", "remove", "rotate"]

@@ -10,7 +10,7 @@ from consensus.declaration import Declaration
 from scenarios.faults import primitives
 from scenarios.faults.base import Ends, Fault, LineFault, NodeFault, Selector, Whole, several
 from scenarios.faults.primitives import EVERYBODY, Cut, Flap, Primitive
-from scenarios.units import PPM, Bandwidth, Duration, Probability
+from scenarios.values.units import PPM, Bandwidth, Duration, Probability
 
 _CHANGES = ("loss", "latency", "bandwidth", "duplicate", "reorder", "corrupt")
 _ACTIONS = ("drop", "delay", "duplicate", "replay", "corrupt", "hold", "hold_until")

@@ -7,7 +7,7 @@ from typing import Final, Literal
 from consensus.declaration import Declaration
 from scenarios.faults.base import NodeFault
 from scenarios.faults.primitives import Down, Freeze, Leave, Miscalculate, Primitive, Slow
-from scenarios.units import Duration, Factor
+from scenarios.values.units import Duration, Factor
 
 DOWNTIME_US = 100_000
 """The default time between a process stopping and booting again."""

@@ -8,7 +8,7 @@ import msgspec
 
 from scenarios.faults.base import STAGE_ENDED, Fault, Selector, When, Whole
 from scenarios.faults.primitives import Gate, Primitive
-from scenarios.units import Duration
+from scenarios.values.units import Duration
 
 AFTER_STAGE: Final = When(event=STAGE_ENDED)
 """The trigger of a fault that begins when the nearest stage above it in the file has ended."""

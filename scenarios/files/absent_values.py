@@ -10,7 +10,7 @@ from scenarios.errors import quoted
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import NIL, Record, Table
 from scenarios.files.summary import Proposal
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 
 
 def warn_of_unused_defaults(table: Table, options: Reading) -> None:

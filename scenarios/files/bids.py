@@ -29,9 +29,9 @@ from scenarios.files.records import SECTION, CellEntry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.unused import account_for, refuse_contradictions
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 from scenarios.syntax.raw import Raw
-from scenarios.units import (
+from scenarios.values.units import (
     LOWEST_YIELD_FRACTION,
     Amount,
     UnitError,

@@ -14,7 +14,7 @@ from scenarios.files.locales.cldr import Codes
 from scenarios.files.locales.moments import weekdays_named
 from scenarios.files.records import CellEntry, Table
 from scenarios.files.summary import FileSummary
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 
 _MANY: Final = 8
 """This many dates are seldom in order by chance. Half as many are seldom in two formats that part

@@ -18,7 +18,7 @@ from scenarios.market.genesis_spec import ACCOUNT_ID, PARTY_ROLES
 from scenarios.market.party_names import NameIndex, are_alike, derived_id, letters, name_key
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.places.city_names import shipped_cities, spellings
-from scenarios.short_lists import MAX_LISTED
+from scenarios.support.short_lists import MAX_LISTED
 from scenarios.syntax.raw import Raw, array_at, named_tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 

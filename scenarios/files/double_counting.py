@@ -16,7 +16,7 @@ from scenarios.files.remedies import abridged
 from scenarios.files.sheets import words
 from scenarios.files.sums import Sums, agrees, amount_of, is_declared, ledgers_of, mismatch
 from scenarios.files.totals import ANSWERS, STATISTIC
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 
 _PARTIES: Final = ("owner", "account", "dealer", "from")
 _GROUPING: Final = ("asset", "isin", "currency", "custodian")

@@ -30,7 +30,7 @@ from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.remedies import converted, skipping
 from scenarios.files.sheets import MAX_COLUMNS, Cell, FileError, Remedy, Sheet, SheetRow, words
 from scenarios.files.unused import account_for
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 from scenarios.syntax.raw import Raw
 
 MAX_KEPT: Final = 50

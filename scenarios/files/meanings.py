@@ -15,7 +15,7 @@ from scenarios.files.locales.cldr import Codes
 from scenarios.files.options import IGNORE, OPEN, REST, URGENT_IF, OptionNeeded, Reading
 from scenarios.files.quantities.money_words import is_unit
 from scenarios.files.records import Column
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 
 Samples = Mapping[str, Sequence[str]]
 """Maps the headers of columns to their cells."""

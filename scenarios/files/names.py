@@ -17,9 +17,9 @@ from scenarios.files.quantities.money_words import is_unit, unit_of
 from scenarios.files.quantities.shared_signs import chosen_currency
 from scenarios.files.records import ERRORS, CellEntry, Table
 from scenarios.files.sheets import FileError, Remedy
-from scenarios.short_lists import MAX_LISTED, listed
+from scenarios.support.short_lists import MAX_LISTED, listed
 from scenarios.syntax.toml_writer import inline
-from scenarios.units import CURRENCIES
+from scenarios.values.units import CURRENCIES
 
 _MAX_UNKNOWN: Final = 100
 """The maximum number of unknown assets that one error lists."""

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from scenarios.errors import ScenarioError
-from scenarios.paths import is_file, with_slashes
+from scenarios.support.paths import is_file, with_slashes
 from scenarios.syntax.raw import placed_tables, table_at
 
 SUFFIXES: Final = (

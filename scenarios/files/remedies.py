@@ -13,7 +13,7 @@ from scenarios.files.date_doubts import doubt_dates
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import Record, Table
 from scenarios.files.sheets import FileError, Remedy
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 
 T = TypeVar("T")
 

@@ -24,7 +24,7 @@ from scenarios.errors import WithRemedy
 from scenarios.files.code_pages import doubt_encoding, guessed_pages
 from scenarios.files.extent import CURRENCY_SIGNS, Limits, Marks
 from scenarios.files.line_ends import with_line_feeds
-from scenarios.unicode_files import by_mark, by_zeros, unicode_encoding
+from scenarios.support.unicode_files import by_mark, by_zeros, unicode_encoding
 
 MAX_BYTES: Final = 32_000_000
 """The maximum file size; a workbook may unpack to ``EXPANSION`` times as much."""

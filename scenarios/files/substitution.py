@@ -19,7 +19,6 @@ from msgspec.structs import asdict, replace
 
 from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.calendar.weekdays import weekend_of
-from scenarios.data_files import shipped_calendars, shipped_holidays
 from scenarios.errors import ScenarioError, option_advice, printable
 from scenarios.files.advice import Advice
 from scenarios.files.calendars.countries import named_holidays
@@ -41,14 +40,15 @@ from scenarios.files.summary import FileSummary, Report, Shift
 from scenarios.files.worksheets import read_chosen
 from scenarios.market.genesis import USUAL_START
 from scenarios.market.party_names import matches_note
-from scenarios.meanings import Meanings
-from scenarios.paths import is_file, with_slashes
-from scenarios.short_lists import listed
+from scenarios.support.data_files import shipped_calendars, shipped_holidays
+from scenarios.support.paths import is_file, with_slashes
+from scenarios.support.short_lists import listed
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
 from scenarios.syntax.raw import table_at, tables
 from scenarios.syntax.toml_writer import inline
+from scenarios.tables.meanings import Meanings
 
 _STAND_INS: Final[dict[str, Any]] = {
     "latency": {"kind": "constant", "value": "1ms"},

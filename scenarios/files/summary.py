@@ -12,7 +12,7 @@ import msgspec
 from nodes.ledger.conventions.currencies import amount
 from scenarios.errors import printable
 from scenarios.files.advice import Advice
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 
 
 class Proposal(msgspec.Struct, frozen=True):

@@ -34,7 +34,7 @@ from scenarios.files.sheets import (
     words,
 )
 from scenarios.files.totals import question_sum, without_totals
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 
 MAX_REMARK: Final = 5_000
 """The maximum length of a title or note."""

@@ -29,7 +29,7 @@ from scenarios.files.sums import (
     rounding_error,
     unlike_records,
 )
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 
 _OF: Final = r"( (of|all|bids?|amounts?|balances?|offered|price|yield|rate))*"
 _TOTAL: Final = re.compile(f"({SUM}){_OF}")

@@ -21,7 +21,7 @@ from scenarios.files.options import Reading
 from scenarios.files.quantities.money_words import SCALES, is_unit, titles, unit_of
 from scenarios.files.records import HARMLESS, SECTION, Table
 from scenarios.files.sheets import header_key, words
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 
 _SAMPLED: Final = 1000
 """The number of a column's distinct values that are searched for assets and units."""

@@ -14,7 +14,7 @@ from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.remedies import abridged
 from scenarios.files.sheets import FileError, Remedy, Sheet
 from scenarios.files.summary import FileSummary
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 from scenarios.syntax.toml_writer import inline
 
 MAX_SUGGESTED: Final = 100

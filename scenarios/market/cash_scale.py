@@ -9,7 +9,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import Genesis
-from scenarios.units import PPM
+from scenarios.values.units import PPM
 
 
 def with_scaled_cash(genesis: Genesis, scale_ppm: int | None) -> Genesis:

@@ -15,7 +15,6 @@ from typing import Any, Final, TypeVar
 import msgspec
 from msgspec.structs import asdict, replace
 
-from scenarios.data_files import data_names, data_text
 from scenarios.market.genesis_spec import (
     HOLDER_ROLES,
     PARTY_ROLES,
@@ -25,6 +24,7 @@ from scenarios.market.genesis_spec import (
     GenesisSpec,
 )
 from scenarios.schema import Scenario
+from scenarios.support.data_files import data_names, data_text
 from scenarios.syntax.conversion import FAILED, Converter, whole
 
 NOTHING: Final = "none"

@@ -18,8 +18,8 @@ from nodes.ledger.values.records import Role as LedgerRole
 from nodes.ledger.versions import LATEST_RULES, RULES_V1
 from scenarios.calendar.weekdays import Weekday
 from scenarios.places.standby_spec import Standby
-from scenarios.table import Name, Table
-from scenarios.units import Factor, Money, Percent, Price, takes_file
+from scenarios.tables.table import Name, Table
+from scenarios.values.units import Factor, Money, Percent, Price, takes_file
 
 LEDGER_ROLES: Final[tuple[str, ...]] = get_args(LedgerRole)
 

@@ -29,7 +29,7 @@ from scenarios.market.unequal_coupons import unequal_coupon_warnings
 from scenarios.plan.context import cheap_context
 from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 from scenarios.validation.planned_issues import issues, outline
 from scenarios.workload.base import Context
 from scenarios.workload.dvp import Dvp

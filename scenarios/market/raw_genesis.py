@@ -10,12 +10,12 @@ from functools import cache
 from typing import Final
 
 from nodes.ledger.conventions.currencies import CURRENCIES, OUNCES, PKR, commodity_unit
-from scenarios.commodity_units import unit_named
-from scenarios.data_files import data_names, data_text, shipped_calendars, shipped_holidays
 from scenarios.market.genesis_spec import GenesisSpec
+from scenarios.support.data_files import data_names, data_text, shipped_calendars, shipped_holidays
 from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.raw import Raw, named_tables, table_at, tables
-from scenarios.units import places_of
+from scenarios.values.commodity_units import unit_named
+from scenarios.values.units import places_of
 
 
 def raw_commodity_unit(series: Raw) -> str:

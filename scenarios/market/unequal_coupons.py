@@ -15,7 +15,7 @@ from nodes.ledger.instruments.presets import PRESETS, conventions
 from nodes.ledger.values.records import Series
 from scenarios.market.genesis_merge import merged
 from scenarios.schema import Scenario
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 from scenarios.workload.base import Context
 
 ACTUAL_DAYS: Final = ("ACT/365", "ACT/360")

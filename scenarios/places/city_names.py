@@ -6,11 +6,11 @@ from collections.abc import Iterator
 from typing import Any
 
 from scenarios.market.raw_genesis import RawGenesis
-from scenarios.meanings import Meanings
 from scenarios.places.cities import city_matrix, matrix_names
 from scenarios.schema import Network
 from scenarios.syntax.raw import Raw, table_at, tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key, spell_cities
+from scenarios.tables.meanings import Meanings
 
 
 def shipped_cities(document: Raw) -> tuple[str, ...]:

@@ -8,13 +8,13 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.chain_spec import EntryNodes
-from scenarios.client_ids import party_of
 from scenarios.market.genesis_spec import PartySpec
 from scenarios.places.cities import client_cities
 from scenarios.places.standby_spec import Standby
 from scenarios.schema import ClientSettings, Scenario, Validator, ledger_nodes
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 from scenarios.syntax.conversion import entries, whole
+from scenarios.values.client_ids import party_of
 
 NEAREST: Final = "nearest"
 

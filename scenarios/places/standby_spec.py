@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from scenarios.table import Table
-from scenarios.units import Duration
+from scenarios.tables.table import Table
+from scenarios.values.units import Duration
 
 
 class Standby(Table, frozen=True, kw_only=True):

@@ -23,7 +23,7 @@ from scenarios.plan.order import body_of
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.raw import Raw, expectations, tables
-from scenarios.units import CLOCK_DAY_US, show_duration
+from scenarios.values.units import CLOCK_DAY_US, show_duration
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.commodity import Commodity
 from scenarios.workload.coupons import Coupons

@@ -18,7 +18,7 @@ from scenarios.places.cities import client_cities, default_city, latency_cities,
 from scenarios.schema import Scenario, Validator, ledger_nodes, seats
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import city_key
-from scenarios.table import ROLES, Role
+from scenarios.tables.table import ROLES, Role
 from scenarios.verbs.spec import GOVERNANCE, Verb
 from scenarios.workload.verbs import Verbs
 

@@ -11,7 +11,6 @@ from collections.abc import Collection, Mapping, Sequence
 from functools import cached_property
 from typing import Any, Final
 
-from scenarios.client_ids import client_id
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import NameIndex, distinct_names
 from scenarios.market.raw_genesis import RawGenesis
@@ -20,6 +19,7 @@ from scenarios.plan.newcomers import newcomers
 from scenarios.schema import Scenario, ledger_nodes, light_observers, seats
 from scenarios.syntax.raw import Raw, named_tables, table_at, tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
+from scenarios.values.client_ids import client_id
 
 KEYWORDS: Final = {"leader": "primary", "all": "all:validators", "random": "random:1"}
 SELECTING: Final = ("node", "nodes", "from", "to", "groups", "impersonates")

@@ -14,7 +14,7 @@ from scenarios.calendar.real_weeks import RealWeeks, StoredWeeks
 from scenarios.market.genesis import closed_days, first_business_day
 from scenarios.market.genesis_merge import merged
 from scenarios.schema import Scenario
-from scenarios.units import CLOCK_DAY_US
+from scenarios.values.units import CLOCK_DAY_US
 from scenarios.workload.days import Days
 from scenarios.workload.market import Market
 from scenarios.workload.script import Script

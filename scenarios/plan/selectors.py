@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from scenarios.client_ids import client_id
 from scenarios.faults import Fault, NodeFault
 from scenarios.faults.base import LineFault
 from scenarios.faults.byzantine import ByzantineFault
@@ -13,6 +12,7 @@ from scenarios.plan.attackers import client_parties
 from scenarios.plan.newcomers import all_ledger_nodes, governance_verbs, newcomers
 from scenarios.plan.owners import ALL_VALIDATORS, OWNER, owner_of, owners
 from scenarios.schema import Scenario, Validator, seats
+from scenarios.values.client_ids import client_id
 
 
 def group_selectors(node: Validator) -> tuple[str, str, str]:

@@ -15,7 +15,6 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import LicenceSet
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.faults.membership import RevokeLicence
-from scenarios.keys import Keys
 from scenarios.market.genesis import cheap_keys, make_genesis
 from scenarios.market.genesis_spec import plain_role
 from scenarios.plan.context import context_of as context_of  # noqa: PLC0414
@@ -26,6 +25,7 @@ from scenarios.plan.opposition import as_signed
 from scenarios.plan.order import phase_of
 from scenarios.plan.unordered import earlier_ordering
 from scenarios.schema import Scenario
+from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import entries, whole
 from scenarios.workload.auction import Auction
 from scenarios.workload.base import Submission, Workload

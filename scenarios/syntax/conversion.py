@@ -19,7 +19,7 @@ from msgspec import inspect
 from scenarios.errors import ScenarioError, did_you_mean, join, kind_of, nearest, quoted
 from scenarios.syntax import field_remedies as remedies
 from scenarios.syntax.type_names import CHOICES, bounds, wanted
-from scenarios.units import NUMERIC_UNITS, UNITS, UnitError
+from scenarios.values.units import NUMERIC_UNITS, UNITS, UnitError
 
 Families = Mapping[type, Mapping[str, type]]
 """Base class of tagged tables -> its members by the value of the tag field."""

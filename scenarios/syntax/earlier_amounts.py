@@ -14,11 +14,11 @@ from typing import Any, Final
 
 from nodes.ledger.conventions.currencies import CURRENCIES
 from nodes.ledger.versions import RULES_V1, RULES_V4
-from scenarios.data_files import data_text
-from scenarios.meanings import Meanings
+from scenarios.support.data_files import data_text
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.syntax.raw import array_at
-from scenarios.units import Amount, UnitError, parse_amount, show_amount
+from scenarios.tables.meanings import Meanings
+from scenarios.values.units import Amount, UnitError, parse_amount, show_amount
 
 _UNIT: Final = (
     r"( (k|thousands?|000|lakhs?|lac|m|mn|mln|mio|millions?|crores?|bn|bln|billions?"

@@ -14,7 +14,7 @@ from msgspec import inspect
 
 from nodes.ledger.conventions.terms import Frequency
 from scenarios.errors import join, nearest, quoted
-from scenarios.table import REGULATORS, means_regulator
+from scenarios.tables.table import REGULATORS, means_regulator
 
 Homes = Mapping[str, list[str]]
 """Field name -> the paths of the tables that have such a field; "" is the top level."""

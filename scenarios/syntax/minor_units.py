@@ -14,7 +14,7 @@ from nodes.ledger.conventions.currencies import CURRENCIES, MAX_DECIMALS
 from nodes.ledger.versions import RULES_V1
 from scenarios.errors import ScenarioError
 from scenarios.syntax.raw import array_at, table_at, tables
-from scenarios.units import (
+from scenarios.values.units import (
     NO_DECIMALS,
     Amount,
     Decimals,

@@ -15,8 +15,8 @@ from decimal import Decimal
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
-from scenarios import shell
 from scenarios.errors import ScenarioError, kind_of, quoted
+from scenarios.support import shell
 
 _STEP: Final = re.compile(r"""(?:^|\.)(?:([A-Za-z0-9_-]+)|"([^"]+)"|'([^']+)')|\[([0-9]{1,9})\]""")
 _NEEDLESS_QUOTES: Final = re.compile(r"""(["'])([A-Za-z0-9_-]+)\1""")

@@ -10,8 +10,8 @@ import msgspec
 from msgspec.structs import FieldInfo
 
 from consensus.parameters import FIXED, OPTIONAL
-from scenarios.table import Table
-from scenarios.units import Duration, Probability
+from scenarios.tables.table import Table
+from scenarios.values.units import Duration, Probability
 
 SUFFIXES: Final[dict[str, Any]] = {"_us": Duration, "_ppm": Probability}
 """The scenario type implied by each field-name suffix."""

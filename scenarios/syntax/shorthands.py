@@ -9,7 +9,7 @@ from typing import Any, Final
 import msgspec
 
 from scenarios.errors import ScenarioError, quoted
-from scenarios.paths import is_file
+from scenarios.support.paths import is_file
 from scenarios.syntax.field_remedies import unquoted
 from scenarios.syntax.raw import array_at, table_at, tables
 

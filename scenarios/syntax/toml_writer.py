@@ -17,7 +17,7 @@ from msgspec import inspect
 
 from scenarios.errors import BARE_KEY
 from scenarios.syntax.conversion import struct_type
-from scenarios.units import UNITS
+from scenarios.values.units import UNITS
 
 
 class Rows(tuple[Any, ...]):

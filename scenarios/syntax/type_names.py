@@ -7,7 +7,7 @@ from typing import Final
 
 from msgspec import inspect
 
-from scenarios.units import UNITS
+from scenarios.values.units import UNITS
 
 CHOICES: Final = re.compile(r"\^\(([a-z0-9-]+(?:\|[a-z0-9-]+)+)\)\$")
 """Matches a regex of plain alternatives, which errors display as a list of choices."""

@@ -15,7 +15,7 @@ from scenarios.plan.attackers import client_targets
 from scenarios.plan.context import cheap_context
 from scenarios.plan.selectors import selected
 from scenarios.schema import Scenario, configured_bound
-from scenarios.units import CLOCK_DAY_US
+from scenarios.values.units import CLOCK_DAY_US
 from scenarios.workload.transfers import Transfers
 
 MIN_OUTAGE_US: Final = 60_000_000

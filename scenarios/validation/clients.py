@@ -8,10 +8,10 @@ from consensus.types import quorum_size, weak_quorum_size
 from nodes.chain_spec import Clients
 from nodes.ledger.genesis import Genesis
 from scenarios.errors import ScenarioError
-from scenarios.keys import Keys
 from scenarios.plan.clients import active_parties, room_for_clients, room_problem
 from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario, declared, seats
+from scenarios.support.keys import Keys
 from scenarios.workload.base import Submission
 from scenarios.workload.market import Market
 from scenarios.workload.script import Script

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from nodes.ledger.instruments.bonds import coupon_dates
 from scenarios.market.genesis import cheap_genesis
 from scenarios.schema import Scenario
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 from scenarios.workload.intraday_credit import NO_CREDIT, IntradayCredit
 
 

@@ -11,7 +11,7 @@ from itertools import islice, pairwise
 from typing import Final
 
 from scenarios.schema import Scenario, conduct
-from scenarios.units import HOUR_US, show_duration, show_rate
+from scenarios.values.units import HOUR_US, show_duration, show_rate
 from scenarios.workload.steady import Steady
 
 MIN_ARRIVALS: Final = 10

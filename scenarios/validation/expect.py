@@ -12,7 +12,15 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import BODIES
 from nodes.ledger.values.receipts import SYSTEM_TYPES
 from scenarios.errors import Advisory, ScenarioError, did_you_mean, quoted, unknown
-from scenarios.expect_spec import (
+from scenarios.faults import FAULTS
+from scenarios.market.exchange_rates import stated_rates
+from scenarios.market.genesis import decimals_of
+from scenarios.plan.context import planned_names
+from scenarios.plan.owners import named_owners, owner_of
+from scenarios.schema import Scenario, declared, ledger_nodes, seats
+from scenarios.support.rng import PPM
+from scenarios.syntax.conversion import entries, whole
+from scenarios.tables.expect_spec import (
     MILESTONES,
     SOMETIMES,
     Expect,
@@ -20,17 +28,9 @@ from scenarios.expect_spec import (
     ExpectMetric,
     ExpectReceipts,
 )
-from scenarios.faults import FAULTS
-from scenarios.market.exchange_rates import stated_rates
-from scenarios.market.genesis import decimals_of
-from scenarios.metrics import METRICS, OPERATORS, comparable, unknown_figure
-from scenarios.plan.context import planned_names
-from scenarios.plan.owners import named_owners, owner_of
-from scenarios.rng import PPM
-from scenarios.schema import Scenario, declared, ledger_nodes, seats
-from scenarios.syntax.conversion import entries, whole
-from scenarios.units import UnitError, parse_amount, show_duration
-from scenarios.users_checks import reads_consensus
+from scenarios.tables.metrics import METRICS, OPERATORS, comparable, unknown_figure
+from scenarios.user_code.users_checks import reads_consensus
+from scenarios.values.units import UnitError, parse_amount, show_duration
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import VerbError
 from scenarios.workload.bodies import CODES

@@ -19,8 +19,8 @@ from scenarios.faults.primitives import Pace, Step
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.plan.seats import planned_committees
 from scenarios.plan.selectors import selected
-from scenarios.rng import PPM
 from scenarios.schema import Scenario, conduct, declared, seats
+from scenarios.support.rng import PPM
 from scenarios.syntax.conversion import entries, whole
 
 _CONTROL_RUN = 'if this is intended, set expect.safety = "violated" or "ignore"'

@@ -23,7 +23,7 @@ from scenarios.plan.seats import has_seat_verbs, register_for_faults
 from scenarios.plan.selectors import corruptible
 from scenarios.schema import Scenario, declared, followers, light_observers, seats
 from scenarios.syntax.conversion import entries, whole
-from scenarios.users_classes import find_attack
+from scenarios.user_code.users_classes import find_attack
 from scenarios.validation.fault_budget import budget_problems, selected_count
 
 

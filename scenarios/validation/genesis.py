@@ -11,10 +11,7 @@ from typing import Any, Final
 from nodes.ledger.conventions.currencies import CURRENCIES, PKR, UNIT_PLURALS
 from nodes.ledger.genesis import Genesis
 from scenarios.calendar.weekdays import WEEKDAYS
-from scenarios.commodity_units import unit_named
-from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError, join, quoted, unknown
-from scenarios.keys import Keys
 from scenarios.market.cash_scale import with_scaled_cash
 from scenarios.market.genesis import POLICY_AMOUNTS, home_currency, stated_genesis
 from scenarios.market.genesis_merge import KEYS, NOTHING, merged, shipped_geneses, unlisted
@@ -34,9 +31,12 @@ from scenarios.market.genesis_spec import (
     TermsSpec,
 )
 from scenarios.schema import Scenario
+from scenarios.support.data_files import shipped_calendars
+from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import entries, whole
-from scenarios.table import REGULATORS, means_regulator
-from scenarios.units import UnitError, as_written, parse_amount, ten_thousandths
+from scenarios.tables.table import REGULATORS, means_regulator
+from scenarios.values.commodity_units import unit_named
+from scenarios.values.units import UnitError, as_written, parse_amount, ten_thousandths
 from scenarios.verbs.prices import MAX_COMMODITY_PRICE, MAX_DEBT_PRICE
 
 MAX_CROWD_ID: Final = 56

@@ -12,7 +12,7 @@ from scenarios.errors import Advisory
 from scenarios.market.genesis_merge import merged
 from scenarios.plan.context import cheap_context
 from scenarios.schema import Scenario
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 from scenarios.validation.planned_issues import outline
 from scenarios.workload.base import Context
 

@@ -11,7 +11,7 @@ from scenarios.plan.clients import fault_selectors, sending_parties
 from scenarios.plan.newcomers import newcomers
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario, ledger_nodes, seats
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 from scenarios.syntax.conversion import whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
 from scenarios.validation.similar_names import similar_pairs

@@ -6,9 +6,9 @@ from collections.abc import Collection, Iterator
 
 from scenarios.errors import ScenarioError, join, unknown
 from scenarios.plan.owners import owner_of
-from scenarios.reliability_spec import ADDED_PREFIX, OVERRIDES, FailureTimes, Kind
 from scenarios.schema import Scenario, ledger_nodes
 from scenarios.syntax.conversion import whole
+from scenarios.tables.reliability_spec import ADDED_PREFIX, OVERRIDES, FailureTimes, Kind
 
 
 def reliability_problems(

@@ -29,7 +29,6 @@ from scenarios.errors import (
 )
 from scenarios.faults import Fault
 from scenarios.faults.membership import ProactiveRecovery
-from scenarios.keys import Keys
 from scenarios.market.genesis import cheap_keys
 from scenarios.market.genesis_spec import CrowdSpec, PartySpec
 from scenarios.places.cities import (
@@ -61,12 +60,12 @@ from scenarios.schema import (
     light_observers,
     seats,
 )
-from scenarios.short_lists import listed
+from scenarios.support.keys import Keys
+from scenarios.support.short_lists import listed
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import inline
-from scenarios.table import SELECTOR_WORDS
-from scenarios.units import CLOCK_DAY_US, PPM, UnitError, parse_hours, show_duration
+from scenarios.tables.table import SELECTOR_WORDS
 from scenarios.validation.clients import reply_problems, room_problems
 from scenarios.validation.expect import expect_problems
 from scenarios.validation.faults import fault_problems
@@ -82,6 +81,7 @@ from scenarios.validation.protocol import protocol_problems
 from scenarios.validation.reliability import reliability_problems
 from scenarios.validation.schedule import schedule_problems
 from scenarios.validation.sites import entry_problems, standby_problems
+from scenarios.values.units import CLOCK_DAY_US, PPM, UnitError, parse_hours, show_duration
 from scenarios.workload import Workload
 from scenarios.workload.evidence import EvidenceDesk
 from scenarios.workload.script import Script

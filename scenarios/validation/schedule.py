@@ -9,10 +9,10 @@ from msgspec.structs import replace
 from consensus.protocol import is_external
 from consensus.types import max_byzantine
 from scenarios.errors import ScenarioError, unknown
-from scenarios.expect_spec import Expect
-from scenarios.schedule_spec import TWIN, Deliver, Lie, Reboot, Reset, Step
 from scenarios.schema import Scenario, declared, seats
 from scenarios.syntax.conversion import whole
+from scenarios.tables.expect_spec import Expect
+from scenarios.tables.schedule_spec import TWIN, Deliver, Lie, Reboot, Reset, Step
 
 
 def schedule_problems(scenario: Scenario) -> Iterator[ScenarioError]:

@@ -21,7 +21,7 @@ from nodes.ledger.versions import LATEST_RULES
 from scenarios.errors import Advisory
 from scenarios.market.genesis_spec import plain_role
 from scenarios.plan.order import body_of
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 from scenarios.validation.planned_issues import outline
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import PlannedVerb

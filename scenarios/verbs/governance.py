@@ -19,7 +19,7 @@ from nodes.ledger.values.records import Role
 from scenarios.errors import did_you_mean, quoted
 from scenarios.market.genesis_spec import plain_role
 from scenarios.syntax.shorthands import city_key
-from scenarios.table import SELECTOR_WORDS
+from scenarios.tables.table import SELECTOR_WORDS
 from scenarios.verbs.moves import move_parts
 from scenarios.verbs.names import Move, Names
 from scenarios.verbs.parts import Part, authority

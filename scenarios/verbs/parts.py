@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.records import MAX_AMOUNT, Series
-from scenarios.units import ten_thousandths
+from scenarios.values.units import ten_thousandths
 from scenarios.verbs.cash_accounts import CashAccounts
 from scenarios.verbs.names import Names
 from scenarios.verbs.prices import PAR

@@ -21,7 +21,7 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from scenarios.units import show_duration
+from scenarios.values.units import show_duration
 from scenarios.verbs import parts
 from scenarios.verbs.cash_accounts import CashAccounts
 from scenarios.verbs.governance import Governance

@@ -16,7 +16,7 @@ from nodes.ledger.compliance.licensing import EDGES
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.values.records import Licence
-from scenarios.keys import Keys
+from scenarios.support.keys import Keys
 
 _BODIES: Final = (
     tx.PartyRegister,

@@ -8,8 +8,8 @@ import msgspec
 
 from nodes.ledger.transactions import Reference
 from nodes.ledger.values.records import Role
-from scenarios.table import Name, Table
-from scenarios.units import Percent, Price, Time
+from scenarios.tables.table import Name, Table
+from scenarios.values.units import Percent, Price, Time
 
 ANY_CODE: Final = "any"
 """The ``expect_code`` that accepts every outcome."""

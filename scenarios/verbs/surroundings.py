@@ -15,8 +15,8 @@ from nodes.ledger.transactions import Money
 from nodes.ledger.values.records import Series
 from scenarios.calendar.business_days import Timetable
 from scenarios.calendar.opening_hours import OpeningHours
-from scenarios.keys import Keys
-from scenarios.meanings import KeptRelease
+from scenarios.support.keys import Keys
+from scenarios.tables.meanings import KeptRelease
 from scenarios.verbs.prices import cost
 from scenarios.verbs.register import PlannedChange
 

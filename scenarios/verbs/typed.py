@@ -13,7 +13,7 @@ from nodes.ledger.conventions.currencies import OUNCES, commodity_unit
 from scenarios.errors import quoted
 from scenarios.files.quantities.quotes import price_doubt
 from scenarios.files.quantities.typed import TypedAmounts
-from scenarios.units import WEIGHT, UnitError
+from scenarios.values.units import WEIGHT, UnitError
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import Verb, VerbError
 

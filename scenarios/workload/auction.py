@@ -22,11 +22,11 @@ from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.issuance.allotment import Offer, non_competitive_ceiling
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.bodies import MIN_YIELD_E4
-from scenarios.data_files import data_names, data_text
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import AccountId, PartyId
+from scenarios.support.data_files import data_names, data_text
 from scenarios.syntax.conversion import entries, whole
-from scenarios.units import (
+from scenarios.values.units import (
     Decimals,
     Duration,
     Money,

@@ -21,11 +21,11 @@ from scenarios.calendar.business_days import Timetable
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.errors import ScenarioError, did_you_mean, unknown
-from scenarios.keys import Keys
 from scenarios.market.genesis_spec import PartySpec, plain_role
-from scenarios.meanings import KeptRelease, Meanings
-from scenarios.rng import Stream
-from scenarios.units import HOUR_US, show_duration
+from scenarios.support.keys import Keys
+from scenarios.support.rng import Stream
+from scenarios.tables.meanings import KeptRelease, Meanings
+from scenarios.values.units import HOUR_US, show_duration
 from scenarios.verbs.register import PlannedChange
 from scenarios.verbs.spec import Lane, Need, PlannedVerb
 from scenarios.verbs.surroundings import Topology

@@ -24,12 +24,12 @@ from nodes.ledger.transactions import BODIES, Body, Money, Pause, Transaction, b
 from nodes.ledger.values import codes
 from nodes.ledger.values.records import MAX_AMOUNT
 from scenarios.errors import did_you_mean, join, kind_of, quoted
-from scenarios.keys import Keys
 from scenarios.market.genesis_spec import PARTY_ROLES
+from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import date_of, struct_type
 from scenarios.syntax.field_remedies import for_choice
 from scenarios.syntax.type_names import wanted
-from scenarios.units import (
+from scenarios.values.units import (
     Amount,
     Decimals,
     UnitError,

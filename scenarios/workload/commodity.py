@@ -14,7 +14,7 @@ from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import AccountId
 from scenarios.syntax.conversion import whole
-from scenarios.units import Quantity, Time, UnitError, ten_thousandths
+from scenarios.values.units import Quantity, Time, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload, size_problems
 
 ROLES = ("sbp", "mof", "vault")

@@ -12,7 +12,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.due import Servicing, servicing
 from nodes.ledger.values.records import Series
 from scenarios.errors import ScenarioError
-from scenarios.units import Duration, Time, show_duration
+from scenarios.values.units import Duration, Time, show_duration
 from scenarios.workload.base import Context, Definition, Submission, Workload
 
 ROLES = ("sbp", "mof")

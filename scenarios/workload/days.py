@@ -17,8 +17,8 @@ from nodes.ledger.values.codes import OK
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import foreign, rates_per_usd
 from scenarios.syntax.conversion import entries, whole
-from scenarios.table import Table
-from scenarios.units import Duration, Time, UnitError, ten_thousandths
+from scenarios.tables.table import Table
+from scenarios.values.units import Duration, Time, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.script import Script
 

@@ -10,8 +10,8 @@ from nodes.ledger.instruments.pricing import PER_100_E4
 from nodes.ledger.values.records import Series
 from scenarios.errors import ScenarioError
 from scenarios.market.genesis_spec import PartyId
-from scenarios.rng import Stream
-from scenarios.units import Duration, Price, UnitError, ten_thousandths
+from scenarios.support.rng import Stream
+from scenarios.values.units import Duration, Price, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.steady import Steady
 

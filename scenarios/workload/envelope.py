@@ -10,8 +10,8 @@ from consensus.limits import MAX_COSIGNATURES
 from nodes.ledger.request_checks.approvals import approved_digest
 from nodes.ledger.transactions import Approval, Approvals, KeyRotate, Transaction
 from scenarios.market.genesis_spec import PartyId
-from scenarios.table import Table
-from scenarios.units import Time
+from scenarios.tables.table import Table
+from scenarios.values.units import Time
 from scenarios.workload.base import Context
 
 NONCE_BYTES: Final = 16

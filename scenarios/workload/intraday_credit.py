@@ -25,7 +25,7 @@ from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import PartyId
 from scenarios.syntax.conversion import whole
-from scenarios.units import Percent, Price, UnitError, ten_thousandths
+from scenarios.values.units import Percent, Price, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
 from scenarios.workload.outlook import Outlook

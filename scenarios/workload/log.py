@@ -15,10 +15,10 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.rules import RuleSet
 from scenarios.errors import ScenarioError
 from scenarios.market.party_names import matches_note
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 from scenarios.syntax.conversion import entries, whole
-from scenarios.table import Table
-from scenarios.units import CLOCK_DAY_US, Duration, Money, Price, show_duration, takes_file
+from scenarios.tables.table import Table
+from scenarios.values.units import CLOCK_DAY_US, Duration, Money, Price, show_duration, takes_file
 from scenarios.workload.base import Context, Ordering, Submission, Workload
 from scenarios.workload.log_lookup import (
     ADD_PARTIES,

@@ -11,7 +11,7 @@ from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import PartyId
 from scenarios.syntax.conversion import whole
-from scenarios.units import Duration, Time
+from scenarios.values.units import Duration, Time
 from scenarios.verbs.register import PlannedChange, licensing
 from scenarios.workload.base import Context, Submission, Workload
 

@@ -12,11 +12,11 @@ from nodes.ledger.issuance.series import SeriesDefine, from_body
 from nodes.ledger.transactions import Body, Reference, Transaction, decode
 from nodes.ledger.values.codes import E_SCHEMA, OK
 from scenarios.errors import ScenarioError, unknown
-from scenarios.keys import Keys
 from scenarios.market.genesis_spec import PartyId
+from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import entries, whole
-from scenarios.table import Table
-from scenarios.units import Time, takes_file
+from scenarios.tables.table import Table
+from scenarios.values.units import Time, takes_file
 from scenarios.verbs.register import REGISTERED_TYPES, PlannedChange
 from scenarios.workload.base import (
     Context,

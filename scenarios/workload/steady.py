@@ -11,7 +11,7 @@ from nodes.ledger.instruments.registry import LATEST_YEAR
 from scenarios.calendar.opening_hours import OpeningHours, placed, total_us
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.errors import ScenarioError
-from scenarios.units import HOUR_US, Rate, Time, show_rate
+from scenarios.values.units import HOUR_US, Rate, Time, show_rate
 from scenarios.workload.base import Context, Workload
 
 MAX_SUBMISSIONS: Final = 10_000_000

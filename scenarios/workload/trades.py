@@ -17,9 +17,9 @@ from nodes.ledger.instruments.schedule import redemption_day
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import Series
 from scenarios.errors import ScenarioError, did_you_mean
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from scenarios.syntax.conversion import whole
-from scenarios.units import Duration, ten_thousandths
+from scenarios.values.units import Duration, ten_thousandths
 from scenarios.verbs.names import Names
 from scenarios.verbs.prices import PAR, cost
 from scenarios.verbs.spec import DEADLINE_US, VerbError

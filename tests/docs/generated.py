@@ -20,7 +20,7 @@ from nodes import durable, wal
 from nodes.byzantine import BEHAVIOURS
 from scenarios import loader
 from scenarios.faults import FAULTS
-from scenarios.metrics import METRICS
+from scenarios.tables.metrics import METRICS
 from scenarios.workload.market.features import _SKIPPED_WITHOUT, FEATURES
 from tests.docs import (
     byzantine,

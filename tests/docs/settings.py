@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 
-from scenarios.json_schema import json_schema
+from scenarios.writing.json_schema import json_schema
 
 
 def of_table(name: str) -> Iterator[tuple[str, str, str]]:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from scenarios.meanings import SCHEMAS
+from scenarios.tables.meanings import SCHEMAS
 from tests.docs.pages import ROOT, blocks, steps
 
 GUIDES = sorted((ROOT / "docs/guides").glob("*.md"))

@@ -14,7 +14,7 @@ from nodes.ledger.values import codes
 from scenarios.loader import load
 from scenarios.market.genesis import _POLICY_NAMES, cheap_keys, make_genesis
 from scenarios.market.genesis_spec import PolicySpec
-from scenarios.metrics import METRICS
+from scenarios.tables.metrics import METRICS
 from tests.docs.code_examples import EXAMPLES
 from tests.docs.pages import ROOT
 

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from scenarios.files.options import FileTable
-from scenarios.json_schema import json_schema
 from scenarios.verbs.spec import FIELDS
 from scenarios.workload import WORKLOADS
+from scenarios.writing.json_schema import json_schema
 from tests.docs.pages import ROOT, rows
 
 PAGE = "docs/reference/workloads.md"

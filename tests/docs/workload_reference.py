@@ -10,7 +10,7 @@ from msgspec import inspect
 
 from scenarios.syntax.conversion import struct_type
 from scenarios.syntax.descriptions import as_text, descriptions
-from scenarios.units import UNITS
+from scenarios.values.units import UNITS
 from scenarios.workload import WORKLOADS
 from scenarios.workload.steady import Steady
 

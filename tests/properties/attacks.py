@@ -17,7 +17,7 @@ from chainsim.trace.recorder import Recorder
 from consensus.protocol import declaration_of
 from consensus.types import max_faulty
 from nodes.byzantine import BEHAVIOURS, traits_of
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.own_attacks import SECOND_VOTE
 from tests.properties.settlement_markets import Table
 from tests.properties.sites import BANKS, CITIES, CLOSES, OPENS, PROTOCOLS, site_market

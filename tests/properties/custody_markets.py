@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from datetime import date
 
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 LONG_NAMES = {
     "east": "east-digital-asset-exchange",

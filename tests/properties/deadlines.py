@@ -11,7 +11,7 @@ from collections import Counter
 from typing import NamedTuple
 
 from chainsim.results.run_result import receipts_of
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.simulation.markets.market_day import broken, leg, pay, run, script, step
 
 HOUR = 3_600

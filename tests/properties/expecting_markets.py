@@ -9,7 +9,7 @@ import warnings
 from collections import Counter
 
 import chainsim
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.properties.governed_markets import governed_market
 from tests.properties.moving_markets import moving_market
 

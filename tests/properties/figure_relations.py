@@ -14,8 +14,8 @@ from msgspec.structs import replace
 from consensus.raft import core as raft
 from scenarios.faults.network import Mangle
 from scenarios.loader import load_text, resolved_toml
-from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
 from scenarios.workload.coupons import Coupons
 from scenarios.workload.offer import Offer
 from tests.properties.generated import Run

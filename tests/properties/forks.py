@@ -6,7 +6,7 @@ of a partition. The second kind lets both branches grow, and also forks Raft.
 
 from __future__ import annotations
 
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.properties.attacks import add_conflicts
 from tests.properties.settlement_markets import Table
 from tests.properties.sites import OPENS, site_market

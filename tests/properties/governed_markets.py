@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from datetime import date
 
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 STYLES = ("strict", "timed", "unordered")
 FIRST = ("ministry", "cb", "north", "south")

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from datetime import date
 
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 CUSTODIANS = ("east", "west", "north", "south")
 INVESTORS = tuple(f"saver{number}" for number in range(5))

@@ -16,8 +16,8 @@ from scenarios.faults.network import Isolate, Partition
 from scenarios.faults.process import Crash
 from scenarios.loader import load_text
 from scenarios.plan.submissions import plan_of
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import PPM, Stream
 from scenarios.syntax.toml_writer import to_document, to_toml
 from tests.properties.figure_relations import renamed_in, with_renamed_parties
 from tests.properties.generated import Run

@@ -13,7 +13,7 @@ from chainsim.chain.rows import all_receipts
 from chainsim.chain.walk import Walk
 from nodes.ledger.store.kinds import entry_of
 from nodes.ledger.store.state import key_bytes
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 LIE = "5,000,000"
 """A part of every invented statement, here and in ``misleading.toml``."""

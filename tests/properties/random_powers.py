@@ -25,7 +25,7 @@ from nodes.ledger.request_checks.access import ROWS, row_for
 from nodes.ledger.store import kinds
 from nodes.ledger.transactions import BODIES, Transaction, body_of
 from nodes.ledger.values.records import OPEN_ENDED, Account, FxFix, Party, Series
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 ROLES = {
     "ministry": "mof", "central-bank": "sbp", "licensor": "pvara", "registrar": "secp",

@@ -8,8 +8,8 @@ from collections.abc import Sequence
 from importlib.resources import files
 
 from chainsim.api.loading import load
-from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
 from tests.properties.settlement_markets import (
     BANKS,
     DAY,

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from nodes.ledger.genesis import OpeningBalance, Policies
 from nodes.ledger.values.records import Account, Rules, Series
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.properties import two_markets
 from tests.properties.naive_ledger import next_day, pays_on
 from tests.properties.two_ledgers import Act

@@ -21,11 +21,11 @@ from scenarios.faults.network import Isolate, Link, Mangle, Partition
 from scenarios.faults.process import Crash
 from scenarios.loader import load_text
 from scenarios.places.cities import city_matrix
-from scenarios.rng import Stream
 from scenarios.schema import ConstantLatency, LatencyPair, MatrixLatency, Scenario, conduct
+from scenarios.support.rng import Stream
 from scenarios.syntax.toml_writer import to_document, to_toml
-from scenarios.units import UNITS, UnitError
 from scenarios.validation.rules import largest_round_trip_us, problems
+from scenarios.values.units import UNITS, UnitError
 from scenarios.workload.transfers import Transfers
 from tests.properties.figure_relations import FIGURE_RELATIONS, applies, differences, same_elections
 from tests.properties.generated import CAPPED, Run, run

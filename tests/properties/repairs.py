@@ -9,7 +9,7 @@ from __future__ import annotations
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Final
 from consensus.types import max_faulty
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.properties.attacks import Trial
 from tests.properties.settlement_markets import Table
 

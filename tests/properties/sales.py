@@ -1,7 +1,7 @@
 """Random crashes, partitions and censorship around an auction, an offer and a buy-back."""
 
 from chainsim.results.run_result import receipts_of
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.simulation.markets.market_day import broken, down, run
 
 HOUR_MS = 3_600_000

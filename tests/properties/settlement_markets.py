@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from datetime import date, datetime, time, timedelta
 from typing import Any
 
-from scenarios.rng import Stream
-from scenarios.units import parse_duration
+from scenarios.support.rng import Stream
+from scenarios.values.units import parse_duration
 
 Table = dict[str, Any]
 

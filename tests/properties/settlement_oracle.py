@@ -16,10 +16,10 @@ from typing import Any
 
 from chainsim.chain.export.tables import write_tables
 from nodes.ledger import transactions as tx
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
+from scenarios.support.keys import Keys
 from tests.properties.settlement_markets import CURRENCIES
 
 Row = dict[str, Any]

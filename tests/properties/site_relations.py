@@ -38,8 +38,8 @@ from consensus.common.catch_up import SILENCE
 from nodes.block import Block
 from nodes.client_retries import SILENCE_SHARE, max_retry_us
 from scenarios.loader import resolved_toml
-from scenarios.rng import Stream
-from scenarios.units import parse_duration
+from scenarios.support.rng import Stream
+from scenarios.values.units import parse_duration
 from tests.properties.browsing import browsing_cases
 from tests.properties.proofs import proof_cases
 from tests.properties.settlement_markets import Table

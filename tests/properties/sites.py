@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import date, timedelta
 
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.properties.settlement_markets import HOUR, START, Table
 
 PROTOCOLS = ("pbft", "qbft", "raft")

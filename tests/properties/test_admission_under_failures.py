@@ -12,7 +12,7 @@ import pytest
 import chainsim
 from chainsim.runs.build import build
 from chainsim.trace.records import Final
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.simulation.membership.governed_market import MARKET
 

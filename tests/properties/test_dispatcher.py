@@ -20,9 +20,9 @@ from consensus.messages import Batch, Certificate, Request
 from nodes.block import block_of
 from nodes.ledger.execution import Ledger
 from nodes.ledger.transactions import Money, Transfer
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.order import places
+from scenarios.support.keys import Keys
 from scenarios.workload import Submission
 from tests.simulation.markets.market_day import pay, scenario, script
 

@@ -17,7 +17,7 @@ from consensus.messages import Request
 from nodes.ledger.values.codes import E_SIG
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import NO_BALANCE
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.properties.proof_edits import LIE, ExecutedChain, edited
 from tests.properties.proofs import EXAMPLE, outsiders_facts

@@ -3,7 +3,7 @@
 import pytest
 
 import chainsim
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.properties.moving_markets import moving_market
 

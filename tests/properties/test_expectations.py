@@ -2,7 +2,7 @@
 
 import pytest
 
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.properties.expecting_markets import (
     KINDS,

@@ -8,7 +8,7 @@ import pytest
 
 import chainsim
 from chainsim.chain.export.tables import write_tables
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.properties import exported_figures as exported
 from tests.properties.governed_markets import governed_market

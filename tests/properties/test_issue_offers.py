@@ -7,7 +7,7 @@ import pytest
 import chainsim
 from chainsim.results.story.facts import story_of
 from chainsim.testing import cluster
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.simulation.steps.offer_market import CASH, market, order
 from tests.simulation.steps.verb_market import codes, outcomes

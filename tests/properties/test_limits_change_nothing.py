@@ -4,9 +4,9 @@ import pytest
 
 from chainsim.runs.build import build
 from scenarios.loader import load_text
-from scenarios.metrics import METRICS
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from scenarios.syntax.toml_writer import to_toml
+from scenarios.tables.metrics import METRICS
 from tests.cases import sized
 from tests.properties.governed_markets import governed_market
 from tests.properties.moving_markets import moving_market

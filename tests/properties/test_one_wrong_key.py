@@ -14,7 +14,7 @@ import pytest
 
 from chainsim.cli import entry
 from scenarios.loader import ScenarioErrors, load, shipped, shipped_text
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from scenarios.syntax.toml_writer import to_toml
 from tests.properties.documents import places
 

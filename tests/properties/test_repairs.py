@@ -3,7 +3,7 @@
 import pytest
 
 from consensus.types import max_faulty
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.properties.repairs import Repair
 

@@ -21,8 +21,8 @@ from msgspec import inspect
 from chainsim.cli import entry
 from scenarios.faults import FAULTS
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml, shipped, shipped_text
-from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
 from scenarios.syntax.toml_writer import to_document, to_toml
 from scenarios.workload import WORKLOADS
 from tests.cases import sized

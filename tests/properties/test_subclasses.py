@@ -21,7 +21,7 @@ from nodes.entry import EntryRequest
 from nodes.proof_server import QUESTIONS
 from nodes.validator import Validator
 from scenarios.loader import load_text
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.cases import sized
 
 QUERIES = (Request, EntryRequest, FetchProof, *QUESTIONS)

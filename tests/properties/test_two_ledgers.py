@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, rule
 
 from nodes.ledger.execution import Ledger
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.properties.two_ledgers import START, TwoLedgers, walk
 

@@ -9,7 +9,7 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, rule
 
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.properties.two_markets import TwoMarkets, walk
 from tests.simulation.shipped import broken_guards
 from tests.simulation.shipped.broken_guards import Patch

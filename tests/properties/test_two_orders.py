@@ -13,7 +13,7 @@ from nodes.ledger.context import TxContext
 from nodes.ledger.settlement import dvp as settlement
 from nodes.ledger.settlement import restraint
 from nodes.ledger.values.records import Claim, Claims
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.properties.two_orders import TwoOrders
 
 

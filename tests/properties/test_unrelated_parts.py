@@ -11,7 +11,7 @@ import pytest
 import chainsim
 from scenarios.calendar.timetable import timetable_of
 from scenarios.plan.submissions import plan_of
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.cases import sized
 
 BANKS = ("ash", "elm", "oak")

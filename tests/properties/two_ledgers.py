@@ -16,7 +16,7 @@ from nodes.ledger.store.kinds import BALANCE
 from nodes.ledger.store.state import of_kind
 from nodes.ledger.transactions import body_of
 from nodes.ledger.values.records import Rules, Series
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.properties.naive_ledger import NaiveLedger, next_day
 from tests.unit.ledger.support import BILL, GENESIS, MILLION, PIB, Desk, key, money
 

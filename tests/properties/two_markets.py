@@ -12,7 +12,7 @@ from nodes.ledger.genesis import Genesis, Policies, Seat
 from nodes.ledger.store.kinds import BALANCE
 from nodes.ledger.store.state import of_kind
 from nodes.ledger.values.records import FederalAsset, Series
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.properties import two_ledgers
 from tests.properties.naive_ledger import next_day
 from tests.properties.naive_market import NaiveMarket, up

@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import Policies
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.properties.naive_ledger import NaiveLedger
 from tests.properties.two_ledgers import (
     BOND,

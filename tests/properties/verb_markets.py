@@ -22,7 +22,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 import chainsim
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 BANKS, INVESTORS = ("north", "south", "west"), ("ida", "joe")
 HOLDERS = (*BANKS, *INVESTORS)

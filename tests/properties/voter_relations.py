@@ -21,7 +21,7 @@ from chainsim.trace.inability import Inability
 from chainsim.trace.recorder import read_trace
 from chainsim.trace.records import Executed
 from scenarios.loader import load_text
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.unit.dashboard.support import live, until
 from tests.unit.report.conftest import recorded
 

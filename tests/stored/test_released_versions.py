@@ -8,7 +8,7 @@ import tarfile
 
 from chainsim import __version__
 from nodes.ledger.versions import LATEST_RULES
-from scenarios.meanings import SCHEMAS
+from scenarios.tables.meanings import SCHEMAS
 from tests.stored.releases import RELEASES, RULES_VERSIONS, STORED
 
 ROOT = STORED.parents[1]

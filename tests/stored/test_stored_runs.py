@@ -30,8 +30,8 @@ from typing import Any
 import pytest
 
 from chainsim.cli.scenario_argument import load_recorded
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
+from scenarios.support.keys import Keys
 from tests.cases import sized
 from tests.stored.releases import RULES_VERSIONS
 from tests.stored.runs import (

@@ -15,8 +15,8 @@ from chainsim.results.downtime import exact
 from chainsim.results.downtime.leaders import leader_failures
 from chainsim.results.downtime.model import Unit, units_of
 from chainsim.results.downtime.yearly import NoQuorum, no_quorum
-from scenarios.reliability_spec import FailureTimes, Reliability
 from scenarios.schema import Validator
+from scenarios.tables.reliability_spec import FailureTimes, Reliability
 
 HOUR = 3_600_000_000
 YEAR = 8760

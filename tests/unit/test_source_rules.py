@@ -56,7 +56,7 @@ def test_only_the_units_module_defines_units_of_time() -> None:
     assert time_units_defined("_HOUR_US: Final = 3_600\nDAY = 24 * HOUR") == ["_HOUR_US", "DAY"]
     assert time_units_defined('SECOND = "twin"\nROUND_US = 2_000') == []
     found = [path for path in SOURCES if time_units_defined(path.read_text("utf-8"))]
-    assert found == [ROOT / "scenarios" / "units.py"]
+    assert found == [ROOT / "scenarios" / "values" / "units.py"]
 
 
 def views_set(source: str) -> list[int]:

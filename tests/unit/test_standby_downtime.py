@@ -8,9 +8,9 @@ import pytest
 from chainsim.results.downtime.model import YEAR_HOURS, units_of
 from chainsim.results.downtime.yearly import entry_downtime, no_quorum, standbys_of
 from scenarios.places.standby_spec import Standby
-from scenarios.reliability_spec import FailureTimes, Reliability
 from scenarios.schema import Validator
-from scenarios.units import HOUR_US
+from scenarios.tables.reliability_spec import FailureTimes, Reliability
+from scenarios.values.units import HOUR_US
 
 TIMES = FailureTimes(mtbf=90 * HOUR_US, mttr=10 * HOUR_US)
 """A unit is down a tenth of the time, and fails 87.6 times a year."""

@@ -7,7 +7,7 @@ import pytest
 
 import chainsim as api
 from chainsim.cli.group import COMMANDS
-from scenarios import shell
+from scenarios.support import shell
 from tests.sources import ROOT
 
 PAXOS = "consensus.protocol=chainsim.examples.paxos:Paxos"

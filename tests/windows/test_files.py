@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from chainsim.cli import output
-from scenarios import shell
+from scenarios.support import shell
 from tests.unit.cli.conftest import ROOT, SMALL
 
 

@@ -9,10 +9,10 @@ from pathlib import Path
 from typing import Any, Final
 
 from chainsim.results.validators.coalitions import ANALYSED
-from scenarios.data_files import shipped
 from scenarios.loader import load
 from scenarios.market.genesis import has_assets
 from scenarios.schema import Scenario
+from scenarios.support.data_files import shipped
 from tests.simulation.studies.attacked_markets import examine, generated, random_members
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step

@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any, Final
 
 import chainsim
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.acceptance.credit_model import (
     CASH,

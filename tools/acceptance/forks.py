@@ -19,8 +19,8 @@ from chainsim.results.misbehaviour.evidence import evidence_file, judge
 from consensus.types import max_faulty, quorum_size
 from scenarios.faults import FAULTS, Fault
 from scenarios.loader import load_text
-from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
 from tests.properties.fork_relations import investigate_scenario
 
 SIZES: Final = (4, 5, 6, 7)

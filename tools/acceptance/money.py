@@ -15,7 +15,7 @@ from typing import Any, Final
 
 import chainsim
 from chainsim.results.money.figures import money_figure
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tools.acceptance import money_recount
 from tools.acceptance.command import Scale, Verdict
 from tools.acceptance.screening import CLOSES, OPENS, stress_test

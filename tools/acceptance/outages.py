@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 import chainsim
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.acceptance.outage_causes import Comparison
 from tools.journal import Journal, Step

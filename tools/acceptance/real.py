@@ -18,7 +18,7 @@ from pathlib import Path
 from statistics import median
 from typing import Any, Final
 
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.live.leftovers import left
 from tests.live.ports import free_ports
 from tools.acceptance.command import ROOT, Scale, Verdict, chainsim, chainsim_json

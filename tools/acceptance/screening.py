@@ -27,7 +27,7 @@ from chainsim.studies.stress.screening.probe import Probe
 from chainsim.studies.stress.screening.refusals import light_pace
 from chainsim.studies.stress.screening.rows import routes
 from chainsim.support.stopping import checkpoint
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 

@@ -25,7 +25,7 @@ from chainsim.studies.stress.outages.ranges import starts_us
 from chainsim.studies.stress.ranking import HELD_UP
 from chainsim.studies.stress.screening.rows import screened
 from chainsim.studies.stress.selection import by_target
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 

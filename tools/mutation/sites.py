@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 ROOT: Final = Path(__file__).parents[2]
 AREAS: Final = (

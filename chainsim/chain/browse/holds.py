@@ -10,7 +10,7 @@ from chainsim.chain.browse import traced
 from chainsim.chain.browse.source import Source
 from chainsim.chain.lookup import RequestRow
 from chainsim.trace.records import AccessChanged, Awaited, Deferred, Offered
-from scenarios.client_ids import party_of
+from scenarios.values.client_ids import party_of
 
 _TRACED: Final = rb'"record":"(?:offered|awaited|deferred|access)"'
 

@@ -32,7 +32,7 @@ from chainsim.support.text.foreign import one_line
 from chainsim.support.text.quantities import plural
 from nodes.ledger.values import codes
 from scenarios.errors import MAX_LISTED, by_group, is_mistyped
-from scenarios.short_lists import capped
+from scenarios.support.short_lists import capped
 
 _KINDS: Final = {
     **dict.fromkeys(("block", "blocks", "height"), "block"),

@@ -38,7 +38,7 @@ from nodes.ledger.store import kinds
 from nodes.ledger.values.records import Party, Series
 from scenarios.market.genesis_spec import plain_role
 from scenarios.market.party_names import name_key
-from scenarios.units import CLOCK_DAY_US
+from scenarios.values.units import CLOCK_DAY_US
 
 _DAMAGE: Final = (msgspec.MsgspecError, LookupError, TypeError, ValueError, OverflowError)
 """The errors that values of the wrong type or form in a database lead to."""

@@ -15,7 +15,7 @@ import msgspec
 from chainsim.chain.lookup import RequestRow
 from chainsim.trace.records import AnyRecord, Record, Submitted
 from chainsim.trace.records import Final as FinalRecord
-from scenarios.client_ids import party_of
+from scenarios.values.client_ids import party_of
 
 _CHUNK_BYTES: Final = 1 << 18
 _TIME: Final = re.compile(rb'"at_us":(-?\d+)')

@@ -15,7 +15,7 @@ from consensus.messages import CertifiedState, ReceiptEvidence
 from consensus.types import Digest
 from nodes import state_tree
 from nodes.ledger.store.kinds import Key
-from scenarios.unicode_files import unicode_encoding
+from scenarios.support.unicode_files import unicode_encoding
 
 FORMAT: Final = "chainsim-proof"
 VERSION: Final = 1

@@ -16,7 +16,7 @@ from chainsim.support.text.quantities import plural
 from nodes.ledger.outcomes.deals import types_of
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.market_records import BidEntry, Instruction, Lot
-from scenarios.short_lists import capped
+from scenarios.support.short_lists import capped
 
 DEMONSTRATION: Final = (
     "A proof from a simulated or --real run is only a demonstration: its keys derive from the seed."

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from chainsim.checks.context import CheckContext
 from chainsim.trace.records import DELAY_RESOLUTION, Delayed, Hindered, Lost, Queue
 from consensus.types import NodeId
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 STEPS: Final = 4
 """Messages in a row that order a request: forwarding, the proposal and two rounds of votes."""

@@ -28,7 +28,7 @@ from consensus.types import NodeId, Sequence
 from nodes.observer import MAX_ASSETS
 from nodes.observer_round import MAX_GAP
 from nodes.proof_server import MAX_HEADERS, MAX_RECEIPTS, QUESTIONS_PER_INTERVAL
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 STOPPED: Final = "observer-stopped"
 

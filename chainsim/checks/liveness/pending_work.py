@@ -13,7 +13,7 @@ from nodes.block import Block
 from nodes.ledger.transactions import KeyRecover, Transaction, decode
 from nodes.ledger.values.codes import E_EXPIRED, E_SCHEMA
 from nodes.ledger.values.receipts import EPOCH_END, VALIDATOR_REMOVAL
-from scenarios.client_ids import client_id
+from scenarios.values.client_ids import client_id
 
 CHANGES: Final = ("VALIDATOR_UPDATE", VALIDATOR_REMOVAL)
 """Transactions after which the primary must fill the slots up to the end of the epoch."""

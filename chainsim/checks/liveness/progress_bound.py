@@ -9,7 +9,7 @@ from chainsim.checks.liveness.connectivity import Quorum
 from consensus.common.pacing import MIN_IN_FLIGHT
 from consensus.common.timeouts import CROWD
 from consensus.types import NodeId
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 
 class ProgressBound:

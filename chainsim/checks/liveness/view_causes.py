@@ -13,7 +13,7 @@ from chainsim.checks.liveness.rules import ChangeRules
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Accused, Reached, Record, TimerExpired
 from consensus.types import NodeId, View
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 HOUSEKEEPING_TIMERS: Final = ("status", "batch", "pace", "held", "forward", "transfer")
 """Timers that never justify a view change. Unknown timers of custom protocols always do."""

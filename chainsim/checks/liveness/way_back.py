@@ -23,7 +23,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Installed, Reached
 from consensus.messages import CertifiedBatch, FetchState, State, StateProof, Status
 from consensus.types import NodeId, Sequence
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 BY_BLOCKS: Final = frozenset((Status.TYPE, StateProof.TYPE, CertifiedBatch.TYPE))
 BY_STATE: Final = frozenset((Status.TYPE, StateProof.TYPE, FetchState.TYPE, State.TYPE))

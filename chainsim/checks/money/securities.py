@@ -50,7 +50,7 @@ from nodes.ledger.transactions import (
     VaultAttest,
 )
 from nodes.ledger.values.records import Series
-from scenarios.units import Amount
+from scenarios.values.units import Amount
 
 
 class Securities(MoneyProperty):

@@ -14,7 +14,7 @@ from scenarios.errors import MAX_LISTED, by_group
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF
 from scenarios.plan.newcomers import newcomers
-from scenarios.short_lists import capped
+from scenarios.support.short_lists import capped
 from scenarios.syntax.typed_line import split_line
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import FIELDS, NEW_ROLES

@@ -23,13 +23,13 @@ from chainsim.support.text.verbs import remark, shortfall, stop_reason, unfinish
 from nodes.byzantine import BEHAVIOURS
 from nodes.ledger.transactions import decode_body
 from nodes.ledger.values.codes import E_DUP
-from scenarios.by_hand import changed_by_hand
 from scenarios.errors import ScenarioErrors
-from scenarios.fault_line import read_fault_line, stated_table
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF, verb_table
 from scenarios.market.implied import with_workloads
 from scenarios.plan.node_names import NodeNames
+from scenarios.reading.by_hand import changed_by_hand
+from scenarios.reading.fault_line import read_fault_line, stated_table
 from scenarios.schema import Scenario
 from scenarios.syntax.typed_line import split_line, unquoted
 from scenarios.validation.rules import problems

@@ -25,8 +25,8 @@ from scenarios.faults import FAULTS, Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
 from scenarios.plan.selectors import corruptible
-from scenarios.rng import PPM
 from scenarios.schema import Scenario, declared
+from scenarios.support.rng import PPM
 from scenarios.validation.fault_budget import committees, hostile_count
 from scenarios.validation.rules import selectable_cities
 

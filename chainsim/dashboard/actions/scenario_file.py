@@ -9,8 +9,8 @@ from pathlib import Path
 from chainsim.dashboard.model.facts import planned
 from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.support.output_files import write_new
-from scenarios.by_hand import changed_by_hand
 from scenarios.loader import resolved_toml
+from scenarios.reading.by_hand import changed_by_hand
 
 
 def save(run: LiveRun, folder: Path) -> Path:

@@ -15,7 +15,7 @@ from chainsim.simulation.world import World
 from consensus.rejections import Rejection
 from consensus.types import NodeId
 from nodes.touched import Deeds
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 OPEN: Final = "·"
 CUT: Final = "✗"

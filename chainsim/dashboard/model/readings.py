@@ -14,7 +14,7 @@ from chainsim.results.measuring.tables import Tables
 from chainsim.results.money.summary.totals import condense
 from chainsim.results.service.periods import Service
 from chainsim.support import wall_clock
-from scenarios.metrics import METRICS
+from scenarios.tables.metrics import METRICS
 
 ROWS_PER_FRAME: Final = 1_000
 """While a run advances, its tables are read so rarely that a frame averages this many rows."""

@@ -16,7 +16,7 @@ from chainsim.results.measuring.figures import percentile
 from chainsim.results.summary import FaultLine
 from chainsim.results.summary_parts.node_values import shown_deeds
 from chainsim.support.text.quantities import per_second, seconds
-from scenarios.units import HOUR_US, SECOND_US
+from scenarios.values.units import HOUR_US, SECOND_US
 
 MANY_OPEN: Final = 50
 

@@ -30,10 +30,10 @@ from consensus.types import NodeId
 from nodes.ledger.execution import Ledger
 from nodes.ledger.memo import ExecutionMemo
 from nodes.validator import Validator
-from scenarios.by_hand import changed_by_hand
 from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import LASTING
+from scenarios.reading.by_hand import changed_by_hand
 from scenarios.schema import Scenario
 from scenarios.validation.fault_budget import within_fault_budget
 from scenarios.verbs.outcome import VerbOutcome

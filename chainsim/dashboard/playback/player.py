@@ -16,7 +16,7 @@ from chainsim.support import wall_clock
 from chainsim.support.text.moments import parse_time
 from chainsim.trace.records import Executed, Record, Violation
 from scenarios.schema import is_long
-from scenarios.units import UnitError
+from scenarios.values.units import UnitError
 
 
 class Player:

@@ -16,11 +16,11 @@ from consensus.lazy import lazy
 from consensus.messages import Batch, Message, Request, ViewChange, signed
 from consensus.protocol import Parameters, declaration_of, find_protocol
 from consensus.types import Committee
-from scenarios import shell
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
+from scenarios.support import shell
+from scenarios.support.keys import Keys
 
 EQUIVOCATE = "equivocate"
 CLIENT = "client"

@@ -20,7 +20,6 @@ from msgspec.structs import replace
 from consensus.types import max_byzantine, max_faulty, quorum_size
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.transactions import LicenceSet, ValidatorUpdate
-from scenarios.client_ids import client_id
 from scenarios.faults import Fault
 from scenarios.faults.base import LineFault, NodeFault
 from scenarios.faults.clock import CLOCK_FAULTS
@@ -29,13 +28,14 @@ from scenarios.faults.network import Partition
 from scenarios.faults.primitives import EVERYBODY
 from scenarios.faults.process import Diverge
 from scenarios.faults.windows import windows
-from scenarios.keys import Keys
 from scenarios.plan.attackers import client_targets
 from scenarios.plan.seats import planned_register
 from scenarios.plan.selectors import selected
 from scenarios.schema import Scenario, declared, ledger_nodes
+from scenarios.support.keys import Keys
 from scenarios.validation.fault_budget import clocks_apart, forgets_votes, is_foreseen
 from scenarios.validation.rules import problems
+from scenarios.values.client_ids import client_id
 from scenarios.workload.script import Script
 
 

@@ -12,8 +12,8 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.model import FaultModel, cast_of
 from chainsim.simulation import latency
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario, UniformLatency
+from scenarios.support.rng import PPM, Stream
 
 STEPS_PER_TIMEOUT: Final = 8
 """A time-out covers at least this many drawn delays, so that even fixed time-outs suffice."""

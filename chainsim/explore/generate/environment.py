@@ -11,18 +11,18 @@ from chainsim.explore.generate.budget import Budget, Usage
 from chainsim.explore.generate.delays import slowed, with_relative_fsync
 from chainsim.explore.generate.limits import with_small_limits
 from chainsim.explore.generate.model import FaultModel, cast_of, is_slow, last_beginning_us, resized
-from scenarios.expect_spec import Expect
-from scenarios.explore_spec import Policy
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
 from scenarios.market.genesis import has_assets, home_currency, plain_clients
 from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import GenesisSpec
-from scenarios.rng import Stream
 from scenarios.schema import Scenario, UniformLatency, declared
-from scenarios.units import HOUR_US, parse_amount
+from scenarios.support.rng import Stream
+from scenarios.tables.expect_spec import Expect
+from scenarios.tables.explore_spec import Policy
 from scenarios.validation.rules import problems
+from scenarios.values.units import HOUR_US, parse_amount
 from scenarios.workload.requests import Requests
 from scenarios.workload.transfers import Transfers
 

@@ -10,9 +10,9 @@ from chainsim.runs.settings import chain_spec
 from chainsim.support.guard import Guard
 from consensus.protocol import PROTOCOLS, Environment
 from nodes.validator import Validator
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario, declared
+from scenarios.support.keys import Keys
 
 DEPTH: Final = 5
 """The most references that may lead from a wrapper to the replica inside it."""

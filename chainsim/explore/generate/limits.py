@@ -17,8 +17,8 @@ from nodes.snapshots import STABLE_KEPT
 from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.places.cities import investor_cities
-from scenarios.rng import PPM, Stream
 from scenarios.schema import ConsensusLimits, Scenario, declared
+from scenarios.support.rng import PPM, Stream
 from scenarios.syntax.settings import settings_of
 from scenarios.workload.requests import Requests
 from scenarios.workload.script import Script

@@ -16,13 +16,13 @@ from consensus.protocol import declaration_of
 from consensus.types import FaultBound, max_faulty
 from nodes.byzantine import BEHAVIOURS, traits_of
 from nodes.byzantine.sampling import Drawn
-from scenarios.explore_spec import Explore
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.places.sites import without_lost_entry_nodes
 from scenarios.plan.selectors import selected
 from scenarios.schema import Scenario, UniformLatency, Validator, declared
+from scenarios.tables.explore_spec import Explore
 
 BYZANTINE: Final = "byzantine"
 

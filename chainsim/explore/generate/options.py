@@ -8,9 +8,9 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.model import cast_of, table_of
 from scenarios.faults.membership import RotateKey
-from scenarios.qbft_spec import Qbft
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario, conduct, declared
+from scenarios.support.rng import PPM, Stream
+from scenarios.tables.qbft_spec import Qbft
 
 CHANCE: Final = 300_000
 """Probability (ppm) that a seed departs from the default rules."""

@@ -21,16 +21,16 @@ from chainsim.explore.generate.model import (
     resized,
 )
 from consensus.types import max_byzantine
-from scenarios.expect_spec import Expect
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ALTER, ByzantineFault
 from scenarios.faults.disk import TornWrite
 from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.places.sites import without_lost_entry_nodes
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Cpu, Scenario
-from scenarios.units import HOUR_US
+from scenarios.support.rng import PPM, Stream
+from scenarios.tables.expect_spec import Expect
 from scenarios.validation.rules import problems
+from scenarios.values.units import HOUR_US
 from scenarios.workload.requests import Requests
 
 BLOCK_SIZES: Final = (1, 64, 64, 64)

@@ -29,7 +29,7 @@ from chainsim.explore.protocol.rounds import Fate, Rounds, mask_of
 from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.messages import Message
 from chainsim.protocols.protocol_run.process import Process
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 EVENTS: Final = 25
 ROUND_EVENTS: Final = 4

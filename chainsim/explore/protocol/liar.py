@@ -24,7 +24,7 @@ from chainsim.protocols.protocol_run.messages import Message
 from chainsim.protocols.protocol_run.process import Process
 from consensus.external import Path
 from nodes.byzantine.forging.signed_parts import containers
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 MAX_PHASES: Final = 3
 """The phases of one kind in which a run lies. A lie costs as much as tens of deliveries."""

@@ -9,7 +9,7 @@ from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.messages import Message
 from chainsim.protocols.protocol_run.network import Network
 from chainsim.protocols.protocol_run.process import Process
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 MAX_BOOTS: Final = 4
 """The boots of one process, after which it no longer restarts by chance."""

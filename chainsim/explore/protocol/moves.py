@@ -12,8 +12,8 @@ import msgspec
 
 from chainsim.explore.generate.model import BYZANTINE, FaultModel
 from scenarios.faults.byzantine import ALTER
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario, declared
+from scenarios.support.rng import PPM, Stream
 
 PERCENT: Final = PPM // 100
 TWINS: Final = "twins"

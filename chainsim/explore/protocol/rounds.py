@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from chainsim.explore.protocol.moves import PERCENT, Moves
 from chainsim.protocols.protocol_run.messages import Message
 from chainsim.protocols.protocol_run.process import Process
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 EVERYONE: Final = -1
 HALF: Final = 50 * PERCENT

@@ -20,8 +20,8 @@ from chainsim.protocols.protocol_run.replay import Recovery
 from chainsim.protocols.protocol_run.run import PROTOCOL_ERRORS, Finished
 from consensus.types import max_byzantine
 from scenarios.faults.byzantine import ALTER
-from scenarios.rng import Stream, derive
 from scenarios.schema import Scenario, declared
+from scenarios.support.rng import Stream, derive
 
 SETUP_EVENTS: Final = 50
 """The events that count for the start of a run, so that an idle protocol ends its seed too."""

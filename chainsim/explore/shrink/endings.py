@@ -16,9 +16,9 @@ from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.network import Network
 from chainsim.protocols.protocol_run.replay import Replay, scenario_of
 from chainsim.protocols.protocol_run.run import PROTOCOL_ERRORS, run_steps
-from scenarios.rng import Stream
-from scenarios.schedule_spec import Deliver, Step
 from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
+from scenarios.tables.schedule_spec import Deliver, Step
 
 EVENTS_PER_LINK: Final = 15
 """For each pair of validators, the events in which the healthy network must repeat the failure."""

@@ -25,7 +25,7 @@ from chainsim.support.stopping import POLL_S, Abandoned, checkpoint
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, NodeChanged, Reached, Record, Signed, Violation
 from scenarios.schema import Scenario
-from scenarios.short_lists import capped
+from scenarios.support.short_lists import capped
 
 MILESTONES: Final = (
     "view-change-started",

@@ -18,12 +18,12 @@ from chainsim.explore.generate.faults.reconfiguration import without_idle_observ
 from consensus.types import max_faulty
 from nodes.byzantine import traits_of
 from scenarios.faults import Fault
-from scenarios.keys import Keys
 from scenarios.market.genesis import has_assets, make_genesis
 from scenarios.market.implied import with_workloads
 from scenarios.plan.submissions import of_workload, plan_of
 from scenarios.schema import Consensus, ConsensusLimits, Disk, Scenario, declared
-from scenarios.units import HOUR_US
+from scenarios.support.keys import Keys
+from scenarios.values.units import HOUR_US
 from scenarios.workload.base import Workload
 from scenarios.workload.log import Log
 from scenarios.workload.market import Market

@@ -14,9 +14,9 @@ from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.replay import Names, Replay, scenario_of
 from chainsim.protocols.protocol_run.run import PROTOCOL_ERRORS, Finished, run_steps
 from chainsim.protocols.protocol_run.turns import turns_of
-from scenarios.rng import Stream
-from scenarios.schedule_spec import Deliver, Step
 from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
+from scenarios.tables.schedule_spec import Deliver, Step
 
 
 class Beginning:

@@ -13,7 +13,7 @@ from typing import Final
 
 from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.messages import Message
-from scenarios.schedule_spec import Deliver, Lie
+from scenarios.tables.schedule_spec import Deliver, Lie
 
 
 class StepOrder:

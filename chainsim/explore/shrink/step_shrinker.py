@@ -21,8 +21,8 @@ from chainsim.explore.sweep.outcome import Found, outcome_of_steps
 from chainsim.protocols.protocol_run.replay import scenario_of
 from chainsim.protocols.protocol_run.run import run_steps
 from chainsim.support.stopping import Abandoned, checkpoint
-from scenarios.schedule_spec import Deliver
 from scenarios.schema import Scenario
+from scenarios.tables.schedule_spec import Deliver
 from scenarios.validation.schedule import schedule_problems
 
 MAX_ENDINGS: Final = 2

@@ -11,9 +11,9 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from scenarios import schedule_spec as spec
-from scenarios.schedule_spec import TWIN, MessageName, Step
 from scenarios.schema import Scenario
+from scenarios.tables import schedule_spec as spec
+from scenarios.tables.schedule_spec import TWIN, MessageName, Step
 from scenarios.validation.schedule import needs_byzantine, nodes_in
 
 Rename = Callable[[MessageName], MessageName]

@@ -7,7 +7,7 @@ import msgspec
 from chainsim.results.money.figures import money_figure
 from chainsim.results.money.summary import wording
 from chainsim.results.run_result import RunResult
-from scenarios.metrics import METRICS, MONEY_FIGURES
+from scenarios.tables.metrics import METRICS, MONEY_FIGURES
 
 
 class Effect(msgspec.Struct, frozen=True, kw_only=True):

@@ -18,7 +18,7 @@ from chainsim.protocols.external import hash_seed
 from chainsim.support.exit_codes import Refused
 from consensus.external import command_of
 from scenarios.schema import Scenario
-from scenarios.users_code import UsersCode, code_in
+from scenarios.user_code.users_code import UsersCode, code_in
 
 LOCAL: Final = "local"
 HASH_SEEDS: Final = ("1", "2")

@@ -22,7 +22,7 @@ from chainsim.protocols.external.protocol_code import UNKNOWN, joint_digest, pro
 from chainsim.support.exit_codes import Refused
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario, is_long
-from scenarios.users_code import users_code
+from scenarios.user_code.users_code import users_code
 
 FORMAT: Final = 2
 """The version of a line. Version 1 holds at most four failures and counts misses of

@@ -38,12 +38,12 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.succession import opening_balances
 from nodes.ledger.transactions import decode
 from nodes.ledger.values.replies import MAX_NUMBER
-from scenarios.keys import Keys
 from scenarios.loader import resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import context_of
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario, declared
+from scenarios.support.keys import Keys
+from scenarios.support.rng import PPM, Stream
 from scenarios.workload.base import Context, Submission
 from scenarios.workload.market import Market
 

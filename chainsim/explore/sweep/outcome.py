@@ -42,7 +42,7 @@ from consensus.protocol import declaration_of
 from scenarios.loader import resolved_toml
 from scenarios.market.genesis import has_assets
 from scenarios.schema import Scenario
-from scenarios.users_code import users_code
+from scenarios.user_code.users_code import users_code
 
 BROKEN: Final = "internal-error"
 """The check name reported when a run raises an exception."""

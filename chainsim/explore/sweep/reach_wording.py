@@ -7,7 +7,7 @@ from typing import Final
 
 from chainsim.explore.sweep.reach import Reach
 from chainsim.support.text.quantities import plural
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 
 PLACES_SHOWN: Final = 20
 NO_ROUNDS: Final = (

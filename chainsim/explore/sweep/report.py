@@ -44,9 +44,9 @@ from chainsim.support.exit_codes import ExitCode, decisive
 from chainsim.support.text.quantities import plural
 from consensus.claims import RULES
 from consensus.external import command_of
-from scenarios import shell
 from scenarios.schema import declared
-from scenarios.short_lists import listed
+from scenarios.support import shell
+from scenarios.support.short_lists import listed
 
 GROUPS_SHOWN = 12
 UNSEEN_SHOWN = 24

@@ -21,8 +21,8 @@ from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import Outcome
 from chainsim.support.stopping import Abandoned
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import PPM, Stream
 
 LAG: Final = 8
 """The number of seeds that can be in progress at once."""

@@ -22,8 +22,8 @@ from chainsim.explore.sweep.outcome import Outcome, in_sweep, of_series, run_sce
 from chainsim.simulation.faults.stages import Cues
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Persisted, Reached, Signed
-from scenarios.rng import Stream
 from scenarios.schema import Scenario, declared
+from scenarios.support.rng import Stream
 
 RUNS: Final = 12
 """The runs of one search."""

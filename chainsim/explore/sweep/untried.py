@@ -23,7 +23,7 @@ from consensus.types import max_byzantine
 from scenarios.faults.byzantine import ALTER
 from scenarios.plan.context import cheap_context
 from scenarios.schema import Scenario, declared
-from scenarios.users_code import users_code
+from scenarios.user_code.users_code import users_code
 from scenarios.workload.market import drawn_kinds, excluded_features
 
 

@@ -12,8 +12,8 @@ from rich.text import Text
 
 from chainsim.explore.sweep.effect import Effect
 from chainsim.support.text.quantities import plural
-from scenarios import shell
-from scenarios.metrics import METRICS
+from scenarios.support import shell
+from scenarios.tables.metrics import METRICS
 
 SHOWN: Final = 3
 """Maximum number of attacks that are reported."""

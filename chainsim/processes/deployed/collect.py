@@ -41,9 +41,9 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, NodeChanged, Record, Signed, Submitted
 from consensus.types import NodeId
 from nodes.block import Block
-from scenarios.client_ids import client_id
 from scenarios.schema import Scenario
-from scenarios.units import CLOCK_DAY_US
+from scenarios.values.client_ids import client_id
+from scenarios.values.units import CLOCK_DAY_US
 
 ORDERED: Final = ("validity", "chain-integrity", "true-votes", "durability", "client-history")
 """Checks that compare times of different machines."""

@@ -19,7 +19,7 @@ from chainsim.processes.files import replace_file, sync_path
 from nodes.ledger.genesis import Predecessor
 from nodes.ledger.request_checks.references import CONFLICT
 from nodes.ledger.values.codes import E_DUP, E_EXPIRED, E_SCHEMA
-from scenarios import shell
+from scenarios.support import shell
 
 INTENTS: Final = "submissions.jsonl"
 FORGOTTEN: Final = "it is forgotten"

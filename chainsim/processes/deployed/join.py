@@ -18,7 +18,7 @@ from chainsim.processes.endpoint import LOOPBACK
 from chainsim.processes.files import Files, replace_file, sync_path, sync_tree
 from chainsim.results.storage.run_folder import GENESIS, SCENARIO
 from nodes.durable import formats
-from scenarios.table import Name
+from scenarios.tables.table import Name
 
 PUBLIC_FILES = (folder.SETTINGS, folder.PEERS, GENESIS, SCENARIO)
 

@@ -22,7 +22,7 @@ from chainsim.processes.driver import Driver
 from chainsim.processes.endpoint import AlreadyConnected
 from chainsim.processes.files import replace_file
 from consensus.types import Committee, NodeId
-from scenarios.table import Name
+from scenarios.tables.table import Name
 
 YIELD_S: Final = 1.0
 """Delay of one of two validators that dial each other, so that their calls don't cross."""

@@ -30,10 +30,10 @@ from nodes.ledger.versions import RULES_V1
 from scenarios.files.quantities.money_words import is_unit
 from scenarios.files.quantities.quotes import PRICE_FIELDS, price_doubt
 from scenarios.files.quantities.typed import TypedAmounts
-from scenarios.keys import Keys
+from scenarios.support.keys import Keys
+from scenarios.support.unicode_files import read_unicode
 from scenarios.syntax.minor_units import LATER_CODES, from_minor
-from scenarios.unicode_files import read_unicode
-from scenarios.units import (
+from scenarios.values.units import (
     CURRENCIES,
     NO_DECIMALS,
     Decimals,

@@ -38,7 +38,7 @@ from nodes.effects import RequestSigned, SubmissionRefused
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import Transaction, decode, type_of
 from nodes.ledger.values.records import Referenced
-from scenarios.client_ids import client_id
+from scenarios.values.client_ids import client_id
 
 ABANDONED: Final = "abandoned"
 RETIRED: Final = "validators say that its chain was retired"

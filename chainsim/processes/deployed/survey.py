@@ -19,7 +19,7 @@ from chainsim.trace.records import Executed, Installed, Record, Signed, Submitte
 from consensus.types import NodeId
 from nodes.block import Block
 from nodes.chain_spec import ChainSpec
-from scenarios.client_ids import client_id
+from scenarios.values.client_ids import client_id
 
 _Moment = tuple[int, NodeId]
 """(time, node whose clock measured it)"""

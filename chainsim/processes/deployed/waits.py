@@ -31,7 +31,7 @@ from chainsim.trace import records
 from chainsim.trace.records import Executed, NodeChanged, Record, Refused, Submitted
 from consensus.messages import Batch
 from consensus.types import NodeId
-from scenarios.client_ids import client_id
+from scenarios.values.client_ids import client_id
 
 
 class Waits:

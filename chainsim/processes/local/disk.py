@@ -16,7 +16,7 @@ from nodes import durable, wal
 from nodes.durable import Format
 from nodes.touched import ROTTEN_RECORDS, TORN_FILES, Touched
 from nodes.wal import Mark
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 
 class RealDisk(Disk):

@@ -24,7 +24,7 @@ from nodes.client import Client
 from nodes.effects import SubmissionRefused
 from nodes.host import Write
 from nodes.touched import SLOW_FSYNCS, SLOWED
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 
 class FaultyDriver(Driver):

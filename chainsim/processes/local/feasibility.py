@@ -7,12 +7,12 @@ from typing import Final
 import msgspec
 
 from chainsim.support.exit_codes import Refused
-from scenarios.expect_spec import Expect
 from scenarios.faults import Fault
 from scenarios.places.sites import simulated_sites
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.schema import Scenario, own_values, simulated_quorum
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
+from scenarios.tables.expect_spec import Expect
 from scenarios.validation.fault_budget import is_foreseen
 
 MAX_VALIDATORS: Final = 32

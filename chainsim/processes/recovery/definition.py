@@ -23,7 +23,7 @@ from nodes.ledger.store.kinds import PARTY
 from nodes.ledger.succession import successor_of
 from scenarios.loader import resolved_toml
 from scenarios.schema import Observer, Scenario, Validator, ledger_nodes
-from scenarios.table import Name
+from scenarios.tables.table import Name
 
 SUCCESSOR: Final = "successor.json"
 MEMBER: Final = "member.json"

@@ -44,7 +44,7 @@ from consensus.protocol import declaration_of
 from nodes.durable import formats
 from nodes.state_tree import StateTree
 from scenarios import loader
-from scenarios.table import Name
+from scenarios.tables.table import Name
 
 _HISTORY: Final = (DATA, TRACE, MEMBERS, "archive", "export", ".*.lock")
 """Glob patterns of the files in a folder that belong to one chain."""

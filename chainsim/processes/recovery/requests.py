@@ -15,7 +15,7 @@ from nodes.ledger.store.kinds import NUMBERS
 from nodes.ledger.succession import first_state
 from nodes.ledger.values.replies import ReplyTable
 from nodes.state_tree import StateTree
-from scenarios.client_ids import client_id
+from scenarios.values.client_ids import client_id
 
 
 def settle(folder: Folder, definition: Definition, replies: StateTree) -> list[str]:

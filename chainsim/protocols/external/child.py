@@ -19,7 +19,7 @@ from chainsim.support.stopping import checkpoint
 from chainsim.support.system.children import start_tied, tree_cpu_ns
 from chainsim.support.system.descriptors import READABLE, Poll, is_broken_pipe, make_non_blocking
 from chainsim.support.text.foreign import harmless
-from scenarios import shell
+from scenarios.support import shell
 
 T = TypeVar("T")
 

@@ -19,7 +19,7 @@ from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Refused
 from consensus.external import command_of, name_of
 from consensus.protocol import is_external
-from scenarios import shell
+from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting
 
 T = TypeVar("T")

@@ -19,7 +19,7 @@ from chainsim.protocols.external.host import EVENT, ObjectHost
 from chainsim.protocols.external.wire import without_notes
 from chainsim.support import stopping
 from chainsim.support.guard import timeout_s
-from scenarios import shell
+from scenarios.support import shell
 
 Transcript = Sequence[tuple[bytes, bytes]]
 

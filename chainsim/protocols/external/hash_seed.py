@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Final
 
 from consensus.protocol import is_external
-from scenarios import shell
+from scenarios.support import shell
 
 VARIABLE: Final = "PYTHONHASHSEED"
 _HEADER: Final = re.compile(rb"# PYTHONHASHSEED=([0-9]{1,10})\s")

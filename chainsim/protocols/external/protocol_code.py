@@ -25,7 +25,7 @@ from chainsim.protocols.external.imported_files import is_edited
 from chainsim.protocols.external.imports import Module, is_users, locate, users_files
 from consensus.external import command_of
 from consensus.protocol import PROTOCOLS, find_protocol, import_named
-from scenarios import shell
+from scenarios.support import shell
 
 UNKNOWN: Final = "unknown"
 """Takes the place of the digest of code that has no file, or whose file this process has outlived.

@@ -20,8 +20,8 @@ from chainsim.protocols.protocol_run.pipe_program import PipeProgram
 from chainsim.protocols.protocol_run.process import Process
 from chainsim.protocols.protocol_run.program import Effects, Program
 from consensus.external import command_of
-from scenarios import schedule_spec as steps
 from scenarios.schema import Scenario, declared
+from scenarios.tables import schedule_spec as steps
 
 MAX_EVENTS: Final = 200_000
 MAX_ACTIONS: Final = 3 * limits.MAX_RECORDS

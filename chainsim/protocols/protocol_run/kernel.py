@@ -24,7 +24,7 @@ from chainsim.protocols.protocol_run.disk import Disk
 from chainsim.protocols.protocol_run.messages import Message
 from chainsim.protocols.protocol_run.process import Process
 from consensus.encoding import digest_of
-from scenarios import schedule_spec as steps
+from scenarios.tables import schedule_spec as steps
 
 
 @lru_cache(maxsize=1024)

@@ -31,8 +31,8 @@ from nodes.byzantine.forging.alteration_plan import FAR
 from nodes.byzantine.forging.false_certificates import BUILDS, Recipe
 from nodes.byzantine.forging.forger import Forger, changed_list, changed_number
 from nodes.byzantine.forging.signed_parts import Key, Layout, differences
-from scenarios import schedule_spec as steps
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
+from scenarios.tables import schedule_spec as steps
 
 ON_NUMBERS: Final = ("next", "previous", "far", "min", "max")
 ON_LISTS: Final = ("shorter", "repeated", "empty")

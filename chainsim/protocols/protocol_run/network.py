@@ -12,8 +12,8 @@ from typing import Any, Final
 from chainsim.protocols.protocol_run.kernel import Kernel, token_text
 from chainsim.protocols.protocol_run.messages import Message
 from chainsim.protocols.protocol_run.process import Process
-from scenarios import schedule_spec as steps
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
+from scenarios.tables import schedule_spec as steps
 
 LATENCY_BITS: Final = 6
 """A message takes 1 to 2 ** this many units of time."""

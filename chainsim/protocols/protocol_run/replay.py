@@ -14,10 +14,10 @@ from chainsim.protocols.protocol_run.messages import Message
 from chainsim.protocols.protocol_run.network import Network
 from chainsim.protocols.protocol_run.process import Process
 from chainsim.results.summary_parts.schedule_values import UnknownName
-from scenarios import schedule_spec as spec
-from scenarios.expect_spec import Expect
-from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
+from scenarios.tables import schedule_spec as spec
+from scenarios.tables.expect_spec import Expect
 
 HEALTHY_EVENTS: Final = 20_000
 """The events after its steps in which a run must decide; otherwise it ends undecided."""

@@ -17,7 +17,7 @@ from chainsim.support.text.names import fit_names
 from chainsim.support.text.quantities import plural
 from consensus.protocol import known
 from nodes.ledger.values.codes import OK
-from scenarios.short_lists import capped
+from scenarios.support.short_lists import capped
 
 MAX_LINES: Final = 2
 """Entries shown under one label; the others are counted."""

@@ -16,8 +16,8 @@ from chainsim.results.downtime.wording import cause, length, number
 from chainsim.results.downtime.yearly import Downtime, EntryDowntime, NoQuorum
 from chainsim.support.text.names import names
 from chainsim.support.text.quantities import seconds
-from scenarios.short_lists import capped, listed
-from scenarios.units import HOUR_US
+from scenarios.support.short_lists import capped, listed
+from scenarios.values.units import HOUR_US
 
 MIN_SHARE: Final = 0.005
 """Contributors with a smaller share of the time without a quorum are not listed."""

@@ -17,7 +17,7 @@ from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.quantities import long_duration
-from scenarios.client_ids import party_of
+from scenarios.values.client_ids import party_of
 
 NAME_CELLS: Final = 18
 ABSENCES: Final = {"crash": "down", "pause": "paused", "isolate": "cut off", "partition": "cut off"}

@@ -19,17 +19,17 @@ from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.foreign import harmless
 from chainsim.support.text.parties import labelled
 from consensus.external import command_of
-from scenarios import shell
-from scenarios.expect_spec import stated
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import obscured_names
-from scenarios.metrics import METRICS
 from scenarios.places.sites import NEAREST, entry_nodes, party_standbys
 from scenarios.schema import Scenario, Validator
-from scenarios.short_lists import listed
-from scenarios.table import ROLES
-from scenarios.units import parse_amount, show_duration
+from scenarios.support import shell
+from scenarios.support.short_lists import listed
+from scenarios.tables.expect_spec import stated
+from scenarios.tables.metrics import METRICS
+from scenarios.tables.table import ROLES
+from scenarios.values.units import parse_amount, show_duration
 
 MAX_LISTED_VALIDATORS: Final = 30
 """The maximum number of validators listed individually; more are grouped by role and city."""

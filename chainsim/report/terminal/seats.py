@@ -22,8 +22,8 @@ from chainsim.results.validators.coalitions import (
 from consensus.types import Bound, max_faulty, quorum_size, safe_quorum_size
 from scenarios.plan.owners import named_owners, owner_of
 from scenarios.schema import Scenario, Validator, configured_bound
-from scenarios.short_lists import capped
-from scenarios.units import show_duration
+from scenarios.support.short_lists import capped
+from scenarios.values.units import show_duration
 
 MAX_ALTERNATIVES: Final = 6
 

@@ -14,12 +14,12 @@ from scenarios.faults import Fault, NodeFault, When
 from scenarios.faults.base import STAGE_ENDED, LineFault, several
 from scenarios.faults.network import Partition
 from scenarios.faults.windows import Window, windows
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import of_workload
 from scenarios.schema import Scenario
+from scenarios.support.keys import Keys
 from scenarios.syntax.toml_writer import to_document
-from scenarios.units import CLOCK_DAY_US, show_duration
+from scenarios.values.units import CLOCK_DAY_US, show_duration
 
 _TIMES: Final = frozenset({"kind", "at", "for", "until", "every", "when"})
 _TARGET_FIELDS: Final[dict[type[Fault], frozenset[str]]] = {

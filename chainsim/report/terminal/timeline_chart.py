@@ -25,7 +25,7 @@ from chainsim.report.terminal.timeline import (
 from chainsim.support.text.moments import clock_of
 from scenarios.faults.windows import Window
 from scenarios.schema import Scenario
-from scenarios.units import show_duration
+from scenarios.values.units import show_duration
 
 NARROWEST: Final = 24
 WIDEST: Final = 120

@@ -17,9 +17,9 @@ from typing import Final, NamedTuple
 import msgspec
 
 from scenarios.plan.owners import named_owners, owner_of
-from scenarios.reliability_spec import OVERRIDES, Kind, Reliability
 from scenarios.schema import Validator
-from scenarios.units import HOUR_US
+from scenarios.tables.reliability_spec import OVERRIDES, Kind, Reliability
+from scenarios.values.units import HOUR_US
 
 YEAR_HOURS: Final = 365 * 24
 STEP: Final = 1e-40

@@ -15,7 +15,7 @@ from statistics import stdev
 from typing import Final, NamedTuple
 
 from chainsim.results.downtime.model import Layout, Outage, add
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 BEAM: Final = 1000
 SAMPLE: Final = 400

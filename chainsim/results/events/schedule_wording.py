@@ -12,7 +12,7 @@ from chainsim.results.summary_parts.schedule_values import (
     UnknownName,
 )
 from chainsim.support.text.quantities import plural
-from scenarios.schedule_spec import TWIN
+from scenarios.tables.schedule_spec import TWIN
 
 MAX_TRUNK: Final = 3
 """The number of common blocks that are drawn before two chains part."""

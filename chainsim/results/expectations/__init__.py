@@ -20,8 +20,8 @@ from chainsim.results.summary import CheckLine, ExpectationLine, Subject
 from chainsim.results.summary_parts.check_values import OF_WORKLOAD
 from chainsim.results.validators import placement
 from chainsim.support.exit_codes import ExitCode, decisive
-from scenarios.expect_spec import Expect, stated
 from scenarios.schema import Scenario
+from scenarios.tables.expect_spec import Expect, stated
 
 __all__ = ["Facts", "evaluate", "exit_code", "metric_wanted", "receipts_wanted", "tolerated"]
 

@@ -13,8 +13,8 @@ from msgspec.structs import replace
 
 from chainsim.results.expectations.facts import Facts, line
 from chainsim.results.summary import ExpectationLine
-from scenarios.expect_spec import LISTS
 from scenarios.schema import Scenario
+from scenarios.tables.expect_spec import LISTS
 from scenarios.validation.expect import expect_problems
 
 _OF_BUSINESS: Final = (*LISTS, "obligations", "refusals")

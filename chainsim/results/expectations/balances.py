@@ -12,8 +12,8 @@ from chainsim.results.summary import ExpectationLine, Shown
 from chainsim.support.text.amounts import scenario_units
 from scenarios.plan.censoring import ROUTINE
 from scenarios.schema import Scenario
-from scenarios.short_lists import listed
-from scenarios.units import parse_amount, show_amount
+from scenarios.support.short_lists import listed
+from scenarios.values.units import parse_amount, show_amount
 from scenarios.verbs.names import Names, UnknownName
 
 

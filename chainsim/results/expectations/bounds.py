@@ -14,11 +14,11 @@ from chainsim.results.measuring.measured import Measured
 from chainsim.results.money.figures import money_figure
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.summary import ExpectationLine, Shown
-from scenarios.expect_spec import ExpectMetric
 from scenarios.market.genesis import decimals_of
-from scenarios.metrics import ESCAPED, METRICS, Unit, comparable, shown
 from scenarios.schema import Scenario
-from scenarios.units import parse_amount, show_duration
+from scenarios.tables.expect_spec import ExpectMetric
+from scenarios.tables.metrics import ESCAPED, METRICS, Unit, comparable, shown
+from scenarios.values.units import parse_amount, show_duration
 
 _MISSES: Final[dict[Unit, tuple[str, str]]] = {
     "count": ("few", "many"),

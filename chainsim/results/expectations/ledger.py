@@ -19,8 +19,8 @@ from consensus.protocol import is_external
 from nodes.ledger.transactions import TYPES
 from nodes.ledger.values.codes import E_CALENDAR, OK
 from scenarios.errors import did_you_mean
-from scenarios.expect_spec import ExpectReceipts
 from scenarios.schema import Scenario
+from scenarios.tables.expect_spec import ExpectReceipts
 from scenarios.workload import Submission
 from scenarios.workload.script import Script
 

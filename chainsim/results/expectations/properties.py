@@ -10,7 +10,7 @@ from chainsim.results.judging.outcome import SAFETY_KINDS
 from chainsim.results.summary import IGNORED, ExpectationLine
 from chainsim.support.text.quantities import plural
 from scenarios.schema import Scenario, declared
-from scenarios.units import show_duration
+from scenarios.values.units import show_duration
 
 
 def safety(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:

@@ -21,8 +21,8 @@ from chainsim.support.text.verbs import remark, shortfall, stop_reason, unfinish
 from nodes.ledger.conventions.currencies import Units
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Receipt
-from scenarios.client_ids import party_of
 from scenarios.schema import Scenario, is_cut
+from scenarios.values.client_ids import party_of
 from scenarios.verbs.outcome import Stop, VerbOutcome, judge, with_seat
 from scenarios.verbs.spec import ANY_CODE, NEEDLESS, Leftover, PlannedVerb
 from scenarios.workload import Submission

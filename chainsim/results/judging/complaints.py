@@ -9,7 +9,7 @@ from chainsim.results.expectations import tolerated
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import CheckLine, RunSummary
-from scenarios.expect_spec import Expect
+from scenarios.tables.expect_spec import Expect
 
 
 def complaints(result: RunResult | RunSummary, expect: Expect) -> list[str]:

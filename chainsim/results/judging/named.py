@@ -12,12 +12,12 @@ from chainsim.results.run_result import RunResult
 from chainsim.results.summary import CheckLine, ExpectationLine, RunSummary
 from chainsim.support.advisories import MissedExpectation, NoVerdict, advise
 from chainsim.support.exit_codes import Refused
+from scenarios.converting.limits import EXAMPLE, read_limit
 from scenarios.errors import nearest
-from scenarios.expect_spec import ExpectMetric
-from scenarios.limits import EXAMPLE, read_limit
 from scenarios.market.genesis import cheap_genesis
-from scenarios.metrics import METRICS
 from scenarios.schema import Scenario
+from scenarios.tables.expect_spec import ExpectMetric
+from scenarios.tables.metrics import METRICS
 from scenarios.validation.expect import limit_problems
 from scenarios.verbs.names import Names
 from scenarios.verbs.typed import amounts_of

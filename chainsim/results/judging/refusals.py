@@ -19,11 +19,11 @@ from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.refusals import refusal
 from nodes.ledger.values.codes import E_DUP, E_UNVERIFIED, OK
 from nodes.ledger.values.receipts import Receipt
-from scenarios.expect_spec import Expect
 from scenarios.plan.remedies import TOO_LATE
 from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
+from scenarios.tables.expect_spec import Expect
 from scenarios.workload import Submission
 from scenarios.workload.log import Log
 

@@ -1,4 +1,4 @@
-"""The formula of each figure that ``scenarios.metrics`` declares; see also ``money.figures``.
+"""The formula of each figure in ``scenarios.tables.metrics``; see also ``money.figures``.
 
 A formula is a pure function of a run's ``Tables``. It returns None if the figure is unknown, and
 ``AtLeast`` if a wait was not over at the end. Arithmetic is exact, and only its result is rounded.
@@ -21,7 +21,7 @@ from chainsim.results.money.figures import MONEY_FORMULAS, money_figure
 from chainsim.results.money.summary.subjects import late_coupon_days
 from chainsim.results.service.periods import OUTAGE_STATES, UP_STATES, Service, State
 from chainsim.results.transactions.request_log import RequestRow
-from scenarios.units import CLOCK_DAY_US, HOUR_US, PPM
+from scenarios.values.units import CLOCK_DAY_US, HOUR_US, PPM
 
 RECOVERIES_PER_DAY: Final = 12
 """The recovery target is a day divided by this: two hours of business time."""

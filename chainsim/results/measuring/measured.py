@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from chainsim.support.text.quantities import per_second, ppm_percent, seconds
 from nodes.ledger.conventions.currencies import Units
-from scenarios.metrics import ESCAPED, METRICS, OPERATORS, Metric, Unit
+from scenarios.tables.metrics import ESCAPED, METRICS, OPERATORS, Metric, Unit
 
 FORMATS: Final[dict[Unit, Callable[[int], str]]] = {
     "count": "{:,}".format,

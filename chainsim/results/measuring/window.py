@@ -18,7 +18,7 @@ from chainsim.support.text.quantities import long_duration, seconds
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.plan.openings import hours_of, planned_days
 from scenarios.schema import Scenario
-from scenarios.units import CLOCK_DAY_US
+from scenarios.values.units import CLOCK_DAY_US
 
 
 def has_real_days(scenario: Scenario) -> bool:

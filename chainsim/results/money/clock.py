@@ -18,7 +18,7 @@ from nodes.ledger.transactions import DayOpen, decode_body
 from scenarios.calendar.business_days import DayGrid
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks
-from scenarios.units import CLOCK_DAY_US
+from scenarios.values.units import CLOCK_DAY_US
 from scenarios.workload import Submission
 
 

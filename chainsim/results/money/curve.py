@@ -13,7 +13,7 @@ from chainsim.results.money.summary.values import Curve, CurvePoint, HoldUp
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.valuation import Valuation
 from chainsim.support.text.moments import Clock
-from scenarios.units import HOUR_US
+from scenarios.values.units import HOUR_US
 
 MAX_POINTS: Final = 80
 _SAMPLES: Final = 1000

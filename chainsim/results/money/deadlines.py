@@ -11,7 +11,7 @@ from chainsim.results.money.clock import BusinessClock, RealCalendar
 from chainsim.results.money.movement import Due, Lateness, Movement, Overtime
 from chainsim.results.money.summary.obligations import Outcome
 from nodes.ledger.conventions.closed_days import ClosedDays
-from scenarios.units import CLOCK_DAY_US
+from scenarios.values.units import CLOCK_DAY_US
 
 _NEVER_US: Final = 1_000 * 365 * CLOCK_DAY_US
 """A sender may state any deadline. One that is a thousand years away counts as none."""

@@ -12,7 +12,7 @@ from typing import Literal
 import msgspec
 
 from chainsim.support.text.quantities import long_duration, plural
-from scenarios.units import MINUTE_US
+from scenarios.values.units import MINUTE_US
 
 Kind = Literal["used", "needed", "impossible", "unknown"]
 """Whether an extension lets all outstanding rows keep their value date.

@@ -1,7 +1,8 @@
 """Reads the figures of money, for expectations, rankings, tables and charts alike.
 
-``scenarios.metrics`` declares them. Each has a value in the home currency, and one in every asset
-that has no rate to it. All come from the summary of settlements, which screened runs have too.
+``scenarios.tables.metrics`` declares them. Each has a value in the home currency, and one in every
+asset that has no rate to it. All come from the summary of settlements, which screened runs have
+too.
 """
 
 from __future__ import annotations

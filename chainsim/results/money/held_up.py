@@ -31,7 +31,7 @@ from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.turns import Turns
 from chainsim.results.money.valuation import Valuation
 from scenarios.schema import Calendar
-from scenarios.units import CLOCK_DAY_US
+from scenarios.values.units import CLOCK_DAY_US
 
 BRIEF_US: Final = 60_000_000
 """A hold-up is brief if all its waits are shorter than this, on the market's clock."""

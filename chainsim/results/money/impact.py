@@ -24,11 +24,11 @@ from chainsim.results.money.valuation import Valuation
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
 from nodes.ledger.conventions.currencies import USD
-from scenarios.client_ids import client_id
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.newcomers import newcomers
 from scenarios.plan.owners import owners
 from scenarios.schema import Scenario
+from scenarios.values.client_ids import client_id
 
 
 class _Tally:

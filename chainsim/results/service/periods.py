@@ -19,7 +19,7 @@ from chainsim.support.text.names import shown_node
 from chainsim.support.text.quantities import long_duration, seconds
 from chainsim.trace.entry_access import ObstacleKind, Troubles
 from scenarios.calendar.opening_hours import OpeningHours
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 State = Literal["serving", "unknown", "saturated", "stalled", "changing-leader", "no-quorum"]
 LABELS: Final[dict[State, str]] = {

@@ -13,8 +13,8 @@ from typing import Final
 from chainsim import __version__
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import valid_unicode
-from scenarios.paths import has_folder
-from scenarios.short_lists import listed
+from scenarios.support.paths import has_folder
+from scenarios.support.short_lists import listed
 
 RUNS: Final = Path("runs")
 """The default folder for runs, relative to the working directory."""

@@ -23,8 +23,8 @@ from chainsim.results.money.total_harm import waited_us
 from chainsim.results.service.periods import Service
 from chainsim.support.text.moments import Clock
 from nodes.ledger.transactions import Money
-from scenarios.client_ids import party_of
 from scenarios.plan.order import body_of
+from scenarios.values.client_ids import party_of
 from scenarios.workload import Submission
 
 Row = tuple[object, ...]

@@ -12,7 +12,7 @@ from chainsim.results.validators.tolerance import shielding
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural, seconds
 from nodes.byzantine import traits_of
-from scenarios.units import PPM
+from scenarios.values.units import PPM
 
 NOTABLE_PPM: Final = 50_000
 

@@ -23,7 +23,7 @@ from chainsim.results.story.grounds import ledger_reason
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
 from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
-from scenarios.units import CLOCK_DAY_US
+from scenarios.values.units import CLOCK_DAY_US
 
 _RESULTS: Final = {"unpaid": ("unpaid",), "failed": ("failed", "unsold"), "late": ("late", "later")}
 """The results of setbacks that make up each concern."""

@@ -47,7 +47,7 @@ from chainsim.results.summary_parts.highlight_values import (
 from chainsim.support.text.moments import Clock
 from consensus.types import Quorum
 from scenarios.schema import Scenario
-from scenarios.units import MINUTE_US
+from scenarios.values.units import MINUTE_US
 
 
 class Story(msgspec.Struct, frozen=True, kw_only=True):

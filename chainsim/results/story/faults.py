@@ -19,7 +19,6 @@ from nodes.byzantine import is_users, traits_of
 from nodes.byzantine.behaviours.veto import Veto
 from nodes.byzantine.behaviours.withhold import Withhold
 from nodes.touched import Deeds
-from scenarios.client_ids import party_of
 from scenarios.faults.base import several
 from scenarios.faults.byzantine import ALTER
 from scenarios.faults.clock import Drift, Jump, Skew
@@ -27,7 +26,8 @@ from scenarios.faults.network import Clog, Link, Mangle, Partition
 from scenarios.faults.outsider import FORMER_KEYS, Outsider
 from scenarios.faults.process import Crash, Restart
 from scenarios.schema import Scenario, conduct
-from scenarios.units import PPM
+from scenarios.values.client_ids import party_of
+from scenarios.values.units import PPM
 
 MAX_SENTENCES: Final = 7
 

@@ -15,11 +15,11 @@ from chainsim.results.money.summary.orders import AuthorityOrder
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.support.text.parties import labelled
 from chainsim.support.text.prose import first_few, listed
-from scenarios.client_ids import party_of
 from scenarios.faults import traits_of
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import distinct_names
 from scenarios.schema import Scenario
+from scenarios.values.client_ids import party_of
 
 ROLES: Final = {
     "ministry": "the finance ministry",

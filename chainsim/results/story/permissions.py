@@ -23,7 +23,7 @@ from chainsim.support.text.quantities import plural
 from chainsim.support.text.scales import spoken
 from nodes.ledger.outcomes.custody import Custody
 from nodes.ledger.values.codes import OK
-from scenarios.client_ids import party_of
+from scenarios.values.client_ids import party_of
 
 MAX_SENTENCES: Final = 8
 """Further changes of licences, or of validators, are only counted."""

@@ -17,7 +17,7 @@ from chainsim.results.legacy import recorded_completion
 from chainsim.results.service.periods import Outage, Period, State
 from chainsim.results.summary import RunSummary
 from chainsim.support.text.quantities import long_duration
-from scenarios.units import HOUR_US, MINUTE_US, SECOND_US
+from scenarios.values.units import HOUR_US, MINUTE_US, SECOND_US
 
 RESUMPTION_US: Final = 2 * HOUR_US
 _HALF_MINUTE_US: Final = 30 * SECOND_US

@@ -11,13 +11,13 @@ from chainsim.support.text.moments import Clock
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import spoken
-from scenarios.client_ids import party_of
 from scenarios.market.party_names import distinct_names
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.overrides import parse_path
 from scenarios.syntax.raw import Raw, named_tables
-from scenarios.units import (
+from scenarios.values.client_ids import party_of
+from scenarios.values.units import (
     UnitError,
     parse_amount,
     parse_duration,

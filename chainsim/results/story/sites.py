@@ -16,9 +16,9 @@ from chainsim.results.summary_parts.highlight_values import Move, Unserved
 from chainsim.support.text.prose import MAX_NAMED, first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.trace.entry_access import ObstacleKind
-from scenarios.client_ids import party_of
 from scenarios.faults import NodeFault
 from scenarios.schema import Scenario
+from scenarios.values.client_ids import party_of
 
 _NOTABLE_US: Final = 1_000_000
 """A client that only passes a dead node, after a time-out that had another cause, loses less."""

@@ -5,7 +5,7 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.checks.base import Stall
-from scenarios.metrics import METRICS
+from scenarios.tables.metrics import METRICS
 
 Subject = Literal[
     "safety",

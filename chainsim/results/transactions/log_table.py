@@ -18,7 +18,7 @@ from nodes.block import Block
 from nodes.ledger.transactions import DvpPropose, PaymentQueue, Transfer, decode_body
 from nodes.ledger.values.codes import OK
 from scenarios.schema import Scenario
-from scenarios.units import CLOCK_DAY_US, MINUTE_US, parse_amount
+from scenarios.values.units import CLOCK_DAY_US, MINUTE_US, parse_amount
 from scenarios.workload import Submission
 from scenarios.workload.log import Log, LogRow
 

@@ -14,8 +14,8 @@ from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
 from nodes.ledger.transactions import PartyRegister
 from nodes.ledger.values.codes import E_DEADLINE
-from scenarios.client_ids import party_of
 from scenarios.plan.order import body_of
+from scenarios.values.client_ids import party_of
 from scenarios.verbs.outcome import is_harmless
 from scenarios.verbs.spec import NEEDLESS
 from scenarios.workload import Submission

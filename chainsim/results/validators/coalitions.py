@@ -22,12 +22,12 @@ from chainsim.support.exit_codes import Refused
 from consensus.types import Bound, Committee, FaultBound, Member, max_byzantine, quorum_size
 from nodes.chain_spec import Clients
 from nodes.ledger.governance.validators import FEWEST
-from scenarios.expect_spec import Group
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.plan.owners import owner_of
 from scenarios.plan.seats import planned_committees
 from scenarios.schema import Scenario, Validator, conduct, configured_bound, seats
-from scenarios.table import ROLES
+from scenarios.tables.expect_spec import Group
+from scenarios.tables.table import ROLES
 
 MAX_GROUPS: Final = 4
 """Larger coalitions aren't listed: there would be thousands among many cities."""

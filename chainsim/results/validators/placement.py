@@ -16,11 +16,11 @@ from chainsim.results.validators.coalitions import closest, to_fork, to_halt, to
 from chainsim.support.text.names import names
 from chainsim.support.text.quantities import plural
 from consensus.types import Committee
-from scenarios.expect_spec import Group
-from scenarios.reliability_spec import OVERRIDES
 from scenarios.schema import Scenario
-from scenarios.table import ROLES
-from scenarios.units import HOUR_US, show_duration
+from scenarios.tables.expect_spec import Group
+from scenarios.tables.reliability_spec import OVERRIDES
+from scenarios.tables.table import ROLES
+from scenarios.values.units import HOUR_US, show_duration
 
 NEEDED: Final = {"halt": to_halt, "fork": to_fork}
 

@@ -11,7 +11,7 @@ from typing import Final
 import msgspec
 
 from nodes.touched import READINGS, Touched
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 SLOWEST_PPM: Final = PPM // 1000
 """The minimum clock rate, so that timers expire however many faults slow the clock."""

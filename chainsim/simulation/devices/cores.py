@@ -13,8 +13,8 @@ from typing import Final, NamedTuple
 
 from chainsim.simulation.devices.slowdown import Recoveries, finish_us
 from chainsim.trace.records import Worked
-from scenarios.rng import PPM
 from scenarios.schema import Cpu
+from scenarios.support.rng import PPM
 
 
 class Scheduled(NamedTuple):

@@ -20,7 +20,7 @@ from nodes.durable import FORMATS, Format, Found, Superblock
 from nodes.host import Write
 from nodes.touched import LOST_WRITES, TORN_FILES, Touched
 from nodes.wal import Mark
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 Survival = Literal["synced", "written", "nothing", "unnoticed"]
 """The writes that survive the end of the process.

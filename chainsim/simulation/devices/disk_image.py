@@ -16,7 +16,7 @@ from nodes import wal
 from nodes.host import Write
 from nodes.touched import ROTTEN_RECORDS, Touched
 from nodes.wal import FileId, Mark, Reading
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 
 class FileImage:

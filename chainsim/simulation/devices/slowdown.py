@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 Recoveries = tuple[tuple[int, int], ...]
 """The end and the factor of each fault that slows a device for a limited time, by their ends."""

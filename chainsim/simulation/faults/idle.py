@@ -20,7 +20,7 @@ from scenarios.faults.primitives import (
     OnLinks,
     Primitive,
 )
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 NOBODY: Final = "it hit nobody"
 COVERED: Final = "covered by another fault"

@@ -21,7 +21,7 @@ from chainsim.simulation.network.paths import cuts
 from chainsim.trace.records import FlappingLinks, Hindered
 from consensus.messages import Message, Reply, Request
 from scenarios.faults.primitives import Slow, SlowDisk
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 MAX_LOSS: Final = CERTAIN // 2
 """A link with a higher loss rate counts as impaired."""

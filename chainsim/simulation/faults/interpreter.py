@@ -51,7 +51,7 @@ from scenarios.faults.primitives import (
     Step,
     TornDisk,
 )
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 
 class Interpreter:

@@ -10,11 +10,11 @@ from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.settings import SimulationError
 from consensus.types import NodeId, max_faulty
-from scenarios.client_ids import client_id
 from scenarios.faults import Fault
 from scenarios.faults.primitives import EVERYBODY, Primitive
 from scenarios.faults.windows import is_over_by
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
+from scenarios.values.client_ids import client_id
 
 
 def _clients_meant(world: Cluster, fault: Fault) -> dict[str, NodeId]:

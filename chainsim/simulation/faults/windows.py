@@ -35,7 +35,7 @@ from scenarios.faults.primitives import (
     Primitive,
     Priorities,
 )
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 P = TypeVar("P", bound=Primitive)
 

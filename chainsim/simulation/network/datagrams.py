@@ -35,7 +35,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Lost, MessageMoved
 from consensus.messages import Message, Reply, Request
 from consensus.types import NodeId
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 PLAN_LIMIT: Final = 256
 """The maximum number of cached broadcast plans per sender."""

@@ -15,7 +15,7 @@ from nodes.ledger.values.codes import E_QUORUM, OK
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.process import Crash
 from scenarios.schema import Scenario
-from scenarios.units import SECOND_US
+from scenarios.values.units import SECOND_US
 
 MAX_ATTEMPTS: Final = 8
 """The number of leader orders in which an attack is made before its goal counts as not shown."""

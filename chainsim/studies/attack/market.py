@@ -31,8 +31,6 @@ from nodes.ledger.transactions import (
 from nodes.ledger.values.bodies import Money
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import Account
-from scenarios.expect_spec import Expect
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis, rules_version, under_rules
 from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec
@@ -40,7 +38,9 @@ from scenarios.market.party_names import distinct_names
 from scenarios.plan.order import phase_of
 from scenarios.plan.submissions import of_workload
 from scenarios.schema import Scenario, conduct, ledger_nodes, seats
-from scenarios.units import SECOND_US
+from scenarios.support.keys import Keys
+from scenarios.tables.expect_spec import Expect
+from scenarios.values.units import SECOND_US
 from scenarios.verbs.spec import ANY_CODE, PlannedVerb, Verb
 from scenarios.workload.base import Submission
 from scenarios.workload.script import Script, Step, step_of

@@ -14,7 +14,7 @@ from chainsim.studies.attack.market import PAYING_ROLES, AttackedMarket
 from chainsim.studies.attack.values import Aim, Answer, GoalResult, Means, Power, Subject, Untried
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.transactions import LicenceSet, ValidatorUpdate
-from scenarios.units import SECOND_US
+from scenarios.values.units import SECOND_US
 from scenarios.workload.script import Step
 
 GOALS: Final = {

@@ -19,9 +19,9 @@ from chainsim.studies.planning.utilisation import Use, Utilisation
 from chainsim.support.text.quantities import per_second, percent, seconds
 from consensus.limits import BATCH_BYTES
 from consensus.types import NodeId
-from scenarios.rng import PPM
 from scenarios.schema import Scenario, own_values
-from scenarios.units import HOUR_US
+from scenarios.support.rng import PPM
+from scenarios.values.units import HOUR_US
 
 DOMINANT_PPM: Final = 500_000
 """A resource that is this busy is the bottleneck. It need not reach 100 %, because it idles during

@@ -39,7 +39,7 @@ from nodes.store_file import SnapshotRecord
 from nodes.validator import Validator
 from scenarios.calendar.timetable import Timetable, timetable_of
 from scenarios.schema import Scenario, conduct
-from scenarios.units import CLOCK_DAY_US, HOUR_US
+from scenarios.values.units import CLOCK_DAY_US, HOUR_US
 
 __all__ = ["YEAR_DAYS", "Costs", "Meter", "Work", "measure", "measure_trades"]
 

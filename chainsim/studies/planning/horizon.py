@@ -15,7 +15,7 @@ from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.calendar.weekdays import show_week
 from scenarios.plan.openings import business_year, hours_of, planned_days
 from scenarios.schema import Scenario
-from scenarios.units import CLOCK_DAY_US, HOUR_US
+from scenarios.values.units import CLOCK_DAY_US, HOUR_US
 
 YEAR_DAYS: Final = 365
 MAX_YEARS: Final = 50

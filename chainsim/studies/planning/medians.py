@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from chainsim.results.measuring.figures import percentile
 from chainsim.results.measuring.measured import Measured
 from chainsim.studies.planning.variation import Point, RunRow
-from scenarios.metrics import METRICS
+from scenarios.tables.metrics import METRICS
 
 
 def by_point(rows: Iterable[RunRow]) -> dict[Point, list[RunRow]]:

@@ -21,7 +21,7 @@ from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
-from scenarios.units import HOUR_US
+from scenarios.values.units import HOUR_US
 from scenarios.workload.steady import Steady
 from scenarios.workload.transfers import Transfers
 

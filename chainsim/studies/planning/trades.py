@@ -7,11 +7,11 @@ from typing import Final, Literal
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import Genesis
-from scenarios.expect_spec import Expect
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
-from scenarios.units import HOUR_US
+from scenarios.support.keys import Keys
+from scenarios.tables.expect_spec import Expect
+from scenarios.values.units import HOUR_US
 from scenarios.workload.base import Context
 from scenarios.workload.dvp import Dvp
 from scenarios.workload.transfers import Transfers

@@ -14,7 +14,7 @@ from chainsim.trace.records import MessageMoved, Worked
 from consensus.messages import Request
 from consensus.messages.common import Proposal
 from consensus.types import Digest, NodeId
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 BIT_NS: Final = 1_000_000_000
 """The time to send one bit at one bit per second."""

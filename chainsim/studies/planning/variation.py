@@ -36,11 +36,11 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.stopping import abandonable, checkpoint
 from chainsim.support.text.quantities import plural
 from chainsim.trace.recorder import Recorder
-from scenarios.expect_spec import ExpectMetric
-from scenarios.limits import read_limit
-from scenarios.metrics import METRICS, MONEY_FIGURES, comparable, shown
+from scenarios.converting.limits import read_limit
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_setting
+from scenarios.tables.expect_spec import ExpectMetric
+from scenarios.tables.metrics import METRICS, MONEY_FIGURES, comparable, shown
 
 Point = tuple[str, ...]
 """One combination of overrides, such as ``("network.loss=0.05",)``."""
@@ -66,7 +66,7 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     """The run's exit code; 0 also for a failure that the scenario expects."""
     verdict: Verdict
     metrics: dict[str, int]
-    """Values keyed as in ``scenarios.metrics``; times in microseconds, rates per hour."""
+    """Values keyed as in ``scenarios.tables.metrics``; times in microseconds, rates per hour."""
     rising: frozenset[str]
     """Metrics that are only lower bounds, because requests were still pending at the end."""
     idle: tuple[str, ...]

@@ -19,7 +19,7 @@ from chainsim.studies.stress.outages.variants import Variants
 from chainsim.support.exit_codes import writing
 from chainsim.support.text.quantities import plural
 from scenarios.loader import resolved_toml
-from scenarios.users_code import code_in, users_code
+from scenarios.user_code.users_code import code_in, users_code
 from scenarios.workload.coupons import Coupons
 
 FORMAT: Final = 1

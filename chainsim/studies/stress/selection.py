@@ -13,7 +13,7 @@ from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.outages.planned import Target
 from chainsim.studies.stress.outages.variants import market_settings
 from chainsim.studies.stress.ranking import HELD_UP, MAX_ASSETS, Ranking
-from scenarios.units import CLOCK_DAY_US, MINUTE_US
+from scenarios.values.units import CLOCK_DAY_US, MINUTE_US
 
 LEADING: Final = 3
 """The number of worst rows that ``run --vary --screen`` confirms."""

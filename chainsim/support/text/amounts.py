@@ -9,8 +9,8 @@ from nodes.ledger.conventions.currencies import CURRENCIES, OUNCES, Units, amoun
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import SeriesDefine
 from nodes.ledger.values.records import Series
-from scenarios.keys import Keys
-from scenarios.units import Decimals
+from scenarios.support.keys import Keys
+from scenarios.values.units import Decimals
 
 if TYPE_CHECKING:
     from scenarios.schema import Scenario
@@ -40,10 +40,10 @@ def genesis_units(genesis: Genesis) -> Units:
 def scenario_units(scenario: Scenario) -> Units:
     """The units of the assets of a scenario's genesis, and of the series that its workloads
     define. As on the ledger, the first definition of a series counts."""
-    from scenarios.commodity_units import unit_named
     from scenarios.market.genesis import decimals_of, home_currency
     from scenarios.market.genesis_merge import merged
     from scenarios.market.genesis_series import series_currency
+    from scenarios.values.commodity_units import unit_named
 
     spec, keys = merged(scenario), Keys(scenario.seed, "fast")
     home = home_currency(spec)

@@ -12,7 +12,7 @@ from consensus.lazy import lazy
 from nodes.ledger.conventions.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.calendar.timetable import Timetable, timetable_of
-from scenarios.units import (
+from scenarios.values.units import (
     CLOCK_DAY_US,
     HOUR_US,
     SECOND_US,

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
-from scenarios.client_ids import party_of
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
+from scenarios.values.client_ids import party_of
 
 MIN_RANGE: Final = 3
 NODES_NAMED: Final = 7

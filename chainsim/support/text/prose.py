@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from scenarios.short_lists import capped
+from scenarios.support.short_lists import capped
 
 MAX_NAMED: Final = 3
 """Number of institutions, faults or failures that are named; the rest are counted."""

@@ -1,4 +1,4 @@
-"""Formats rounded quantities for display; ``scenarios.units`` formats exact ones."""
+"""Formats rounded quantities for display; ``scenarios.values.units`` formats exact ones."""
 
 from __future__ import annotations
 

@@ -8,7 +8,7 @@ from chainsim.support.text.refusals import refusal
 from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PLAIN_UNITS, Units
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.values.codes import E_DUP, E_FROZEN, E_UNVERIFIED, OK
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 from scenarios.verbs.outcome import Remainder, VerbOutcome
 from scenarios.verbs.spec import Leftover, PlannedVerb, Verb
 from scenarios.workload.base import Submission

@@ -27,8 +27,8 @@ from scenarios.files.calendars.holidays import extent
 from scenarios.files.calendars.weekends import Weekends, weekly_closures
 from scenarios.files.sheets import FileError
 from scenarios.files.summary import FileSummary
-from scenarios.meanings import Meanings
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
+from scenarios.tables.meanings import Meanings
 
 YEARS_AHEAD: Final = 30
 """The years after the first business day that a calendar covers: the life of a long bond."""

@@ -11,7 +11,7 @@ from datetime import date
 from typing import Any, Final
 
 from scenarios.files.summary import FileSummary
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 
 _LAST_DECREED_YEAR: Final = 2027
 """Holidays that end by this year were abolished, renamed or decreed for single years. Nothing of

@@ -22,7 +22,7 @@ from scenarios.files.calendars.recurrence import Timing, Zones, listed
 from scenarios.files.options import FileTable, OptionNeeded, Reading
 from scenarios.files.sheets import FileError, Remedy
 from scenarios.files.unused import question
-from scenarios.short_lists import listed as first_few
+from scenarios.support.short_lists import listed as first_few
 from scenarios.syntax.toml_writer import inline
 
 ICALENDAR: Final = ("begin:vcalendar", "begin:vevent")

@@ -14,7 +14,7 @@ from typing import Final
 from scenarios.errors import did_you_mean
 from scenarios.files.options import Reading
 from scenarios.files.sheets import FileError, Remedy, folded, words
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 
 _HEADER: Final = re.compile(
     r"\b(zon[ae]|r[eé]gi[oó]n|regione|state|count(y|ies|ry|ries)|[ck]anton|provinc(e|ia)|territor"

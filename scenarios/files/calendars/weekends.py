@@ -13,7 +13,7 @@ from typing import Any, Final
 from nodes.ledger.conventions.closed_days import USUAL_WEEKEND, ClosedDays
 from scenarios.calendar.weekdays import WEEKDAYS, show_days
 from scenarios.files.summary import FileSummary
-from scenarios.meanings import Meanings
+from scenarios.tables.meanings import Meanings
 
 
 def weekly_closures(is_weekend: Callable[[date], bool], first: int, last: int) -> ClosedDays:

@@ -24,9 +24,9 @@ from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.market.genesis_spec import PARTY_ROLES
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 from scenarios.syntax.raw import Raw
-from scenarios.units import CURRENCIES, UnitError, parse_amount, places_of
+from scenarios.values.units import CURRENCIES, UnitError, parse_amount, places_of
 
 COLUMNS: Final = (
     Column("account", ("account", "account id", "account name", "account no", "account number",

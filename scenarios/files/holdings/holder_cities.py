@@ -10,7 +10,7 @@ from scenarios.files import names
 from scenarios.files.options import Reading
 from scenarios.files.records import CellEntry, Column, Record, Table, is_placeholder
 from scenarios.files.sheets import FileError, Remedy, words
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 from scenarios.syntax.raw import Raw
 from scenarios.syntax.shorthands import city_key
 

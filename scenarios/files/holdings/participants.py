@@ -33,7 +33,7 @@ from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet
 from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.market.genesis_spec import PARTY_ROLES
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 from scenarios.syntax.raw import Raw
 from scenarios.syntax.toml_writer import inline
 

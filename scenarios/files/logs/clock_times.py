@@ -31,7 +31,7 @@ from scenarios.files.records import CellEntry, Table
 from scenarios.files.sheets import MAX_TEXT, FileError, Remedy
 from scenarios.files.summary import FileSummary
 from scenarios.market.genesis import USUAL_START
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 
 Moment = tuple[date | None, time]
 _Written = tuple[date | None, time, tzinfo | None]

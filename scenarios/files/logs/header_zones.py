@@ -20,7 +20,7 @@ from scenarios.files.options import Reading
 from scenarios.files.records import Table
 from scenarios.files.summary import Proposal
 from scenarios.market.genesis import USUAL_START
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 
 _UTC_OFFSET: Final = re.compile(r"(?:UTC|GMT) ?[+-][\d:]+", re.IGNORECASE)
 _ZONE_LIKE: Final = re.compile(r"\w+/[\w/]+|[+-]\d\d:?\d\d|(?<![A-Za-z])[A-Z]{2,5}(?![A-Za-z])")

@@ -13,7 +13,7 @@ from scenarios.files.meanings import commonest
 from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading
 from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
-from scenarios.short_lists import MAX_LISTED
+from scenarios.support.short_lists import MAX_LISTED
 
 _MOVES: Final = {"deli": True, "deliver": True, "rece": False, "receive": False}
 _OF_TRADES: Final = _MOVES | {"s": True, "sell": True, "sale": True, "b": False, "buy": False}

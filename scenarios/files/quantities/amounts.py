@@ -22,7 +22,7 @@ from scenarios.files.records import NIL, CellEntry, Column, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.market.raw_genesis import raw_commodity_unit
 from scenarios.syntax.minor_units import from_minor
-from scenarios.units import (
+from scenarios.values.units import (
     CURRENCIES,
     FACE_PLACES,
     UnitError,

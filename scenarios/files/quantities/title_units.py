@@ -21,7 +21,7 @@ from scenarios.files.quantities.money_words import (
 from scenarios.files.quantities.shared_signs import doubt_scale_or_sign
 from scenarios.files.records import Table
 from scenarios.files.sheets import FileError, Remedy, SheetRow, words
-from scenarios.short_lists import listed
+from scenarios.support.short_lists import listed
 
 _OTHER_COLUMN: Final = {"amount": "quantity", "quantity": "amount"}
 

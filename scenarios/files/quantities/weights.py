@@ -19,7 +19,6 @@ from msgspec.structs import replace
 from nodes.ledger.conventions.currencies import OUNCES, PLAIN_UNITS
 from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
 from nodes.ledger.values.records import MAX_AMOUNT
-from scenarios.commodity_units import UNIT_WORDS, as_ounces, size_in
 from scenarios.errors import quoted
 from scenarios.files.extent import DIVISION
 from scenarios.files.number_formats import format_text
@@ -39,7 +38,8 @@ from scenarios.files.quantities.weight_units import (
 from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.market.raw_genesis import raw_commodity_unit
-from scenarios.units import Amount, parse_amount, places_of, show_amount
+from scenarios.values.commodity_units import UNIT_WORDS, as_ounces, size_in
+from scenarios.values.units import Amount, parse_amount, places_of, show_amount
 
 _EXAMPLES: Final = {"quantity": "oz", "amount": "oz", "price": "per oz"}
 _MIXED: Final = {"quantity": "ones, g", "price": "clean per 100, per g"}

@@ -14,7 +14,7 @@ import msgspec
 
 from scenarios.errors import ScenarioError, unknown
 from scenarios.syntax.conversion import whole
-from scenarios.units import Probability, Time
+from scenarios.values.units import Probability, Time
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
 from scenarios.workload.evidence import EvidenceDesk

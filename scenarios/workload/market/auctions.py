@@ -22,7 +22,7 @@ from nodes.ledger.issuance.sealed_bids import commitment_to
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.bodies import MIN_YIELD_E4
 from nodes.ledger.values.records import MAX_RATE_E4, Series
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.payments import trade, transfer

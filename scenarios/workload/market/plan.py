@@ -15,7 +15,7 @@ import msgspec
 from nodes.ledger.conventions.calendar import next_business_day
 from nodes.ledger.rules import Rule
 from nodes.ledger.transactions import AnyBody, Transaction
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 from scenarios.workload.base import Context, Submission
 from scenarios.workload.envelope import Approving, approved
 from scenarios.workload.market.participants import Participants, Trader

@@ -21,7 +21,7 @@ from nodes.ledger.instruments.validation import MAX_WEEKS, MAX_WHOLE_YEARS, MAX_
 from nodes.ledger.issuance.series import from_body
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.records import OPEN_ENDED, InstrumentName, Rules, Series
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from scenarios.workload.market import taxes
 from scenarios.workload.market.cycle import Cycle
 from scenarios.workload.market.plan import UNKNOWN

@@ -24,7 +24,7 @@ from nodes.byzantine.behaviours import false_proofs
 from nodes.ledger.values.records import Balance
 from nodes.observer import Observer
 from scenarios import loader
-from scenarios.expect_spec import MILESTONES
+from scenarios.tables.expect_spec import MILESTONES
 
 
 def run(

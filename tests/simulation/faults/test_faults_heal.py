@@ -10,7 +10,7 @@ from chainsim.simulation.host import SimHost
 from chainsim.support.exit_codes import ExitCode
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import LASTING
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 from tests.simulation.faults.disturbances import DISTURBANCES
 from tests.simulation.runs import LATER, LATER_US, MALLORY, Run
 

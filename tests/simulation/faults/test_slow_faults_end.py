@@ -3,7 +3,7 @@
 import pytest
 
 from chainsim.simulation.devices.slowdown import finish_us
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 from tests.simulation.figures.service_runs import SECOND, impaired, run
 
 

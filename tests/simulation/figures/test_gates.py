@@ -20,9 +20,9 @@ from chainsim.results.measuring.figures import measure_all
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import ExpectationLine
 from chainsim.runs.build import build
-from scenarios.expect_spec import Expect
 from scenarios.loader import load_text
-from scenarios.metrics import METRICS
+from scenarios.tables.expect_spec import Expect
+from scenarios.tables.metrics import METRICS
 from tests.properties.sales import auction
 from tests.simulation.markets import market_day
 

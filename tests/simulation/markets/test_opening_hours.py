@@ -21,11 +21,11 @@ from chainsim.studies.planning.cost_figures import Idle
 from chainsim.studies.planning.costs import Costs, Work, measure
 from chainsim.studies.planning.horizon import horizon_of
 from chainsim.studies.planning.steady_load import steady_load
-from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.openings import hours_of
 from scenarios.plan.submissions import submissions
+from scenarios.support.keys import Keys
 from tests.simulation.markets.opening_hours_market import market
 from tests.unit.dashboard.support import in_view, live, screen, until
 

@@ -10,11 +10,11 @@ from chainsim.runs.build import build
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import WrongUse, cluster
 from chainsim.trace.records import MessageMoved
-from scenarios.by_hand import example
-from scenarios.fault_line import stated_table
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF
 from scenarios.loader import load
+from scenarios.reading.by_hand import example
+from scenarios.reading.fault_line import stated_table
 from scenarios.syntax.toml_writer import inline
 from tests.cases import sized
 from tests.unit.dashboard.support import live, until

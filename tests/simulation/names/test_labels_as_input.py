@@ -10,9 +10,9 @@ from chainsim.dashboard.app import App
 from chainsim.report.terminal.layout import figure_rows
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import CheckFailed, NoVerdict, WrongUse, cluster
-from scenarios.limits import read_limit
+from scenarios.converting.limits import read_limit
 from scenarios.loader import load, load_text, resolved_toml
-from scenarios.metrics import METRICS, figure_named
+from scenarios.tables.metrics import METRICS, figure_named
 from tests.unit.cli.conftest import chainsim
 from tests.unit.dashboard.support import TEXT, finish, in_view, live, screen
 

@@ -17,8 +17,8 @@ from chainsim.studies.attack.members import Members
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import WrongUse, cluster
 from nodes.ledger.transactions import decode
-from scenarios.metrics import METRICS
-from scenarios.units import parse_amount
+from scenarios.tables.metrics import METRICS
+from scenarios.values.units import parse_amount
 from tests.unit.cli.conftest import chainsim
 from tests.unit.dashboard.support import live, until
 

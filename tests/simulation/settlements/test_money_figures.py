@@ -7,7 +7,7 @@ from chainsim.results.money.figures import money_figure
 from chainsim.results.money.summary.values import Impact, Settlements
 from chainsim.runs.baseline import BESIDE
 from chainsim.support.exit_codes import Refused
-from scenarios.metrics import MONEY_FIGURES
+from scenarios.tables.metrics import MONEY_FIGURES
 from tests.unit.cli.stress_market import MARKET, RATE
 
 pytestmark = pytest.mark.usefixtures("shared_runs")

@@ -11,7 +11,7 @@ import pytest
 import chainsim
 from chainsim.testing import cluster
 from scenarios.loader import brief_toml, load_text, resolved_toml
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from scenarios.syntax.toml_writer import to_toml
 from scenarios.workload import WORKLOADS
 from scenarios.workload.days import Days

@@ -16,8 +16,8 @@ from chainsim.runs.build import build
 from chainsim.studies.attack.values import AttackFindings, GoalResult
 from chainsim.trace.records import Executed, Final
 from nodes.ledger.values.receipts import Receipt
-from scenarios.rng import Stream
 from scenarios.schema import Scenario, Validator
+from scenarios.support.rng import Stream
 from tests.properties.sites import site_market
 
 

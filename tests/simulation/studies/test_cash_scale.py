@@ -7,9 +7,9 @@ import chainsim
 from chainsim.cli.variation_table import hold_up_note
 from chainsim.studies.planning.charts.liquidity_chart import plot_liquidity
 from chainsim.studies.planning.variation import measure
-from scenarios.keys import Keys
 from scenarios.loader import load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
+from scenarios.support.keys import Keys
 
 PAYMENTS = (("10h", "a", "b", 100), ("11h", "b", "a", 70), ("12h", "a", "b", 20))
 MARKET = """

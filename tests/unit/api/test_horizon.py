@@ -12,7 +12,7 @@ from chainsim.studies.planning.cost_figures import Costs, Idle, projected
 from chainsim.studies.planning.disk_use import DiskUse, State
 from chainsim.studies.planning.horizon import Horizon, Year, horizon_of
 from chainsim.studies.planning.usage import Meter, Work
-from scenarios.units import CLOCK_DAY_US
+from scenarios.values.units import CLOCK_DAY_US
 from tests.unit.cli.conftest import SMALL
 
 SECOND_US, HOUR_US = 1_000_000, 3_600_000_000

@@ -17,7 +17,7 @@ from chainsim.api.chains import block_source, verify_folder
 from chainsim.chain.comparison import database_difference
 from chainsim.chain.state import state_rows
 from nodes.ledger.execution import Ledger
-from scenarios.keys import Keys
+from scenarios.support.keys import Keys
 from tests.cases import sized
 from tests.unit.chain.edits import (
     DERIVED,

@@ -26,7 +26,7 @@ from nodes.ledger.servicing import coupons, days, redemption
 from nodes.ledger.settlement import credit, dvp, payments, restraint
 from nodes.ledger.transactions import BODIES, Money
 from nodes.ledger.values.records import Rules
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.mutants.edits import Edit, dropped_guard, table
 from tests.properties import record_dates, two_ledgers, two_markets

@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 
 from chainsim.cli.by_hand import for_dashboard, with_options
-from scenarios.by_hand import changed_by_hand, example
-from scenarios.fault_line import read_fault_line
 from scenarios.faults import FAULTS
 from scenarios.loader import brief_toml, load, load_text
+from scenarios.reading.by_hand import changed_by_hand, example
+from scenarios.reading.fault_line import read_fault_line
 from scenarios.workload.trades import Trades
 from tests.unit.cli.conftest import Chainsim
 

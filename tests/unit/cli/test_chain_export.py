@@ -12,8 +12,8 @@ from chainsim.chain.origin import describe_chain
 from chainsim.chain.writer import write_chain
 from consensus.protocol import declaration_of
 from scenarios import loader
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
+from scenarios.support.keys import Keys
 from tests.unit.results.blocks import block
 
 KEYS = Keys(1, "fast")

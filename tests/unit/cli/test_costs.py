@@ -20,7 +20,7 @@ from nodes.state_tree import StateTree
 from nodes.store_file import StoreFile
 from nodes.validator import BLOCKS_KEPT
 from scenarios.loader import load, load_text
-from scenarios.units import CLOCK_DAY_US
+from scenarios.values.units import CLOCK_DAY_US
 from tests.cases import sized
 from tests.unit.cli.conftest import SMALL, Chainsim
 

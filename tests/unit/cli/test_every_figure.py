@@ -13,7 +13,7 @@ from chainsim.explore.sweep.effect import Goal, effect_of
 from chainsim.runs.baseline import BESIDE
 from chainsim.studies.stress.page.heat_map import HeatMap, figure_of
 from chainsim.studies.stress.ranking import Ranking
-from scenarios.metrics import METRICS
+from scenarios.tables.metrics import METRICS
 from tests.unit.cli.stress_market import MARKET, RATE
 
 pytestmark = pytest.mark.usefixtures("shared_runs")

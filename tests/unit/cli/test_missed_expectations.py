@@ -8,9 +8,9 @@ import pytest
 
 import chainsim as api
 from chainsim.testing import MissedExpectation, cluster
-from scenarios.by_hand import changed_by_hand
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import brief_toml, load_text, resolved_toml
+from scenarios.reading.by_hand import changed_by_hand
 
 MARKET = """
 schema = 6

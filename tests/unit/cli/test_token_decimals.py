@@ -15,11 +15,11 @@ from chainsim.explore.shrink.listing import step_lines
 from chainsim.report.ledger import measures
 from nodes.ledger.execution import Ledger
 from nodes.ledger.transactions import decode
-from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario
+from scenarios.support.keys import Keys
 from scenarios.workload.script import Script, step_of
 
 MARKET = """

@@ -23,7 +23,7 @@ from chainsim.studies.planning.setting_labels import headings, labels
 from chainsim.studies.planning.variation import MAX_RUNS, RunRow, Search, grid, measure, parse_limit
 from chainsim.trace.recorder import Recorder
 from scenarios import loader
-from scenarios.metrics import METRICS
+from scenarios.tables.metrics import METRICS
 from tests.cases import sized
 from tests.unit.cli.conftest import SMALL, Chainsim
 

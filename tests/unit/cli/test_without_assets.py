@@ -21,10 +21,10 @@ from chainsim.results.summary import from_json
 from chainsim.runs.build import build
 from scenarios import loader
 from scenarios.errors import ScenarioErrors
-from scenarios.keys import Keys
 from scenarios.market.genesis import has_assets, make_genesis
 from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
+from scenarios.support.keys import Keys
 from scenarios.validation.rules import problems
 
 FINANCE = re.compile(

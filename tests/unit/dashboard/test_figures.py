@@ -14,8 +14,8 @@ from chainsim.report.terminal.layout import figure_rows
 from chainsim.results.measuring.figures import FORMULAS
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load, load_text
-from scenarios.metrics import METRICS, Metric
 from scenarios.schema import Scenario
+from scenarios.tables.metrics import METRICS, Metric
 from tests.unit.dashboard.support import (
     TEXT,
     arrive,

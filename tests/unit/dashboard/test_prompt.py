@@ -11,8 +11,8 @@ from chainsim.dashboard.actions.command_syntax import COMMANDS, read_verb
 from chainsim.dashboard.actions.prompt import Prompt
 from chainsim.dashboard.app import App
 from chainsim.dashboard.drawing.terminal import KeyReader
-from scenarios.fault_line import stated_table
 from scenarios.loader import load
+from scenarios.reading.fault_line import stated_table
 from scenarios.syntax.typed_line import split_line
 from tests.unit.dashboard.support import finish, live, press, screen
 

@@ -8,8 +8,8 @@ from msgspec.structs import replace
 from chainsim.explore.generate.model import BYZANTINE, FaultModel
 from chainsim.explore.sweep.strategies import drawn
 from scenarios.loader import load_text
-from scenarios.units import HOUR_US
 from scenarios.validation.rules import problems
+from scenarios.values.units import HOUR_US
 
 DAYS = """
 schema = 2

@@ -11,7 +11,7 @@ from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario
-from scenarios.units import HOUR_US
+from scenarios.values.units import HOUR_US
 
 DAY_US = 24 * HOUR_US
 MONTHS = """

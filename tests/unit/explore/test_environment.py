@@ -11,8 +11,8 @@ from chainsim.explore.generate.model import FaultModel, cast_of, last_beginning_
 from chainsim.explore.sweep.strategies import STRATEGIES
 from scenarios.faults import FAULTS
 from scenarios.loader import load
-from scenarios.rng import PPM, Stream
 from scenarios.schema import UniformLatency
+from scenarios.support.rng import PPM, Stream
 from scenarios.validation.rules import problems
 from scenarios.workload.transfers import Transfers
 from tests.unit.explore.support import quick_base, shipped_base

@@ -26,7 +26,7 @@ from chainsim.trace.records import NodeChanged, Reached, Record, TimerExpired
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.membership import RemoveValidator
 from scenarios.loader import load_text, resolved_toml
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.unit.explore.support import COMMIT_BUG, Backwards, a_job, facts, quick_base, shipped_base
 

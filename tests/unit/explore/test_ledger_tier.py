@@ -21,7 +21,7 @@ from nodes.ledger.execution import Ledger
 from nodes.ledger.request_checks import references
 from nodes.ledger.store.state import State
 from scenarios.loader import brief_toml, load, load_text
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.unit.ledger.samples import SAMPLES
 from tests.unit.ledger.support import Desk
 

@@ -12,10 +12,10 @@ from chainsim.explore.sweep.ledger_run import run_obstructed, run_on_ledger
 from chainsim.simulation.swaps import swapped
 from nodes.ledger.issuance import offer_settlement
 from nodes.ledger.settlement import dvp, queue
-from scenarios.keys import Keys
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.market.genesis_spec import GenesisSpec
+from scenarios.support.keys import Keys
 
 BASE = load("explore-money")
 

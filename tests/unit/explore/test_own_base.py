@@ -11,7 +11,7 @@ from chainsim.explore.sweep.journal import job_digest
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.unit.explore.support import QUICK, a_job, shipped_base
 
 

@@ -19,10 +19,10 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.execution import Ledger
 from nodes.ledger.settlement import restraint
 from nodes.ledger.store import kinds
-from scenarios.keys import Keys
 from scenarios.loader import load, load_text
 from scenarios.market.genesis import make_genesis
-from scenarios.rng import Stream
+from scenarios.support.keys import Keys
+from scenarios.support.rng import Stream
 from scenarios.workload.base import Submission
 
 BASE = load("explore-money")

@@ -19,7 +19,7 @@ from chainsim.explore.sweep.effect import Effect, Goal
 from chainsim.explore.sweep.search import LAG, Search
 from scenarios.faults.process import Crash
 from scenarios.loader import brief_toml, load, load_text
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.explore.support import QUICK, a_job, quick_base
 

@@ -19,7 +19,7 @@ from nodes.ledger.conventions.calendar import ONE_DAY, add_months
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.values.records import Series
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.unit.ledger.quantlib_terms import (
     DAY_COUNTS,

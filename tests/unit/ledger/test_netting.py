@@ -6,7 +6,7 @@ from itertools import product
 
 from nodes.ledger.queues.netting import resolve
 from nodes.ledger.values.market_records import Lot
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 
 def feasible_sets(lots: list[Lot], free: dict[tuple[str, str], int]) -> list[set[int]]:

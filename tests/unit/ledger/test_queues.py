@@ -16,7 +16,7 @@ from nodes.ledger.queues import netting, queue_rules
 from nodes.ledger.settlement import matching, queue, queue_cycle
 from nodes.ledger.transactions import body_of
 from nodes.ledger.versions import RULES_V1
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.unit.ledger.queue_market import (
     BOND,
     FIRMS,

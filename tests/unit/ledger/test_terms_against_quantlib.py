@@ -25,7 +25,7 @@ from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.instruments.schedule import ex_coupons, payment_day, redemption_day, schedule
 from nodes.ledger.values.records import Series
 from nodes.ledger.versions import RULES_V7
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.unit.ledger.quantlib_terms import (
     DAY_COUNTS,

@@ -27,7 +27,7 @@ from nodes.ledger.transactions import body_of
 from nodes.ledger.values.codes import Refused
 from nodes.ledger.values.market_records import Arrival, Lot, Payment
 from nodes.ledger.values.records import Rules
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.unit.ledger.queue_market import (
     BOND,
     FIRMS,

@@ -21,9 +21,9 @@ from nodes.byzantine import (
     Twins,
 )
 from nodes.validator import Validator
-from scenarios.keys import Keys
 from scenarios.loader import load_text
-from scenarios.rng import Stream
+from scenarios.support.keys import Keys
+from scenarios.support.rng import Stream
 from tests.simulation.runs import BASE
 
 COALITIONS = ("collude", "veto", "spend-twice", "fake-payment")

@@ -28,8 +28,8 @@ from nodes.ledger.transactions import (
     decode,
 )
 from nodes.ledger.values.bodies import Approval, Approvals
-from scenarios.keys import Keys
-from scenarios.rng import PPM, Stream
+from scenarios.support.keys import Keys
+from scenarios.support.rng import PPM, Stream
 
 CHAIN = b"c" * 32
 KEYS = Keys(1, "fast")

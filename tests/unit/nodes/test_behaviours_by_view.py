@@ -26,7 +26,7 @@ from consensus.types import Committee, Member
 from nodes.byzantine import Attacker, Options, Twins
 from nodes.byzantine.behaviours.bogus_new_view import MAX_REMEMBERED, BogusNewView
 from nodes.byzantine.behaviours.mutate_round import DROPPED, MUTABLE, MutateRound
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 SCHEME = FastScheme()
 KEYS = {name: SCHEME.signer(digest_of("k", name)) for name in ("v0", "v1", "v2", "v3")}

@@ -13,7 +13,7 @@ from nodes.byzantine import Attacker, Options
 from nodes.byzantine.base import Behaviour
 from nodes.byzantine.behaviours.bogus_checkpoint import BogusCheckpoint
 from nodes.byzantine.behaviours.bogus_state import BogusState
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.unit.pbft.transfer_bench import SECOND, TransferBench
 
 

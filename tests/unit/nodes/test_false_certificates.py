@@ -10,7 +10,7 @@ from consensus.effects import Send
 from consensus.external import Packet
 from nodes.byzantine.attacker import Attacker, Options
 from nodes.byzantine.behaviours.alter_messages import AlterMessages
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.unit.checks.story import Story
 
 STORY = Story()

@@ -32,7 +32,7 @@ from nodes.byzantine.behaviours.stale_replay import StaleReplay
 from nodes.byzantine.behaviours.usurp_view import UsurpView
 from nodes.byzantine.behaviours.wrong_field import WrongField
 from nodes.byzantine.forging.one_change import changed, changes_in, changes_of
-from scenarios.rng import PPM, Stream
+from scenarios.support.rng import PPM, Stream
 
 SCHEME = FastScheme()
 VERIFIER = SCHEME.verifier()

@@ -10,7 +10,7 @@ from consensus.events import Boot, Event, Submit, TimerFired
 from consensus.messages import Message, Request
 from nodes.byzantine.base import sent
 from nodes.hostile_clients import ATTACKS, Attack, ClientAttacker, Purse, Rogue, Tactics
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 SCHEME = FastScheme()
 OWN = SCHEME.signer(bytes(32))

@@ -28,7 +28,7 @@ from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import Balance
 from nodes.light_proofs import evidence_of
 from nodes.observer import Phase
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.unit.nodes.observer_bench import ACCOUNT, NAMES, OTHER, World, changed, only
 
 

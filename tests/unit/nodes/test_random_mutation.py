@@ -15,8 +15,8 @@ from consensus.pbft.core import Core
 from consensus.types import Committee, Member, NodeId
 from nodes.byzantine import Attacker, Options
 from nodes.byzantine.behaviours.random_mutation import RandomMutation
-from scenarios.keys import Keys
-from scenarios.rng import PPM, Stream
+from scenarios.support.keys import Keys
+from scenarios.support.rng import PPM, Stream
 from tests.mutants import votes
 from tests.simulation.attacks import weakened
 from tests.simulation.attacks.byzantine_cases import CRASHED_PRIMARY, byzantine

@@ -11,8 +11,8 @@ from consensus.messages import Commit, Prepare
 from consensus.types import Committee, Member
 from nodes.byzantine import Attacker, Options
 from nodes.byzantine.users import UsersBehaviour
-from scenarios.keys import Keys
-from scenarios.rng import Stream
+from scenarios.support.keys import Keys
+from scenarios.support.rng import Stream
 from tests.own_attacks import Late, Mute
 
 KEYS = Keys(1, "fast")

@@ -13,7 +13,7 @@ from consensus.effects import Compact, Persist
 from nodes.client_log import Used
 from nodes.durable import CLIENT_FORMATS
 from nodes.touched import Touched
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 
 def opened(folder: Path) -> Files:

@@ -18,7 +18,7 @@ from chainsim.report.observed import Observed, observe
 from chainsim.trace.records import MessageMoved
 from consensus.messages import Commit
 from scenarios.loader import load_text, resolved_toml
-from scenarios.metrics import METRICS, Metric
+from scenarios.tables.metrics import METRICS, Metric
 from tests.unit.report.conftest import recorded, scenario_text
 from tests.unit.report.reader import Reader
 from tests.unit.report.summaries import banner

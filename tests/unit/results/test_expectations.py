@@ -9,7 +9,7 @@ from chainsim.checks import CheckResult, Kind
 from chainsim.results.expectations import Facts, evaluate, exit_code
 from chainsim.results.measuring.measured import Measured
 from scenarios import loader
-from scenarios.expect_spec import Expect, ExpectMetric
+from scenarios.tables.expect_spec import Expect, ExpectMetric
 from tests.unit.checks.story import Act, Story, executed, judge
 from tests.unit.results.traces import final, measured, sent, wanted
 

@@ -20,7 +20,7 @@ from chainsim.trace.records import (
     Signed,
     Submitted,
 )
-from scenarios.metrics import METRICS, MONEY_FIGURES
+from scenarios.tables.metrics import METRICS, MONEY_FIGURES
 from tests.unit.results.blocks import block
 from tests.unit.results.traces import UP, final, measured, sent, wanted
 

@@ -9,11 +9,11 @@ from consensus.messages import Batch, CoSignature, Request
 from nodes.ledger.execution import Ledger
 from nodes.ledger.transactions import decode
 from nodes.ledger.values.receipts import BlockOutcome, Receipt
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import submissions
-from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.support.keys import Keys
+from scenarios.support.rng import Stream
 from scenarios.workload import Submission
 from scenarios.workload.market.features import FEATURES
 

@@ -1,8 +1,8 @@
 """A small Egyptian market, in which a bill matures on the day on which the next one settles."""
 
-from scenarios.keys import Keys
 from scenarios.loader import load_text
 from scenarios.market.genesis import make_genesis
+from scenarios.support.keys import Keys
 
 MARKET = """
 schema = 3

@@ -10,10 +10,10 @@ from typing import Any
 from scenarios.files.advice import merged
 from scenarios.files.options import answered
 from scenarios.files.summary import FileSummary
-from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
+from scenarios.support.keys import Keys
 from scenarios.syntax.toml_writer import inline
 from scenarios.workload.auction import Auction, log_of
 

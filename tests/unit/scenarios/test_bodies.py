@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from nodes.ledger.transactions import AuctionClose, CashMint, DvpPropose, Money
-from scenarios.keys import Keys
+from scenarios.support.keys import Keys
 from scenarios.workload.bodies import read_body
 
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from scenarios.files.quantities.typed import TypedAmounts
-from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.market.genesis import make_genesis
-from scenarios.units import Amount, UnitError, parse_amount
+from scenarios.support.keys import Keys
+from scenarios.values.units import Amount, UnitError, parse_amount
 from tests.unit.scenarios.payment_logs import SCENARIO, rows_of
 
 AMOUNTS = TypedAmounts(

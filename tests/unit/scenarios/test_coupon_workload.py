@@ -10,10 +10,10 @@ from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.support.exit_codes import ExitCode
 from nodes.ledger.transactions import CouponDeclare, CouponPay, Redeem, decode
-from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import submissions
+from scenarios.support.keys import Keys
 
 TEXT = """
 name = "c"

@@ -7,11 +7,11 @@ import datetime
 import pytest
 
 from nodes.ledger.transactions import DayOpen, FxFixing
-from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.order import body_of
 from scenarios.plan.submissions import submissions
+from scenarios.support.keys import Keys
 from tests.unit.scenarios.bare_market import bodies, plan
 
 TEXT = """schema = 3

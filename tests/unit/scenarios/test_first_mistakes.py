@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from scenarios.errors import ScenarioErrors
-from scenarios.fault_line import read_fault_line
 from scenarios.loader import load, load_text
+from scenarios.reading.fault_line import read_fault_line
 
 MARKET = 'schema = 6\nname = "mine"\nextends = "programme"\nreplace = ["workload", "expect"]\n'
 AUCTION = """

@@ -8,12 +8,12 @@ import pytest
 
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.records import Rules
-from scenarios.client_ids import client_id
-from scenarios.keys import Keys
 from scenarios.loader import load, load_text
 from scenarios.market.genesis import make_genesis
 from scenarios.market.genesis_merge import shipped_geneses
 from scenarios.places.cities import client_cities
+from scenarios.support.keys import Keys
+from scenarios.values.client_ids import client_id
 
 BASE = """
 name = "g"

@@ -11,10 +11,10 @@ from nodes.ledger.conventions.terms import CountryRate, Tax
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.transactions import Money, decode
-from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
+from scenarios.support.keys import Keys
 from scenarios.workload.base import Context
 from scenarios.workload.bodies import read_body, write_body
 from tests.simulation.stories.money_stories import BOND, step, story

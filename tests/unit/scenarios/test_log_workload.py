@@ -19,8 +19,8 @@ from chainsim.results.transactions.log_table import log_lines
 from chainsim.results.validators import final_state
 from chainsim.runs.build import build
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
-from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
 from tests.unit.scenarios.payment_logs import BANKS, BOND, PAY, SCENARIO, loaded, rows_of
 
 DAYS = '[[workload]]\nkind = "days"\nstart = "0s"\n'

@@ -13,13 +13,13 @@ from chainsim.runs.build import build
 from nodes.ledger.instruments.registry import INSTRUMENTS
 from nodes.ledger.transactions import BODIES
 from scenarios.errors import ScenarioErrors
-from scenarios.keys import Keys
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.market.genesis import make_genesis, rules_version, under_rules
 from scenarios.plan.probe import user_receipts
 from scenarios.plan.submissions import submissions
-from scenarios.rng import PPM
 from scenarios.schema import Scenario
+from scenarios.support.keys import Keys
+from scenarios.support.rng import PPM
 from scenarios.workload.market.features import FEATURES
 from scenarios.workload.market.terms import TERMS
 from tests.cases import sized

@@ -9,11 +9,11 @@ import pytest
 from chainsim.runs.build import build
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import DvpPropose, decode
-from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
+from scenarios.support.keys import Keys
 from scenarios.workload import Submission
 
 BASE = """

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from nodes.ledger.rules import Rule
-from scenarios.meanings import Meanings
+from scenarios.tables.meanings import Meanings
 from tests.sources import ROOT
 
 FLAGS = [name for name, row in vars(Meanings).items() if isinstance(row, Rule)]

@@ -11,10 +11,10 @@ from chainsim.processes.deployed.folder import Unusable
 from chainsim.processes.deployed.submit import operation_of
 from nodes.ledger.transactions import Money, Transfer, decode
 from scenarios.files.summary import FileSummary
-from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
+from scenarios.support.keys import Keys
 
 TEXT = """
 schema = 1

@@ -8,10 +8,10 @@ from chainsim.cli.selftest.bench import retail
 from chainsim.runs.build import build
 from nodes.ledger.issuance import offer_settlement
 from scenarios import loader
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.market.genesis_spec import CrowdSpec
 from scenarios.plan.submissions import submissions
+from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import Converter
 
 EURO = "euro-retail-bond"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from scenarios.calendar.opening_hours import OpeningHours
-from scenarios.units import UNITS, UnitError
+from scenarios.values.units import UNITS, UnitError
 
 HOURS = OpeningHours("09:00-15:00", 24, (5, 53))
 """Day 0 begins at 5 and lasts 48; later days last 24."""

@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 
 from nodes.ledger.transactions import TYPES
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.plan import order
 from scenarios.plan.order import places
 from scenarios.plan.submissions import submissions
+from scenarios.support.keys import Keys
 from tests.simulation.markets.market_day import pay, scenario, script, step, trade
 from tests.unit.ledger.samples import SAMPLES
 from tests.unit.ledger.support import Desk

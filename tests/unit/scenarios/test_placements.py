@@ -7,10 +7,10 @@ import pytest
 from chainsim.runs.build import build
 from nodes.ledger.transactions import decode
 from scenarios.errors import ScenarioErrors
-from scenarios.keys import Keys
 from scenarios.loader import load_text
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import submissions
+from scenarios.support.keys import Keys
 
 HEAD = """
 name = "placements"

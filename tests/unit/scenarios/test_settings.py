@@ -14,7 +14,6 @@ from chainsim.runs.settings import parameters, world_settings
 from consensus.parameters import FIXED, OPTIONAL, Limits, Parameters, QbftOptions
 from nodes.chain_spec import Clients
 from scenarios import loader
-from scenarios.qbft_spec import Qbft
 from scenarios.schema import (
     Consensus,
     ConsensusLimits,
@@ -29,7 +28,8 @@ from scenarios.syntax.conversion import Converter
 from scenarios.syntax.descriptions import descriptions
 from scenarios.syntax.settings import settable, settings_of, with_settings
 from scenarios.syntax.toml_writer import to_document
-from scenarios.table import Table
+from scenarios.tables.qbft_spec import Qbft
+from scenarios.tables.table import Table
 from tests.sources import SOURCES
 
 DECLARED = (Parameters, QbftOptions, Limits, Network, Cpu, Disk, Clients)

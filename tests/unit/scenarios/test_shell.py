@@ -2,8 +2,9 @@
 
 import pytest
 
-from scenarios import loader, shell
-from scenarios.by_hand import as_option
+from scenarios import loader
+from scenarios.reading.by_hand import as_option
+from scenarios.support import shell
 
 
 @pytest.fixture(params=["cmd", "powershell"])

@@ -22,14 +22,14 @@ from chainsim.runs.build import build
 from chainsim.support.exit_codes import ExitCode
 from nodes.ledger.issuance.auction_report import auction_reports
 from nodes.ledger.values.receipts import Receipt
-from scenarios.expect_spec import Expect, ExpectMetric, ExpectReceipts
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.keys import Keys
 from scenarios.loader import load, load_text, resolved_toml, shipped
 from scenarios.market.genesis import make_genesis
-from scenarios.metrics import METRICS
 from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
+from scenarios.support.keys import Keys
+from scenarios.tables.expect_spec import Expect, ExpectMetric, ExpectReceipts
+from scenarios.tables.metrics import METRICS
 from scenarios.workload import Submission
 from tests.unit.scenarios.bare_market import blocks_of, number
 

@@ -1,6 +1,6 @@
 """The shortening of lists of names."""
 
-from scenarios.short_lists import capped, listed
+from scenarios.support.short_lists import capped, listed
 
 
 def test_a_list_is_cut_only_above_its_limit():

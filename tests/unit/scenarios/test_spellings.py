@@ -7,7 +7,7 @@ from contextlib import suppress
 import pytest
 
 from chainsim.support.wall_clock import all_threads_cpu_s
-from scenarios.limits import read_limit
+from scenarios.converting.limits import read_limit
 from scenarios.loader import ScenarioErrors, load, load_text
 from scenarios.places.cities import matrix_names
 from scenarios.syntax.overrides import parse_setting

@@ -8,10 +8,10 @@ import pytest
 from msgspec.structs import replace
 
 from nodes.ledger.transactions import LicenceSet, decode
-from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load, load_text, shipped
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import submissions
+from scenarios.support.keys import Keys
 from tests.unit.scenarios.bare_market import number, plan
 
 

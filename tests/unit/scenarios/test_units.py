@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from scenarios.units import (
+from scenarios.values.units import (
     NUMERIC_UNITS,
     UNITS,
     Amount,

@@ -12,7 +12,7 @@ from chainsim.simulation.devices.disk import Disk
 from consensus.effects import Area, Compact, Persist
 from nodes import wal
 from nodes.durable import NEW_SUFFIX, SUPERBLOCK, Found, read_superblock
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.unit.simulation.dummies import ANYTHING
 
 AREAS: tuple[Area, ...] = ("log", "blocks")

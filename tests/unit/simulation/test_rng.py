@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from scenarios.rng import Stream, derive
+from scenarios.support.rng import Stream, derive
 
 
 def test_random_stream_matches_golden_vectors() -> None:

@@ -10,7 +10,7 @@ import pytest
 
 from chainsim.simulation import scheduler
 from chainsim.simulation.scheduler import CLIENT, DISK, FAULT, MESSAGE, TIMER, Scheduler
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 
 def note(now_us: int, event_id: int, payload: tuple[list[Any], int]) -> None:

@@ -14,8 +14,8 @@ from chainsim.testing.generator_machines import with_machines
 from chainsim.testing.strategies import scenarios
 from consensus.types import max_faulty, quorum_size
 from scenarios.loader import load, load_text, resolved_toml
-from scenarios.rng import Stream
 from scenarios.schema import conduct
+from scenarios.support.rng import Stream
 from tests.properties.generated import Run
 from tools.acceptance import generated as sweep
 

@@ -15,7 +15,7 @@ import pytest
 # pytester unloads modules first imported by a nested run; these must not be imported twice.
 import chainsim.runs.recorded
 import chainsim.testing  # noqa: F401
-from scenarios import shell
+from scenarios.support import shell
 from tests.sources import ROOT
 
 FORK = """

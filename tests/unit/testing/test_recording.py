@@ -10,9 +10,9 @@ import pytest
 
 from chainsim.testing import cluster
 from nodes.ledger.transactions import Transaction
-from scenarios.keys import Keys
 from scenarios.loader import load_text, resolved_toml
 from scenarios.schema import Scenario
+from scenarios.support.keys import Keys
 from scenarios.workload.bodies import read_body
 from scenarios.workload.script import Script, step
 from tests.unit.ledger.samples import ALL, Sample, fix_fx

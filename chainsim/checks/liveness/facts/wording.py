@@ -19,8 +19,8 @@ from chainsim.support.text.names import names
 from chainsim.support.text.outline import cut
 from chainsim.support.text.quantities import percent, plural, seconds
 from consensus.types import NodeId
-from scenarios.rng import PPM
-from scenarios.short_lists import capped
+from scenarios.support.rng import PPM
+from scenarios.support.short_lists import capped
 
 K = TypeVar("K", bound=Hashable)
 V = TypeVar("V")

@@ -14,7 +14,7 @@ from chainsim.results.storage.run_folder import CHAIN
 from chainsim.runs.recorded import run_recorded
 from chainsim.support.exit_codes import ExitCode
 from scenarios import loader
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 BANKS: Final = 50
 OPENING_CENTS: Final = 10**14

@@ -9,7 +9,7 @@ from chainsim.simulation.scheduler import gc_disabled
 from chainsim.support import wall_clock
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load
-from scenarios.units import HOUR_US
+from scenarios.values.units import HOUR_US
 
 FRAME_US: Final = 20_000_000
 """The virtual time between two frames."""

@@ -24,7 +24,8 @@ from chainsim.explore.sweep.runner import sweep
 from chainsim.protocols.external import commands
 from chainsim.support import wall_clock
 from chainsim.support.system import IS_WINDOWS
-from scenarios import loader, shell
+from scenarios import loader
+from scenarios.support import shell
 
 STARTS: Final = 5
 """Repetitions of a start-up measurement; the fastest counts."""

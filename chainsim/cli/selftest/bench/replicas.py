@@ -19,8 +19,8 @@ from consensus.protocol import Environment, find_protocol
 from consensus.types import ZERO_DIGEST, NodeId
 from nodes.host import Disk, EffectHost
 from nodes.mempool import Mempool
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
+from scenarios.support.keys import Keys
 
 CLIENT: Final = "client"
 

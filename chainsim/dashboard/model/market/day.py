@@ -8,7 +8,7 @@ from itertools import accumulate
 from typing import Final, NamedTuple
 
 from chainsim.dashboard.model.market.items import Item
-from scenarios.units import SECOND_US
+from scenarios.values.units import SECOND_US
 
 INTERVALS: Final = 288
 """The intervals of a day; each takes five minutes of a real one."""

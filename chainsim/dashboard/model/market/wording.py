@@ -18,8 +18,8 @@ from chainsim.support.text.scales import spoken
 from chainsim.support.text.transactions import transaction_line
 from nodes.ledger.transactions import ForcedTransfer, Transfer
 from nodes.ledger.values.codes import OK
-from scenarios.client_ids import party_of
 from scenarios.plan.order import body_of
+from scenarios.values.client_ids import party_of
 from scenarios.verbs.spec import NEEDLESS
 
 LABELS: Final[dict[State, str]] = {

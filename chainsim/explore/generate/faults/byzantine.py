@@ -27,8 +27,8 @@ from nodes.byzantine.sampling import Drawn
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import PPM, Stream
 
 RARE_CHANCE: Final = 50_000
 """Probability (ppm) that a behaviour that is drawn ``RARELY`` replaces the main one."""

@@ -8,7 +8,7 @@ from chainsim.explore.generate.model import Cast, FaultModel, last_beginning_us
 from consensus.declaration import LEADER_ELECTED
 from consensus.types import max_byzantine
 from scenarios.faults.base import SENT, When
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 TRIGGERS: Final[dict[str, int]] = {
     "pre-prepare-accepted": 8,

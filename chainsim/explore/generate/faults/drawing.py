@@ -16,7 +16,7 @@ from consensus.declaration import Declaration
 from consensus.external import Packet
 from consensus.messages import Checkpoint, Status
 from scenarios.faults import FAULTS, Fault
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 
 
 def message_types(protocol: Declaration) -> tuple[str, ...]:

@@ -19,8 +19,8 @@ from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of, host
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ONE_FIELD, ByzantineFault
 from scenarios.faults.membership import LASTING
-from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
 
 STEPS: Final = 3
 """Maximum number of changes between a scenario and its parent."""

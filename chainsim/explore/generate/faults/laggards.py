@@ -21,8 +21,8 @@ from nodes.byzantine.forging.one_change import changes_in
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Isolate, Mangle, Partition
-from scenarios.rng import PPM
 from scenarios.schema import Scenario
+from scenarios.support.rng import PPM
 
 CHANCE: Final = 130_000
 """Probability (ppm) of such a laggard in a run that has no other pattern of recovery."""

@@ -18,7 +18,6 @@ from chainsim.explore.generate.model import BYZANTINE, FaultModel, is_slow, poss
 from consensus.messages import BalanceProof, Headers, Message, ReceiptProof, Reply, StateProof
 from nodes.byzantine.forging.malformed import SHAPE
 from nodes.byzantine.forging.one_change import changes_of
-from scenarios.client_ids import client_id
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.base import SENT
 from scenarios.faults.byzantine import ByzantineFault
@@ -28,8 +27,9 @@ from scenarios.faults.process import LateStart
 from scenarios.market.genesis import plain_clients
 from scenarios.market.genesis_merge import merged
 from scenarios.plan.attackers import client_parties, client_targets, hostile_parties
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Observer, Scenario, followers, ledger_nodes, light_observers
+from scenarios.support.rng import PPM, Stream
+from scenarios.values.client_ids import client_id
 
 FAULT_ON: Final = "fault-on:"
 NODE_KINDS: Final = ("validator", "client", "observer", "light-observer")

@@ -22,7 +22,7 @@ from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.disk import PowerLoss, TornWrite
 from scenarios.faults.membership import AddValidator
 from scenarios.faults.network import Mangle
-from scenarios.rng import PPM, Stream
+from scenarios.support.rng import PPM, Stream
 
 OFTEN: Final = 1
 """``disk.rewrite_after`` in runs with outages: files may be compacted at every checkpoint."""

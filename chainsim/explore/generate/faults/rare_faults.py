@@ -24,9 +24,9 @@ from scenarios.faults.process import Diverge
 from scenarios.market.genesis import home_currency
 from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
-from scenarios.units import HOUR_US, Amount, show_amount
+from scenarios.support.rng import PPM, Stream
+from scenarios.values.units import HOUR_US, Amount, show_amount
 from scenarios.workload.script import Script, Step
 from scenarios.workload.transfers import Transfers
 

@@ -20,8 +20,8 @@ from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.disk import BitRot, PowerLoss
 from scenarios.faults.network import Isolate, Mangle
 from scenarios.faults.process import Crash
-from scenarios.rng import PPM
 from scenarios.schema import Scenario
+from scenarios.support.rng import PPM
 
 CHANCE: Final = 180_000
 """Probability (ppm) that a run has one of these patterns."""

@@ -19,8 +19,8 @@ from nodes.byzantine.forging.malformed import SHAPE
 from scenarios.faults import Fault, When
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Isolate, Mangle
-from scenarios.rng import PPM
 from scenarios.schema import Scenario
+from scenarios.support.rng import PPM
 
 CHANCE: Final = 80_000
 """Probability (ppm) that a run has a disturbed transfer."""

@@ -22,7 +22,7 @@ from nodes.ledger.request_checks.access import ROWS
 from nodes.ledger.store import kinds
 from nodes.ledger.store.kinds import Key
 from nodes.ledger.values.records import MAX_AMOUNT, NO_BALANCE
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from scenarios.syntax.conversion import struct_type
 from scenarios.workload.market.plan import Draft
 

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.market.fields import Fields
 from nodes.ledger import transactions as tx
-from scenarios.rng import PPM, Stream
+from scenarios.support.rng import PPM, Stream
 from scenarios.workload.base import Context, Submission
 from scenarios.workload.market import Market
 from scenarios.workload.market.near_misses import obstacle

@@ -16,7 +16,7 @@ import msgspec
 from msgspec import inspect
 from msgspec.structs import replace
 
-from scenarios.rng import PPM, Stream
+from scenarios.support.rng import PPM, Stream
 from scenarios.syntax.conversion import struct_type
 
 S = TypeVar("S", bound=msgspec.Struct)

@@ -21,8 +21,6 @@ from chainsim.explore.generate.model import resized
 from nodes.ledger.conventions.currencies import MAX_DECIMALS
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.versions import RULES_V1, RULES_V4
-from scenarios.expect_spec import Expect
-from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.market.genesis_merge import by_key, merged
 from scenarios.market.genesis_spec import (
@@ -35,9 +33,11 @@ from scenarios.market.genesis_spec import (
 )
 from scenarios.market.implied import uncounted_series, with_workloads
 from scenarios.plan.submissions import context_of, of_workload
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
-from scenarios.users_checks import reads_consensus
+from scenarios.support.keys import Keys
+from scenarios.support.rng import PPM, Stream
+from scenarios.tables.expect_spec import Expect
+from scenarios.user_code.users_checks import reads_consensus
 from scenarios.validation.rules import problems
 from scenarios.workload.base import Submission
 from scenarios.workload.market import Market

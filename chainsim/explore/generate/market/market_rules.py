@@ -11,9 +11,9 @@ from scenarios.calendar.weekdays import WEEKDAYS, Weekday
 from scenarios.market.genesis import first_business_day
 from scenarios.market.genesis_merge import NOTHING, merged
 from scenarios.market.genesis_spec import AccountSpec
-from scenarios.meanings import SCHEMAS
-from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
+from scenarios.tables.meanings import SCHEMAS
 
 WEEKENDS: Final[tuple[tuple[Weekday, ...], ...]] = (
     ("saturday", "sunday"),

@@ -29,7 +29,7 @@ from nodes.ledger.store import kinds
 from nodes.ledger.store.kinds import Key
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import MAX_AMOUNT, Series
-from scenarios.rng import PPM
+from scenarios.support.rng import PPM
 from scenarios.workload.base import Context, Submission
 from scenarios.workload.envelope import Approving
 from scenarios.workload.market.plan import Draft

@@ -36,8 +36,8 @@ from scenarios.faults import Fault, When
 from scenarios.faults.base import SENT
 from scenarios.faults.network import Clog, Isolate, Link, Mangle, Partition
 from scenarios.faults.process import Crash
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario, conduct, declared
+from scenarios.support.rng import PPM, Stream
 from scenarios.workload.requests import Requests
 
 KINDS: Final = ("mangle", "crash", "isolate", "clog", "partition")

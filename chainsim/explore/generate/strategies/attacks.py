@@ -35,8 +35,8 @@ from scenarios.faults.base import LineFault, NodeFault, several
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.membership import LASTING
 from scenarios.faults.process import Crash
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import PPM, Stream
 
 NO_ATTACKS: Final = (*sorted(LASTING), *ATTACKS, DIVERGE, OUTSIDER)
 """Fault kinds that change the validator set or the parties, or that are nobody's choice."""

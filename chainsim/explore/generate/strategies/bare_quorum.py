@@ -26,9 +26,9 @@ from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
 from scenarios.faults.process import Crash
 from scenarios.market.genesis import has_assets
-from scenarios.rng import PPM, Stream
 from scenarios.schema import ClientSettings, Scenario, declared
-from scenarios.units import HOUR_US
+from scenarios.support.rng import PPM, Stream
+from scenarios.values.units import HOUR_US
 from scenarios.workload.transfers import Transfers
 
 CHANCE: Final = 220_000

@@ -22,8 +22,8 @@ from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Link
 from scenarios.faults.process import Pause
 from scenarios.plan.submissions import plan_of
-from scenarios.rng import Stream
 from scenarios.schema import Scenario, declared, is_long
+from scenarios.support.rng import Stream
 
 AFTERMATH: Final = 8
 """The time-outs for which an attack outlasts a step, even if no request waits any more."""

@@ -24,8 +24,8 @@ from consensus.declaration import Declaration
 from consensus.messages import Checkpoint
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.byzantine import ALTER
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario, declared
+from scenarios.support.rng import PPM, Stream
 
 MOVES: Final = (
     "prepared",

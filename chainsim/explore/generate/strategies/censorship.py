@@ -11,8 +11,8 @@ from typing import Final
 from chainsim.results.money.summary.orders import ORDER_NOUNS
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.plan.submissions import plan_of
-from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
 from scenarios.workload.base import Submission
 
 CENSOR: Final = "censor"

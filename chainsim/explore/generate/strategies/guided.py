@@ -17,8 +17,8 @@ from chainsim.explore.generate.declared import admitted, swept
 from chainsim.explore.generate.faults.fault_changes import mutated
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.strategies.timed import coverage
-from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
 
 GENERATION: Final = 128
 """Seeds per generation; a multiple of the chunk size."""

@@ -20,8 +20,8 @@ from chainsim.explore.generate.faults.drawing import draw_faults, drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
 from scenarios.faults import Fault
 from scenarios.faults.network import Priorities
-from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
 
 DEPTH: Final = 4
 """Maximum bug depth d: the number of change points plus one."""

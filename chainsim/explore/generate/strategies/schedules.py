@@ -22,9 +22,9 @@ from chainsim.explore.generate.plain import (
 from chainsim.explore.generate.strategies.stages import ODDS, StageDrawer
 from scenarios.faults import Fault
 from scenarios.faults.stage import Stage
-from scenarios.rng import Stream
 from scenarios.schema import Scenario, declared
-from scenarios.units import HOUR_US
+from scenarios.support.rng import Stream
+from scenarios.values.units import HOUR_US
 from scenarios.workload.requests import Requests
 
 STAGE: Final = "stage"

@@ -17,8 +17,8 @@ from consensus.types import max_byzantine, quorum_size
 from scenarios.faults import Fault
 from scenarios.faults.process import Crash
 from scenarios.faults.stage import AFTER_STAGE, Stage
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import PPM, Stream
 
 PRIMARY: Final = "primary"
 DECISIONS: Final = (1, 1, 1, 1, 1, 1, 2, 10)

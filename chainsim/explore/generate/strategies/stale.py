@@ -22,8 +22,8 @@ from chainsim.explore.generate.strategies.aimed import Aimer, Sending, aimed_kin
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import STALL, ByzantineFault
 from scenarios.faults.network import Mangle
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario, declared
+from scenarios.support.rng import PPM, Stream
 
 RUN_LENGTHS: Final = (10, 14, 18)
 """The time-outs in which faults begin."""

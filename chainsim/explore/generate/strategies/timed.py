@@ -36,8 +36,8 @@ from chainsim.explore.generate.options import with_drawn_rules
 from chainsim.explore.generate.strategies.bare_quorum import draw_bare_quorum
 from nodes.byzantine.sampling import Drawn
 from scenarios.faults import Fault
-from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import PPM, Stream
 
 
 @around_traffic

@@ -25,8 +25,8 @@ from consensus.types import quorum_size
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle, Partition
-from scenarios.rng import Stream
 from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
 
 ROUNDS: Final = 4
 """Views that have a partition, from view 0 on."""

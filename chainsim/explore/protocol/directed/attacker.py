@@ -27,7 +27,7 @@ from chainsim.explore.protocol.directed.value_tracking import Statement
 from chainsim.protocols.protocol_run.messages import Message
 from chainsim.protocols.protocol_run.process import Process
 from chainsim.protocols.protocol_run.trial import image_of
-from scenarios.schedule_spec import TWIN
+from scenarios.tables.schedule_spec import TWIN
 
 MAX_CANDIDATES: Final = 16
 """Maximum number of forgeries in one attempt. Attempts at a decision are frequent, and get half."""

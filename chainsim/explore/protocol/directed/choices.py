@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any, Final, TypeVar
 
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 
 T = TypeVar("T")
 

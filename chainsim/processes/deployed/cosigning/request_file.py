@@ -22,7 +22,7 @@ from chainsim.support.text.columns import aligned
 from consensus.limits import MAX_COSIGNATURES, MAX_OPERATION_BYTES
 from nodes.ledger.request_checks.approvals import approved_digest
 from nodes.ledger.transactions import Approval, Approvals, KeyRotate, Name, Transaction, decode
-from scenarios.units import CLOCK_DAY_US
+from scenarios.values.units import CLOCK_DAY_US
 
 VALID_US: Final = 7 * CLOCK_DAY_US
 """The time from writing a request file until it expires: seven days."""

@@ -28,9 +28,9 @@ from nodes.ledger.issuance.auction_report import (
 )
 from nodes.ledger.transactions import types_with
 from nodes.ledger.values.receipts import Receipt
-from scenarios.data_files import data_text
 from scenarios.market.genesis import decimals_of
 from scenarios.schema import Scenario
+from scenarios.support.data_files import data_text
 from scenarios.workload.auction import Auction as AuctionWorkload
 
 DVP_STEPS: Final[dict[str, str]] = {

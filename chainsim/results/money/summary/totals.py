@@ -24,7 +24,7 @@ from chainsim.results.money.summary.setbacks import setbacks_of, short_borrowers
 from chainsim.results.money.summary.subjects import in_turns, limit_of, summarise
 from chainsim.results.money.summary.values import COLUMN_OF, Line, Part, Settlements, Sum, Usage
 from chainsim.results.money.table import SettlementTable
-from scenarios.units import PPM
+from scenarios.values.units import PPM
 
 MAX_PARTIES: Final = 30
 """The number of parties that a list names for each asset."""

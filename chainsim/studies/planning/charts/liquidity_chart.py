@@ -13,9 +13,9 @@ from chainsim.results.measuring.measured import Measured
 from chainsim.studies.planning.medians import by_point, median_figure
 from chainsim.studies.planning.setting_labels import headings, labels
 from chainsim.studies.planning.variation import RunRow
-from scenarios.metrics import METRICS, OVERNIGHT
 from scenarios.syntax.overrides import parse_setting, parse_value
-from scenarios.units import MINUTE_US
+from scenarios.tables.metrics import METRICS, OVERNIGHT
+from scenarios.values.units import MINUTE_US
 
 LATE: Final = "value_settled_late"
 """The late value from any cause. The figure ``value_late`` has only what the faults add."""

@@ -13,8 +13,8 @@ from chainsim.studies.planning.charts.liquidity_chart import plot_liquidity
 from chainsim.studies.planning.medians import by_point, in_business_currency, median_figure
 from chainsim.studies.planning.setting_labels import labels
 from chainsim.studies.planning.variation import RunRow
-from scenarios.metrics import METRICS
 from scenarios.syntax.overrides import parse_setting
+from scenarios.tables.metrics import METRICS
 
 SIZE: Final = (8, 6)
 """Figure size in inches."""

@@ -44,7 +44,7 @@ from scenarios.faults.process import Crash
 from scenarios.places.sites import stated_standbys
 from scenarios.plan.selectors import group_selectors
 from scenarios.schema import Scenario, configured_bound, seats
-from scenarios.units import MINUTE_US
+from scenarios.values.units import MINUTE_US
 
 
 class Analysis:

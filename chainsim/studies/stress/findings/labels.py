@@ -16,7 +16,7 @@ from chainsim.studies.stress.outages.ranges import START_PATH, TARGET_PATH
 from chainsim.studies.stress.ranking import Ranking
 from scenarios.plan.owners import ALL_VALIDATORS
 from scenarios.syntax.overrides import parse_setting, parse_value
-from scenarios.units import parse_duration, parse_start
+from scenarios.values.units import parse_duration, parse_start
 
 DATED: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2} ")
 """Matches the label of a start that begins with a date."""

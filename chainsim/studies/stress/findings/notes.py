@@ -15,7 +15,7 @@ from chainsim.studies.stress.outages.untried import Gap
 from chainsim.studies.stress.ranking import BY_MONEY, HELD_UP, MAX_ASSETS, Ranking
 from chainsim.support.text.names import fit_names
 from chainsim.support.text.quantities import plural, seconds
-from scenarios.metrics import ESCAPED, METRICS, MONEY_FIGURES, OVERNIGHT
+from scenarios.tables.metrics import ESCAPED, METRICS, MONEY_FIGURES, OVERNIGHT
 
 MAX_DIFFERENCES: Final = 5
 """The number of runs whose differences from their screened result are listed."""

@@ -16,7 +16,7 @@ from chainsim.studies.stress.ranking import HELD_UP
 from chainsim.studies.stress.selection import whole_minutes
 from chainsim.support.text.prose import listed, sentences
 from chainsim.support.text.quantities import long_duration, plural
-from scenarios.units import MINUTE_US
+from scenarios.values.units import MINUTE_US
 
 MAX_REASONS: Final = 2
 """The number of ways of failing that the details of the largest failure describe."""

@@ -16,8 +16,8 @@ from chainsim.studies.stress.ranking import BY_MONEY, DELAY, HELD_UP, Ranking
 from chainsim.studies.stress.selection import by_sample
 from chainsim.support.text.names import fit_names
 from chainsim.support.text.quantities import plural
-from scenarios.metrics import ESCAPED, METRICS, OVERNIGHT, URGENT_FIGURES
 from scenarios.syntax.overrides import parse_setting
+from scenarios.tables.metrics import ESCAPED, METRICS, OVERNIGHT, URGENT_FIGURES
 
 SHOWN: Final = 10
 """The number of runs, and of targets, that are shown for each asset."""

@@ -16,7 +16,7 @@ from chainsim.studies.stress.findings.values import Findings, Outage, Remedy, Se
 from chainsim.studies.stress.ranking import HELD_UP
 from chainsim.support.text.prose import first_few, listed, sentences
 from chainsim.support.text.quantities import long_duration, percent
-from scenarios.metrics import METRICS
+from scenarios.tables.metrics import METRICS
 
 ESTIMATE: Final = "~"
 

@@ -36,7 +36,7 @@ from scenarios.market.genesis import has_assets
 from scenarios.places.cities import stated_cities
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import for_shell
-from scenarios.units import MINUTE_US, UnitError, show_duration
+from scenarios.values.units import MINUTE_US, UnitError, show_duration
 
 Load = Callable[[Point], Scenario]
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from chainsim.support.text.moments import clock_of
 from scenarios.plan.openings import hours_of
 from scenarios.schema import Scenario
-from scenarios.units import MINUTE_US
+from scenarios.values.units import MINUTE_US
 from scenarios.workload.auction import Auction
 
 

@@ -14,7 +14,7 @@ from chainsim.studies.stress.outages.ranges import START_PATH, TARGET_PATH, as_v
 from scenarios.plan.owners import ALL_VALIDATORS, OWNER
 from scenarios.syntax.overrides import parse_setting, parse_value
 from scenarios.syntax.toml_writer import inline
-from scenarios.units import parse_duration, parse_start
+from scenarios.values.units import parse_duration, parse_start
 
 DAY_PATH: Final = re.compile(r"seed|duration|calendar\.start|workload\[[0-9]+\]\.rows(\.file)?")
 """The settings that choose another sample of the market's business. They are no remedies."""

@@ -14,7 +14,6 @@ from typing import Final
 from chainsim.studies.planning.variation import require_small_grid
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.moments import clock_of, parse_time
-from scenarios.client_ids import client_id
 from scenarios.errors import did_you_mean
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.clients import active_parties
@@ -25,8 +24,9 @@ from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.toml_writer import inline
-from scenarios.units import UnitError, parse_duration, show_duration
 from scenarios.validation.placement import missing_cities, occupied_cities
+from scenarios.values.client_ids import client_id
+from scenarios.values.units import UnitError, parse_duration, show_duration
 
 EVERY: Final = "every:"
 TARGET_PATH: Final = re.compile(r"faults\[[0-9]+\]\.nodes?")

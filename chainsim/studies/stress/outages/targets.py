@@ -18,8 +18,8 @@ from scenarios.plan.node_names import NodeNames
 from scenarios.plan.owners import ALL_VALIDATORS
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario, ledger_nodes
-from scenarios.units import UnitError
 from scenarios.validation.placement import occupied_cities
+from scenarios.values.units import UnitError
 
 PAIRS: Final = "pairs"
 PAIRED: Final = 5

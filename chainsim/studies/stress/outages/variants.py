@@ -19,15 +19,15 @@ from chainsim.studies.stress.ranking import BY_MONEY, BY_WAIT
 from chainsim.studies.stress.screening.refusals import obstacle_in
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.quantities import long_duration, plural
-from scenarios.by_hand import as_option
+from scenarios.converting.moved_outages import with_moved_outages
 from scenarios.faults.base import Fault
 from scenarios.market.genesis import has_assets
-from scenarios.metrics import MONEY_FIGURES, figure_named
-from scenarios.moved_outages import with_moved_outages
 from scenarios.plan.submissions import plan_of
+from scenarios.reading.by_hand import as_option
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_setting
-from scenarios.units import MINUTE_US
+from scenarios.tables.metrics import MONEY_FIGURES, figure_named
+from scenarios.values.units import MINUTE_US
 
 Varied = Sequence[tuple[str, Sequence[str]]]
 """The path and the values of each varied setting."""

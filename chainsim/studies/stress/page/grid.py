@@ -13,7 +13,7 @@ from chainsim.studies.stress.findings.values import Outage
 from chainsim.studies.stress.findings.wording import ESTIMATE, Wording, marked, mean_wait
 from chainsim.studies.stress.ranking import HELD_UP
 from chainsim.support.text.quantities import plural
-from scenarios.metrics import METRICS
+from scenarios.tables.metrics import METRICS
 
 MAX_COLUMNS: Final = 12
 

@@ -23,7 +23,7 @@ from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.labels import DATED, Axes
 from chainsim.studies.stress.ranking import BY_MONEY, MAX_ASSETS, Ranking
 from chainsim.support.text.quantities import plural
-from scenarios.metrics import METRICS
+from scenarios.tables.metrics import METRICS
 
 MAX_TARGETS: Final = 30
 FEW_TARGETS: Final = 12

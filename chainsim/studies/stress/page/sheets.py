@@ -28,7 +28,7 @@ from chainsim.studies.stress.page.design import Design
 from chainsim.studies.stress.page.grid import Grid
 from chainsim.support.text.prose import sentences
 from chainsim.support.text.quantities import long_duration
-from scenarios.units import MINUTE_US
+from scenarios.values.units import MINUTE_US
 
 GRID_LINES: Final = 10
 GRID_LINES_BELOW_REMEDIES: Final = 4

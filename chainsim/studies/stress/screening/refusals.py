@@ -12,15 +12,15 @@ from chainsim.studies.stress.screening.schedule import Pace
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.moments import clock_of
 from consensus.protocol import is_external
-from scenarios import shell
 from scenarios.faults import Fault
 from scenarios.faults.network import Isolate, Partition
 from scenarios.faults.process import Crash, Pause
 from scenarios.market.genesis import has_assets
-from scenarios.metrics import MONEY_FIGURES
 from scenarios.plan.newcomers import governance_verbs
 from scenarios.schema import Scenario
-from scenarios.units import HOUR_US
+from scenarios.support import shell
+from scenarios.tables.metrics import MONEY_FIGURES
+from scenarios.values.units import HOUR_US
 
 MAX_BACKLOG_US: Final = 60_000_000
 """A load is near the capacity if a request would wait this long at half of the network's speed."""

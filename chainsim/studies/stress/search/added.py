@@ -19,7 +19,7 @@ from chainsim.studies.stress.screening.rows import Screening, Screenings
 from chainsim.studies.stress.search.worst import Finalists, Pick, finalists
 from chainsim.studies.stress.selection import by_target, quoted
 from scenarios.faults import Fault
-from scenarios.metrics import MONEY_FIGURES
+from scenarios.tables.metrics import MONEY_FIGURES
 
 
 class OutageSearch:

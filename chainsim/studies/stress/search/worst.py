@@ -29,7 +29,7 @@ from chainsim.studies.stress.search.own_starts import (
 )
 from chainsim.studies.stress.search.sketch import Harm, Measure, Sketch
 from scenarios.faults import Fault
-from scenarios.units import MINUTE_US
+from scenarios.values.units import MINUTE_US
 
 BUDGET_STEPS: Final = 400_000
 """Where the sketch is not reliable, all of a target's starts are screened if their number times the

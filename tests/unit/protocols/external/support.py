@@ -9,9 +9,9 @@ import pytest
 
 from chainsim.cli import main
 from chainsim.protocols.external import setting
-from scenarios import shell
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
+from scenarios.support import shell
 
 SCENARIO = """
 schema = 1

@@ -23,7 +23,7 @@ from nodes.byzantine import Options
 from nodes.byzantine.forging.alteration_plan import Plan
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.mutants.published import BUGS
 from tests.unit.protocols.external.altered_example import SCENARIO, example
 

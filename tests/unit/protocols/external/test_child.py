@@ -13,7 +13,7 @@ from chainsim.protocols.external import child, commands, session, wire
 from chainsim.protocols.external.child import Child, ChildFailure
 from chainsim.protocols.external.session import Session
 from chainsim.support.stopping import Abandoned, time_limit
-from scenarios import shell
+from scenarios.support import shell
 
 GREET = """
 import os, sys, time

@@ -13,7 +13,7 @@ from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.network import Network
 from chainsim.testing import cluster
 from chainsim.trace import activity
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
 from tests.unit.protocols.external.node_classes import Blank, Vote
 
 RULES = {"agreement", "validity", "claims", "one-leader-per-term"}

@@ -11,7 +11,7 @@ from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.replay import scenario_of
 from chainsim.protocols.protocol_run.run import run_steps
 from scenarios.loader import load, load_text, resolved_toml
-from scenarios.schedule_spec import Schedule
+from scenarios.tables.schedule_spec import Schedule
 
 
 @dataclass(frozen=True)

@@ -14,9 +14,9 @@ from chainsim.explore.protocol.directed.partition import ActivePartition, Partit
 from chainsim.explore.protocol.directed.profile import ProtocolProfile
 from chainsim.explore.protocol.schedules import SETUP_EVENTS, Runs
 from chainsim.protocols.external import commands
-from scenarios import schedule_spec as spec
 from scenarios.loader import load
-from scenarios.rng import Stream
+from scenarios.support.rng import Stream
+from scenarios.tables import schedule_spec as spec
 from tests.cases import sized
 from tests.known_bugs import basic_hotstuff, paxos, qbft, simplex
 from tests.unit.protocols.protocol_run.bench import base, repeats, started

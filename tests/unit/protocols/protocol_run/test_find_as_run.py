@@ -18,7 +18,7 @@ from chainsim.testing import cluster
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import Executed, Violation
 from scenarios.loader import load, resolved_toml
-from scenarios.schedule_spec import Deliver
+from scenarios.tables.schedule_spec import Deliver
 from tests.stored.releases import STORED
 from tests.unit.cli.tiny_nodes import Mute, Selfish
 from tests.unit.protocols.external.support import cli

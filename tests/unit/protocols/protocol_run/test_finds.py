@@ -13,9 +13,9 @@ from chainsim.explore.sweep.outcome import outcome_of_steps
 from chainsim.protocols.protocol_run.account import Teller
 from chainsim.protocols.protocol_run.run import run_steps
 from chainsim.results.events.schedule_wording import sentence
-from scenarios import schedule_spec as spec
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text
+from scenarios.tables import schedule_spec as spec
 from tests.unit.protocols.external.support import cli
 from tests.unit.protocols.protocol_run.bench import Ordered, Ping, Signing, scheduled
 

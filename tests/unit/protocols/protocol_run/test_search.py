@@ -19,8 +19,8 @@ from chainsim.protocols.external import commands
 from chainsim.protocols.protocol_run.replay import scenario_of
 from chainsim.runs import patience
 from chainsim.support.exit_codes import Refused
-from scenarios import schedule_spec as spec
 from scenarios.loader import load
+from scenarios.tables import schedule_spec as spec
 from tests.cases import sized
 from tests.unit.protocols.protocol_run.bench import base, repeats
 from tests.unit.protocols.protocol_run.small_nodes import Busy, Chatty, Switched, Switching

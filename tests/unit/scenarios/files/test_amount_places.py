@@ -10,8 +10,8 @@ import pytest
 from babel import numbers
 
 from scenarios.loader import ScenarioErrors
-from scenarios.rng import Stream
-from scenarios.units import parse_amount
+from scenarios.support.rng import Stream
+from scenarios.values.units import parse_amount
 from tests.unit.scenarios.files.local_logs import market
 
 LOCALES = (

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
+from scenarios.support.keys import Keys
 from tests.unit.scenarios.files.answers import CUSTODIAN, followed_import, refused, total_held
 from tests.unit.scenarios.files.samples import M, X, Y
 from tests.unit.scenarios.files.sovereign_market import sovereign

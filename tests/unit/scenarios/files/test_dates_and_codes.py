@@ -5,8 +5,8 @@ import re
 import pytest
 
 from chainsim.results.story.settings import Settings
+from scenarios.converting.notation import written
 from scenarios.loader import ScenarioErrors, load_text
-from scenarios.notation import written
 from scenarios.syntax.toml_writer import inline
 from tests.unit.scenarios.workbook import write_workbook
 

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.market.genesis import make_genesis
+from scenarios.support.keys import Keys
 from tests.unit.scenarios.files.calendars import (
     DAYS,
     EVENT,

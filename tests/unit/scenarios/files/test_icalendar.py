@@ -12,9 +12,9 @@ from msgspec.structs import asdict
 from scenarios.files.calendars.icalendar import from_icalendar
 from scenarios.files.options import FileTable, OptionNeeded, Reading
 from scenarios.files.sheets import FileError
-from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors
 from scenarios.market.genesis import make_genesis
+from scenarios.support.keys import Keys
 from tests.unit.scenarios.files.calendars import DAYS, EVENT, calendar_days
 from tests.unit.scenarios.files.sovereign_market import sovereign
 

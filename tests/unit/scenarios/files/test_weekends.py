@@ -11,9 +11,9 @@ from chainsim.runs.build import build
 from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.due import steps_due
 from scenarios.calendar.weekdays import show_week
-from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
+from scenarios.support.keys import Keys
 from tests.unit.ledger.support import Desk
 from tests.unit.scenarios.own_market import MARKET, genesis_of, reported
 

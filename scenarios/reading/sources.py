@@ -11,15 +11,15 @@ from typing import Any, Final, NoReturn
 
 import msgspec
 
-from scenarios.data_files import data_text, shipped, shipped_text
 from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean
-from scenarios.extension import Extension
 from scenarios.files.references import data_file_advice, move_files
-from scenarios.meanings import Meanings
-from scenarios.paths import has_folder, with_slashes
-from scenarios.saved_by import is_saved, keep_behaviour, states_defaults
+from scenarios.reading.extension import Extension
+from scenarios.reading.saved_by import is_saved, keep_behaviour, states_defaults
+from scenarios.support.data_files import data_text, shipped, shipped_text
+from scenarios.support.paths import has_folder, with_slashes
 from scenarios.syntax import shorthands
 from scenarios.syntax.toml_remedies import explained
+from scenarios.tables.meanings import Meanings
 
 MAX_BYTES: Final = 25_000_000
 """The maximum size of a scenario file; enough to inline the largest transaction table."""

@@ -23,9 +23,9 @@ Money           "1000000.00 PKR"                     the same text in canonical 
                 or "1000.00 PHP RTB-31"
 ==============  ===================================  =============================
 
-``scenarios.notation`` rewrites dates, face values and amounts of tokens before they are parsed. A
-loaded scenario counts a token in minor units, so only code that reads or writes text for people
-passes ``decimals``.
+``scenarios.converting.notation`` rewrites dates, face values and amounts of tokens before they
+are parsed. A loaded scenario counts a token in minor units, so only code that reads or writes text
+for people passes ``decimals``.
 """
 
 from __future__ import annotations

@@ -13,9 +13,9 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.byzantine import BEHAVIOURS
+from scenarios.converting.notation import Notation, written
 from scenarios.errors import ScenarioError, ScenarioErrors, by_group, quoted, typing_hint
 from scenarios.faults import FAULTS, Fault, client
-from scenarios.notation import Notation, written
 from scenarios.plan.newcomers import without_business
 from scenarios.plan.node_names import KEYWORDS, SELECTING, NodeNames
 from scenarios.plan.owners import ALL_VALIDATORS

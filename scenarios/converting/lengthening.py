@@ -7,11 +7,11 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from scenarios.by_hand import FAULT, HandChanges
-from scenarios.metrics import METRICS
 from scenarios.plan.openings import real_weeks_of
+from scenarios.reading.by_hand import FAULT, HandChanges
 from scenarios.schema import Scenario
-from scenarios.units import CLOCK_DAY_US
+from scenarios.tables.metrics import METRICS
+from scenarios.values.units import CLOCK_DAY_US
 from scenarios.workload.steady import Steady
 
 _RECOVERY_US: Final = 60_000_000

@@ -6,8 +6,8 @@ from typing import Any, Final, Literal
 
 from msgspec.structs import asdict, replace
 
-from scenarios.table import Count, Name, Role, Table
-from scenarios.units import Duration, Money
+from scenarios.tables.table import Count, Name, Role, Table
+from scenarios.values.units import Duration, Money
 
 SOMETIMES: Final = (
     "view-change",

@@ -6,9 +6,9 @@ import re
 from collections import Counter
 from typing import Any, Final
 
-from scenarios import shell
 from scenarios.errors import ScenarioError, did_you_mean, join, nearest
-from scenarios.paths import is_file
+from scenarios.support import shell
+from scenarios.support.paths import is_file
 from scenarios.syntax.toml_remedies import WHOLE_ARRAY
 
 BY_ID: Final = (

@@ -15,8 +15,8 @@ from scenarios.schema import Scenario
 from scenarios.syntax import overrides
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.toml_writer import to_document
-from scenarios.units import parse_moment, show_duration
 from scenarios.validation.rules import outage_problems
+from scenarios.values.units import parse_moment, show_duration
 
 
 def with_moved_outages(scenario: Scenario, settings: Sequence[str]) -> Scenario | None:

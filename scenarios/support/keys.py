@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cache
 
 from consensus.crypto import SCHEMES, Scheme, Signer
-from scenarios.rng import derive
+from scenarios.support.rng import derive
 
 
 class Keys:

@@ -10,15 +10,15 @@ from msgspec import inspect
 
 from consensus.protocol import PROTOCOLS, declaration_of
 from scenarios.errors import join
-from scenarios.extension import BY_ID
 from scenarios.files.options import FileTable
 from scenarios.loader import FAMILIES
+from scenarios.reading.extension import BY_ID
 from scenarios.schema import Consensus, Scenario
 from scenarios.syntax.conversion import struct_type
 from scenarios.syntax.descriptions import as_text, descriptions
 from scenarios.syntax.settings import with_settings
-from scenarios.table import Table
-from scenarios.units import UNITS
+from scenarios.tables.table import Table
+from scenarios.values.units import UNITS
 from scenarios.workload.steady import Steady
 
 _REF: Final = "#/$defs/{name}"

@@ -19,7 +19,7 @@ from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.schema import Calendar, Scenario
 from scenarios.syntax.conversion import whole
 from scenarios.syntax.raw import Raw, tables
-from scenarios.units import show_duration
+from scenarios.values.units import show_duration
 
 SHORT_DAY: Final = show_duration(Calendar().day)
 _UNDATED: Final = ("verbs", "days", "script", "transfers")

@@ -11,8 +11,8 @@ from consensus.limits import MAX_BLOCK_BYTES
 from consensus.protocol import PROTOCOLS, QbftOptions
 from scenarios.errors import ScenarioError
 from scenarios.syntax.settings import with_settings
-from scenarios.table import Table
-from scenarios.units import UnitError, parse_duration
+from scenarios.tables.table import Table
+from scenarios.values.units import UnitError, parse_duration
 
 PRESET: Final = "besu"
 MAX_SECONDS: Final = 10**6

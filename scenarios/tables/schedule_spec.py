@@ -6,8 +6,8 @@ from typing import Annotated, Final, Literal
 
 import msgspec
 
-from scenarios.table import Count, Name, Positive, Table
-from scenarios.units import Duration
+from scenarios.tables.table import Count, Name, Positive, Table
+from scenarios.values.units import Duration
 
 TWIN: Final = "'"
 """The ending that turns a Byzantine validator's id into the name of its second copy."""

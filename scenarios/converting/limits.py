@@ -7,8 +7,8 @@ from contextlib import suppress
 from typing import Any, Final
 
 from scenarios.errors import ScenarioError, quoted
-from scenarios.metrics import METRICS, figure_named
 from scenarios.syntax.raw import array_at
+from scenarios.tables.metrics import METRICS, figure_named
 
 EXAMPLE: Final = '"longest outage <= 3s"'
 _LIMIT: Final = re.compile(r"([\w ]++)\s*+(<=|>=|<|>|==|!=)\s*+(.+)")

@@ -6,8 +6,8 @@ from typing import Annotated, Literal
 
 import msgspec
 
-from scenarios.table import Table
-from scenarios.units import Duration, Probability, Time
+from scenarios.tables.table import Table
+from scenarios.values.units import Duration, Probability, Time
 
 Size = Annotated[int, msgspec.Meta(ge=1, le=512)]
 FaultCount = Annotated[int, msgspec.Meta(ge=0, le=1000)]

@@ -26,21 +26,22 @@ from scenarios.calendar import default_times
 from scenarios.calendar.business_days import LAST_DAY
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.calendar.timetable import Timetable, timetable_of
-from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError, quoted, unknown
 from scenarios.files.quantities.quotes import PRICE_FIELDS
 from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.market.genesis import decimals_of, first_business_day
 from scenarios.market.genesis_merge import holders_without_account, merged
 from scenarios.market.raw_genesis import RawGenesis
-from scenarios.meanings import Meanings
 from scenarios.schema import Scenario
+from scenarios.support.data_files import shipped_calendars
 from scenarios.syntax.conversion import Converter, entries, whole
 from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
 from scenarios.syntax.raw import Raw, expectations, placed_tables, table_at, tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import Rows, to_document
-from scenarios.units import (
+from scenarios.tables.meanings import Meanings
+from scenarios.validation.closed_days import SENDING_TIMES
+from scenarios.values.units import (
     CURRENCIES,
     LOWEST_YIELD_FRACTION,
     Decimals,
@@ -59,7 +60,6 @@ from scenarios.units import (
     with_point,
     without_percent_sign,
 )
-from scenarios.validation.closed_days import SENDING_TIMES
 from scenarios.verbs.spec import VerbError
 from scenarios.verbs.typed import AMOUNT_KEYS, plain_amount
 from scenarios.workload import WORKLOADS, Workload

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final, Literal
 
-from scenarios.table import Table
-from scenarios.units import Duration
+from scenarios.tables.table import Table
+from scenarios.values.units import Duration
 
 Kind = Literal["validator", "city", "owner"]
 OVERRIDES: Final[dict[Kind, str]] = {"validator": "validators", "city": "cities", "owner": "owners"}

@@ -14,16 +14,16 @@ from typing import Any, Final
 
 from msgspec.structs import asdict, replace
 
-from scenarios import shell
 from scenarios.errors import ScenarioError, quoted
-from scenarios.expect_spec import LISTS, ExpectAdvisory, stated
 from scenarios.plan.clients import fault_selectors
 from scenarios.plan.node_names import NodeNames
 from scenarios.schema import Scenario
-from scenarios.short_lists import listed
+from scenarios.support import shell
+from scenarios.support.short_lists import listed
 from scenarios.syntax.overrides import Setting, for_shell, parse_setting
 from scenarios.syntax.raw import array_at, table_at, tables
 from scenarios.syntax.shorthands import node_ids
+from scenarios.tables.expect_spec import LISTS, ExpectAdvisory, stated
 from scenarios.validation.fault_budget import budget_problems
 
 SANDBOX: Final = "sandbox"
@@ -71,7 +71,7 @@ def as_option(override: str) -> str:
 
 def example(kind: str) -> str:
     """The options that try a kind of fault in the sandbox."""
-    from scenarios.fault_line import EXAMPLES
+    from scenarios.reading.fault_line import EXAMPLES
 
     option = f'{FAULT} "{kind} {EXAMPLES[kind]}"'
     needs_spare = kind in ("remove-validator", "proactive-recovery")
@@ -152,7 +152,7 @@ class HandChanges:
 
     def _read_fault(self, line: str) -> dict[str, Any]:
         """The table of a fault's line. A new validator that it names joins the document."""
-        from scenarios.fault_line import fault_table
+        from scenarios.reading.fault_line import fault_table
 
         validators: list[Any] = [node.get("id") for node in tables(self._document, "validators")]
         # In this option, a position has always gone before the id of a later newcomer.

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from scenarios.plan.clients import fault_selectors
+from scenarios.reading.sources import Source
 from scenarios.schema import Scenario
-from scenarios.sources import Source
 from scenarios.syntax.overrides import Setting
 from scenarios.syntax.raw import tables
 

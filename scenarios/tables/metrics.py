@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Final, Literal, NamedTuple
 
 from scenarios.errors import nearest, quoted
-from scenarios.units import UNITS, UnitError, parse_percentage, show_duration, show_rate
+from scenarios.values.units import UNITS, UnitError, parse_percentage, show_duration, show_rate
 
 Unit = Literal["count", "duration", "rate", "share", "money"]
 """Values are integers: durations in microseconds, rates per hour, shares in millionths, and money

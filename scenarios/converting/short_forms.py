@@ -13,8 +13,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from nodes.ledger.conventions.currencies import places_of
-from scenarios import older_schemas
-from scenarios.data_files import shipped_calendars
+from scenarios.converting import older_schemas
 from scenarios.errors import ScenarioError, typing_hint, unknown
 from scenarios.market.genesis import first_business_day
 from scenarios.market.genesis_merge import holders_without_account, merged
@@ -27,14 +26,15 @@ from scenarios.market.genesis_spec import (
 )
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.plan.needed_days import opens_days
+from scenarios.reading.sources import Source
 from scenarios.schema import Scenario
-from scenarios.sources import Source
+from scenarios.support.data_files import shipped_calendars
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.raw import Raw, named_tables, placed_tables, tables
 from scenarios.syntax.shorthands import NAMED_BY_PARTY
-from scenarios.table import ROLES
-from scenarios.units import Amount, plain_words, show_amount
+from scenarios.tables.table import ROLES
+from scenarios.values.units import Amount, plain_words, show_amount
 from scenarios.verbs.spec import FIELDS
 from scenarios.workload import Workload
 from scenarios.workload.auction import Auction

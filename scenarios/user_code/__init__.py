@@ -1,0 +1,1 @@
+"""The protocols, attacks and checks that a scenario names as ``module:Class``."""

@@ -1,0 +1,1 @@
+"""The single values of a scenario file: durations, sizes, amounts and ids."""

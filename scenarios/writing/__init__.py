@@ -1,0 +1,1 @@
+"""Writes a scenario as TOML, and its schema as JSON Schema."""
