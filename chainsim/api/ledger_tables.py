@@ -27,7 +27,7 @@ from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PKR
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
-from scenarios.values.units import places_of
+from scenarios.values.money import places_of
 
 _T = TypeVar("_T")
 _AMOUNT: Final = ("amount_minor", "amount_major")

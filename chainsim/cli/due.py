@@ -20,7 +20,7 @@ from chainsim.support.text.quantities import plural
 
 if TYPE_CHECKING:
     from chainsim.processes.deployed.routine import Due
-    from scenarios.values.units import Decimals
+    from scenarios.values.money import Decimals
 
 due = click.option(
     "--due", "shows_due", is_flag=True, help="Without TYPE: show the day and the steps due."

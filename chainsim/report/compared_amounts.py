@@ -7,7 +7,8 @@ from typing import Any, Final
 
 from chainsim.support.text.amounts import Units
 from chainsim.support.text.quantities import grouped
-from scenarios.values.units import UnitError, parse_amount, parse_face, show_amount
+from scenarios.values.money import parse_amount, parse_face, show_amount
+from scenarios.values.units import UnitError
 
 _CASH: Final = frozenset({"amount", "tax", "net", "unsold", "settled", "used"})
 """The whole numbers of a settlement that are minor units, where their record has a currency."""

@@ -41,23 +41,25 @@ from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import Rows, to_document
 from scenarios.tables.meanings import Meanings
 from scenarios.validation.closed_days import SENDING_TIMES
-from scenarios.values.units import (
+from scenarios.values.money import (
     CURRENCIES,
-    LOWEST_YIELD_FRACTION,
     Decimals,
-    UnitError,
     as_loaded,
     as_written,
+    parse_amount,
+    parse_face,
+    show_amount,
+    with_point,
+)
+from scenarios.values.units import (
+    LOWEST_YIELD_FRACTION,
+    UnitError,
     is_bare_clock,
     padded_clock,
-    parse_amount,
     parse_duration,
-    parse_face,
     parse_hours,
     parse_moment,
-    show_amount,
     show_duration,
-    with_point,
     without_percent_sign,
 )
 from scenarios.verbs.spec import VerbError

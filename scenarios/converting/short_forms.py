@@ -34,7 +34,7 @@ from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.raw import Raw, named_tables, placed_tables, tables
 from scenarios.syntax.shorthands import NAMED_BY_PARTY
 from scenarios.tables.table import ROLES
-from scenarios.values.units import Amount, plain_words, show_amount
+from scenarios.values.money import Amount, plain_words, show_amount
 from scenarios.verbs.spec import FIELDS
 from scenarios.workload import Workload
 from scenarios.workload.auction import Auction

@@ -31,14 +31,8 @@ from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.support.short_lists import listed
 from scenarios.syntax.raw import Raw
-from scenarios.values.units import (
-    LOWEST_YIELD_FRACTION,
-    Amount,
-    UnitError,
-    parse_amount,
-    places_of,
-    show_amount,
-)
+from scenarios.values.money import Amount, parse_amount, places_of, show_amount
+from scenarios.values.units import LOWEST_YIELD_FRACTION, UnitError
 
 _PER_YEAR: Final = PERCENT | {"annum", "p", "a", "pa", "bp", "bps"}
 

@@ -19,7 +19,7 @@ from scenarios.files.records import ERRORS, CellEntry, Table
 from scenarios.files.sheets import FileError, Remedy
 from scenarios.support.short_lists import MAX_LISTED, listed
 from scenarios.syntax.toml_writer import inline
-from scenarios.values.units import CURRENCIES
+from scenarios.values.money import CURRENCIES
 
 _MAX_UNKNOWN: Final = 100
 """The maximum number of unknown assets that one error lists."""

@@ -12,7 +12,8 @@ from nodes.ledger.values.records import NO_RULES, OPEN_ENDED, Rules, Series
 from scenarios.market.genesis_merge import stated_fields
 from scenarios.market.genesis_spec import RulesSpec, SeriesSpec, TaxSpec, TermsSpec
 from scenarios.values.commodity_units import unit_named
-from scenarios.values.units import parse_amount, ten_thousandths
+from scenarios.values.money import parse_amount
+from scenarios.values.units import ten_thousandths
 
 RULE_AMOUNTS: Final = ("max_balance", "supply_limit", "window_limit")
 

@@ -15,7 +15,7 @@ from scenarios.support.data_files import data_names, data_text, shipped_calendar
 from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.raw import Raw, named_tables, table_at, tables
 from scenarios.values.commodity_units import unit_named
-from scenarios.values.units import places_of
+from scenarios.values.money import places_of
 
 
 def raw_commodity_unit(series: Raw) -> str:

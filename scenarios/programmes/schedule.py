@@ -19,7 +19,7 @@ from nodes.ledger.instruments.schedule import payment_day
 from scenarios.calendar.business_days import Timetable
 from scenarios.market.genesis_series import RULE_AMOUNTS
 from scenarios.market.genesis_spec import SeriesSpec
-from scenarios.values.units import Amount, parse_amount, show_amount
+from scenarios.values.money import Amount, parse_amount, show_amount
 from scenarios.workload.auction import Auction, Repeat
 
 TIMES: Final = ("opens", "first_bid", "closes", "allots", "settles")

@@ -18,7 +18,8 @@ from scenarios.support.data_files import data_text
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.syntax.raw import array_at
 from scenarios.tables.meanings import Meanings
-from scenarios.values.units import Amount, UnitError, parse_amount, show_amount
+from scenarios.values.money import Amount, parse_amount, show_amount
+from scenarios.values.units import UnitError
 
 _UNIT: Final = (
     r"( (k|thousands?|000|lakhs?|lac|m|mn|mln|mio|millions?|crores?|bn|bln|billions?"

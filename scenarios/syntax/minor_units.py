@@ -14,15 +14,15 @@ from nodes.ledger.conventions.currencies import CURRENCIES, MAX_DECIMALS
 from nodes.ledger.versions import RULES_V1
 from scenarios.errors import ScenarioError
 from scenarios.syntax.raw import array_at, table_at, tables
-from scenarios.values.units import (
+from scenarios.values.money import (
     NO_DECIMALS,
     Amount,
     Decimals,
-    UnitError,
     parse_amount,
     parse_major,
     show_amount,
 )
+from scenarios.values.units import UnitError
 
 ALWAYS_DECIMAL: Final = frozenset(("PKR", "USD", "AED"))
 LATER_CODES: Final = frozenset(CURRENCIES) - ALWAYS_DECIMAL

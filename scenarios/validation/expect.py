@@ -30,7 +30,8 @@ from scenarios.tables.expect_spec import (
 )
 from scenarios.tables.metrics import METRICS, OPERATORS, comparable, unknown_figure
 from scenarios.user_code.users_checks import reads_consensus
-from scenarios.values.units import UnitError, parse_amount, show_duration
+from scenarios.values.money import parse_amount
+from scenarios.values.units import UnitError, show_duration
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import VerbError
 from scenarios.workload.bodies import CODES

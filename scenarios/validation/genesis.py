@@ -36,7 +36,8 @@ from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import entries, whole
 from scenarios.tables.table import REGULATORS, means_regulator
 from scenarios.values.commodity_units import unit_named
-from scenarios.values.units import UnitError, as_written, parse_amount, ten_thousandths
+from scenarios.values.money import as_written, parse_amount
+from scenarios.values.units import UnitError, ten_thousandths
 from scenarios.verbs.prices import MAX_COMMODITY_PRICE, MAX_DEBT_PRICE
 
 MAX_CROWD_ID: Final = 56

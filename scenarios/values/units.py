@@ -22,29 +22,27 @@ Price           98.5 "98.5%"                         the number, per 100 of face
 Money           "1000000.00 PKR"                     the same text in canonical form
                 or "1000.00 PHP RTB-31"
 ==============  ===================================  =============================
-
-``scenarios.converting.notation`` rewrites dates, face values and amounts of tokens before they
-are parsed. A loaded scenario counts a token in minor units, so only code that reads or writes text
-for people passes ``decimals``.
 """
 
 from __future__ import annotations
 
 import datetime
 import re
-from collections.abc import Callable, Mapping
-from decimal import Context, Decimal, Inexact, InvalidOperation, Overflow
+from collections.abc import Callable
+from decimal import Decimal, InvalidOperation
 from itertools import pairwise
 from string import ascii_letters
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import msgspec
 
-from nodes.ledger.conventions.currencies import COMMODITY_UNITS, MAX_DECIMALS, OUNCES
-from nodes.ledger.conventions.currencies import CURRENCIES as CURRENCIES  # noqa: PLC0414
-from nodes.ledger.conventions.currencies import NO_DECIMALS as NO_DECIMALS  # noqa: PLC0414
-from nodes.ledger.conventions.currencies import Decimals as Decimals  # noqa: PLC0414
-from nodes.ledger.conventions.currencies import places_of as places_of  # noqa: PLC0414
+from consensus.module_aliases import forward_attributes
+from scenarios.values.exact import EXACT, NUMBER, number_and_unit, scaled_integer
+from scenarios.values.exact import UnitError as UnitError  # noqa: PLC0414
+from scenarios.values.money import MONEY_WANTED, parse_amount, show_amount
+
+if not TYPE_CHECKING:  # Earlier releases had the names of ``money`` here.
+    __getattr__ = forward_attributes("scenarios.values", "money")
 
 PPM: Final = 1_000_000
 """Parts per million in one."""
@@ -56,13 +54,6 @@ HOUR_US: Final = 60 * MINUTE_US
 CLOCK_DAY_US: Final = 24 * HOUR_US
 """A day on the clock. A scenario's business day, ``calendar.day``, may be shorter."""
 
-FACE_PLACES: Final = 2
-"""The decimal places of a security's face value, if its currency is not known."""
-
-_LARGEST: Final = 10**18
-"""Larger quantities are rejected, because they would overflow 64 bits downstream."""
-
-_NUMBER: Final = r"(-?[0-9]{1,30}(?:\.[0-9]{1,30})?)"
 _DURATION_US: Final = {
     "us": 1,
     "ms": MILLISECOND_US,
@@ -91,17 +82,9 @@ _ANY_CLOCK: Final = f"(?:{_CLOCK}|{_HALF_DAY_CLOCK.pattern})"
 _TIME: Final = re.compile(f"(?:{_DURATION.pattern}|{_DATE}|(?:{_DATE}[T ])?{_ANY_CLOCK})")
 _DATED: Final = re.compile(f"{_DATE}|{_ANY_CLOCK}")
 _HOURS: Final = re.compile(r"([0-9]{1,2}):([0-5][0-9]) *- *([0-9]{1,2}):([0-5][0-9])")
-_RATE: Final = re.compile(_NUMBER + r"\s*/\s*(s|sec|second|m|min|minute|h|hr|hour)")
-_BANDWIDTH: Final = re.compile(_NUMBER + r"\s*([kKMG]?)(?:bit|bit/s|bps|b/s)")
-_PERCENT: Final = re.compile(_NUMBER + r"\s*(%)")
-_ASSET: Final = r"\s+([A-Za-z0-9][A-Za-z0-9._-]{0,63})"
-_MONEY: Final = re.compile(_NUMBER + _ASSET)
-_FACE: Final = re.compile(_NUMBER + _ASSET + _ASSET)
-_ANY_MONEY: Final = re.compile(f"(?:{_MONEY.pattern}|{_FACE.pattern})")
-
-
-class UnitError(ValueError):
-    """Raised for an invalid quantity; the message describes the expected format."""
+_RATE: Final = re.compile(NUMBER + r"\s*/\s*(s|sec|second|m|min|minute|h|hr|hour)")
+_BANDWIDTH: Final = re.compile(NUMBER + r"\s*([kKMG]?)(?:bit|bit/s|bps|b/s)")
+_PERCENT: Final = re.compile(NUMBER + r"\s*(%)")
 
 
 class Unit(msgspec.Struct, frozen=True):
@@ -112,38 +95,9 @@ class Unit(msgspec.Struct, frozen=True):
     show: Callable[[Any], Any]
 
 
-class Amount(msgspec.Struct, frozen=True):
-    """``minor`` minor units (paisa, cents; whole units of a series) of ``asset``."""
-
-    minor: int
-    asset: str
-
-
-_EXACT: Final = Context(prec=100, traps=[Inexact, InvalidOperation, Overflow])
-"""A decimal context that raises instead of rounding."""
-
-
-def _whole(number: Decimal, scale: int, finest: str) -> int:
-    if number.copy_abs() > _LARGEST:  # abs() would round, and overflow
-        raise UnitError("the value is too large (at most 10^18)")
-    try:
-        return int(_EXACT.to_integral_exact(_EXACT.multiply(number, Decimal(scale))))
-    except Inexact as error:
-        raise UnitError(f"the value can't be more precise than {finest}") from error
-
-
 def _require_readable(shown: str) -> None:
     """Refuse a value whose text in a saved scenario, in a finer unit, has too large a number."""
-    _whole(Decimal(shown.rstrip(ascii_letters + "/")), 1, "one")
-
-
-def _match(pattern: re.Pattern[str], value: Any, wanted: str) -> tuple[Decimal, str]:
-    if not isinstance(value, str):
-        raise UnitError(f"expected {wanted}, as a string")
-    found = pattern.fullmatch(value.strip())
-    if found is None:
-        raise UnitError(f"expected {wanted}")
-    return Decimal(found[1]), found[2]
+    scaled_integer(Decimal(shown.rstrip(ascii_letters + "/")), 1, "one")
 
 
 _DURATION_WANTED: Final = 'a duration with its unit, like "2s", "100ms", "60us", "2m" or "1h"'
@@ -155,14 +109,14 @@ def parse_signed_duration(value: Any, wanted: str = _DURATION_WANTED) -> int:
     """Parse a duration such as ``"-1.5s"`` or ``"1h30m"`` to microseconds. Raises ``UnitError``."""
     if _is_dated(value):
         raise UnitError('expected a length of time, like "2s" or "1h30m", not a date or clock time')
-    _match(_DURATION, value, wanted)
+    number_and_unit(_DURATION, value, wanted)
     parts = [
         (Decimal(number), _DURATION_US[unit or _DURATION_WORDS[word]])
         for number, word, unit in _PART.findall(value)
     ]
     if any(left <= right for (_, left), (_, right) in pairwise(parts)):
         raise UnitError('expected each unit once and the largest first, like "1h30m"')
-    total_us = sum(_whole(number, size_us, "a microsecond") for number, size_us in parts)
+    total_us = sum(scaled_integer(number, size_us, "a microsecond") for number, size_us in parts)
     _require_readable(show_duration(total_us))
     return -total_us if "-" in value else total_us
 
@@ -282,11 +236,11 @@ def parse_rate(value: Any) -> int:
     """Parse a positive rate such as ``"50/s"`` into events per hour. Raises ``UnitError``."""
     if isinstance(value, str) and re.search(r"/\s*(d|day|w|week)\s*$", value):
         raise UnitError(_RATE_TOO_LOW)
-    number, unit = _match(_RATE, value, _RATE_WANTED)
+    number, unit = number_and_unit(_RATE, value, _RATE_WANTED)
     unit = _DURATION_WORDS.get(unit, unit)
     if 0 < number < 1 and number * _PER_HOUR[unit] < 1:
         raise UnitError(_RATE_TOO_LOW)
-    result = _whole(number, _PER_HOUR[unit], "one an hour")
+    result = scaled_integer(number, _PER_HOUR[unit], "one an hour")
     if result <= 0:
         raise UnitError(f"expected {_RATE_WANTED}, above zero")
     _require_readable(show_rate(result))
@@ -306,8 +260,8 @@ _BANDWIDTH_WANTED: Final = 'a bandwidth, like "100Mbit", "64kbit" or "1Gbit" (pe
 
 def parse_bandwidth(value: Any) -> int:
     """Parse a bandwidth such as ``"100Mbit"`` into bits per second. Raises ``UnitError``."""
-    number, prefix = _match(_BANDWIDTH, value, _BANDWIDTH_WANTED)
-    result = _whole(number, _BITS[prefix.replace("K", "k") + "bit"], "a bit per second")
+    number, prefix = number_and_unit(_BANDWIDTH, value, _BANDWIDTH_WANTED)
+    result = scaled_integer(number, _BITS[prefix.replace("K", "k") + "bit"], "a bit per second")
     if result <= 0:
         raise UnitError(f"expected {_BANDWIDTH_WANTED}, above zero")
     _require_readable(show_bandwidth(result))
@@ -338,17 +292,17 @@ _FACTOR_WANTED: Final = "a number of 0 or more, like 2.5"
 def parse_probability(value: Any) -> int:
     """Parts per million of a number from 0 to 1, or of a percentage. Raises ``UnitError``."""
     if isinstance(value, str) and (found := _PERCENT.fullmatch(value.strip())):
-        value = _EXACT.divide(Decimal(found[1]), 100)
+        value = EXACT.divide(Decimal(found[1]), 100)
     number = _number(value, _PROBABILITY_WANTED)
     if not 0 <= number <= 1:
         raise UnitError(f"expected {_PROBABILITY_WANTED}")
-    return _whole(number, PPM, "one in a million")
+    return scaled_integer(number, PPM, "one in a million")
 
 
 def parse_percentage(value: Any) -> int:
     """Parts per million of a percentage such as ``"99.9%"``. Raises ``UnitError``."""
-    number, _ = _match(_PERCENT, value, "a percentage")
-    return _whole(number, PPM // 100, "a millionth")
+    number, _ = number_and_unit(_PERCENT, value, "a percentage")
+    return scaled_integer(number, PPM // 100, "a millionth")
 
 
 def parse_factor(value: Any) -> int:
@@ -356,7 +310,7 @@ def parse_factor(value: Any) -> int:
     number = _number(value, _FACTOR_WANTED)
     if number < 0:
         raise UnitError(f"expected {_FACTOR_WANTED}")
-    return _whole(number, PPM, "a millionth")
+    return scaled_integer(number, PPM, "a millionth")
 
 
 LOWEST_YIELD_FRACTION: Final = Decimal("-0.02")
@@ -407,122 +361,6 @@ def show_ppm(ppm: int) -> Decimal:
 
 
 _QUANTITY_WANTED: Final = 'a quantity with its unit, like "400 oz", or an integer of thousandths'
-_MONEY_WANTED: Final = 'an amount with its currency or series, like "1000000.00 PKR"'
-
-
-def decimals_advice(token: str) -> str:
-    """The remedy for an amount that is finer than its token's minor unit."""
-    return f"a token has the decimals of genesis.decimals, like {{ {token} = {MAX_DECIMALS} }}"
-
-
-WEIGHT: Final = re.compile(r"([0-9]+)(\.[0-9]+)? oz (\S+)")
-"""Ounces of a metal. In a verb they count as plain notation, so that messages keep the unit."""
-_USUAL_MONEY: Final = re.compile(r"([0-9]{1,15})\.([0-9]+) ([A-Z]{3})")
-"""Matches the output of ``show_amount``, which can be parsed without decimal arithmetic."""
-
-
-def _asset_places(asset: str, decimals: Decimals) -> int:
-    """The decimal places of an amount in a file, where a series may be called "barrels"."""
-    return CURRENCIES.get(asset, decimals.get(asset, 0))
-
-
-def parse_amount(value: Any, decimals: Decimals = NO_DECIMALS) -> Amount:
-    """Parse a non-negative amount such as ``"1000000.00 PKR"``. Raises ``UnitError``."""
-    usual = _USUAL_MONEY.fullmatch(value) if isinstance(value, str) else None
-    if usual and len(usual[2]) == places_of(usual[3], decimals):
-        return Amount(int(usual[1] + usual[2]), usual[3])
-    number, asset = _match(_MONEY, value, _MONEY_WANTED)
-    if number < 0:
-        raise UnitError(f"expected {_MONEY_WANTED}, not a negative one")
-    places = _asset_places(asset, decimals)
-    finest = f"its {places} decimal places" if places else "a whole unit"
-    if asset not in CURRENCIES and not places and number != number.to_integral_value():
-        unknown = f"{asset} is not a known currency or series"
-        remedy = decimals_advice(asset) if asset in decimals else unknown
-        raise UnitError(f"the amount is finer than a whole unit; {remedy}")
-    return Amount(_whole(number, 10**places, finest), asset)
-
-
-def parse_face(text: str, decimals: Decimals = NO_DECIMALS) -> tuple[Amount, str] | None:
-    """Parse a face value in major units, such as ``"1000.00 PHP RTB-31"``, into minor units of the
-    series, and the currency. None for any other notation. Raises ``UnitError``."""
-    found = _FACE.fullmatch(text.strip())
-    if found is None or (found[2] not in CURRENCIES and found[2] not in decimals):
-        return None
-    return Amount(parse_amount(f"{found[1]} {found[2]}", decimals).minor, found[3]), found[2]
-
-
-def plain_words(text: str) -> list[str]:
-    """The number and the one or two names of an amount in plain notation; otherwise empty."""
-    return text.split() if _ANY_MONEY.fullmatch(text.strip()) else []
-
-
-def with_point(text: str) -> str:
-    """The asset of an amount that has a decimal point, like ``"10.00 RTB-31"``; otherwise empty."""
-    found = _MONEY.fullmatch(text.strip())
-    return found[2] if found and "." in found[1] else ""
-
-
-def parse_major(text: str, series_places: Decimals) -> Amount | None:
-    """Parse an amount of a series with a decimal point, which is in major units of the series'
-    currency or in fine ounces. None for any other notation. Raises ``UnitError``."""
-    if (series := with_point(text)) not in series_places:
-        return None
-    return whole_amount(_match(_MONEY, text, _MONEY_WANTED)[0], series, series_places[series])
-
-
-def resolve_amount(text: str, decimals: Decimals, units: Mapping[str, str]) -> Amount:
-    """Parse any amount in plain notation. ``units`` has each series' currency or commodity's unit.
-    Raises ``UnitError``."""
-    if (weight := WEIGHT.fullmatch(text)) and units.get(weight[3]) == OUNCES:
-        text = f"{weight[1]}{weight[2] or '.0'} {weight[3]}"
-    if face := parse_face(text, decimals):
-        amount, currency = face
-        if units.get(amount.asset) in COMMODITY_UNITS:
-            raise UnitError(f"{amount.asset} has no face value")
-        if (own := units.get(amount.asset, currency)) != currency:
-            raise UnitError(f"{amount.asset} is in {own}, not {currency}")
-        return amount
-    asset = text.split()[-1] if text.strip() else ""
-    if asset not in units:
-        return parse_amount(text, decimals)
-    if asset in CURRENCIES and not with_point(text):
-        raise UnitError(f"expected a decimal point, because {asset} is a series here")
-    places = {asset: places_of(units[asset], decimals)}
-    return parse_major(text, places) or parse_amount(text)
-
-
-def show_amount(amount: Amount, decimals: Decimals = NO_DECIMALS) -> str:
-    """Write an amount as a scenario file does: ``"1000000.00 PKR"``. Text for people uses
-    ``nodes.ledger.conventions.currencies``."""
-    places = _asset_places(amount.asset, decimals)
-    if not places:
-        return f"{amount.minor} {amount.asset}"
-    sign = "-" if amount.minor < 0 else ""
-    units, minor = divmod(abs(amount.minor), 10**places)
-    return f"{sign}{units}.{minor:0{places}d} {amount.asset}"
-
-
-def as_loaded(text: str, decimals: Decimals) -> str:
-    """Rewrite "1.63 USDC" in minor units, as "163 USDC"; any other text than the amount of a token
-    stays as it is. Raises ``UnitError``."""
-    return show_amount(parse_amount(text, decimals)) if _is_token(text, decimals) else text
-
-
-def as_written(text: str, decimals: Decimals) -> str:
-    """Rewrite a token amount in minor units, "163 USDC", in major units: "1.63 USDC"."""
-    return show_amount(parse_amount(text), decimals) if _is_token(text, decimals) else text
-
-
-def _is_token(text: str, decimals: Decimals) -> bool:
-    return bool(decimals and (found := _MONEY.fullmatch(text.strip())) and found[2] in decimals)
-
-
-def whole_amount(number: Decimal, asset: str, places: int) -> Amount:
-    """Convert major units of ``asset``, which has ``places`` decimals. Raises ``UnitError``."""
-    if number < 0:
-        raise UnitError("an amount can't be negative")
-    return Amount(_whole(number, 10**places, f"{places} decimal places"), asset)
 
 
 def _parse_quantity(value: Any) -> int:
@@ -547,7 +385,7 @@ UNITS: Final[dict[str, Unit]] = {
     "percent": Unit(_PERCENT_WANTED, _parse_percent, Decimal),
     "price": Unit(_PRICE_WANTED, _parse_price, Decimal),
     "quantity": Unit(_QUANTITY_WANTED, _parse_quantity, int),
-    "money": Unit(_MONEY_WANTED, lambda value: show_amount(parse_amount(value)), str),
+    "money": Unit(MONEY_WANTED, lambda value: show_amount(parse_amount(value)), str),
 }
 """The units by name, as referenced by a type's ``Meta.extra["unit"]``."""
 NUMERIC_UNITS: Final = ("probability", "factor", "percent", "price")

@@ -16,7 +16,8 @@ from nodes.ledger.values.records import MAX_AMOUNT, Account, Role, Series
 from scenarios.errors import did_you_mean, quoted
 from scenarios.market.genesis_spec import plain_role
 from scenarios.market.party_names import name_key
-from scenarios.values.units import UnitError, resolve_amount
+from scenarios.values.money import resolve_amount
+from scenarios.values.units import UnitError
 from scenarios.verbs.spec import VerbError
 
 

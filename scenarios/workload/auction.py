@@ -26,15 +26,14 @@ from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import AccountId, PartyId
 from scenarios.support.data_files import data_names, data_text
 from scenarios.syntax.conversion import entries, whole
+from scenarios.values.money import Decimals, parse_amount
 from scenarios.values.units import (
-    Decimals,
     Duration,
     Money,
     Percent,
     Price,
     Time,
     UnitError,
-    parse_amount,
     takes_file,
     ten_thousandths,
 )

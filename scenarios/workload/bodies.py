@@ -29,15 +29,8 @@ from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import date_of, struct_type
 from scenarios.syntax.field_remedies import for_choice
 from scenarios.syntax.type_names import wanted
-from scenarios.values.units import (
-    Amount,
-    Decimals,
-    UnitError,
-    parse_amount,
-    parse_duration,
-    show_amount,
-    ten_thousandths,
-)
+from scenarios.values.money import Amount, Decimals, parse_amount, show_amount
+from scenarios.values.units import UnitError, parse_duration, ten_thousandths
 
 CODES: Final = tuple(
     sorted(name for name, value in vars(codes).items() if isinstance(value, str) and name == value)

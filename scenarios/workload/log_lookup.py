@@ -16,7 +16,8 @@ from nodes.ledger.transactions import Money
 from nodes.ledger.values.records import MAX_AMOUNT, Account
 from scenarios.errors import ScenarioError, WithRemedy, did_you_mean, nearest, option_advice, quoted
 from scenarios.market.party_names import NameIndex
-from scenarios.values.units import CLOCK_DAY_US, parse_amount, show_duration
+from scenarios.values.money import parse_amount
+from scenarios.values.units import CLOCK_DAY_US, show_duration
 from scenarios.workload.base import Context
 from scenarios.workload.days import Days
 

@@ -18,15 +18,8 @@ from scenarios.calendar.opening_hours import placed, total_us
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import PartyId
 from scenarios.syntax.conversion import whole
-from scenarios.values.units import (
-    Duration,
-    Money,
-    Price,
-    Time,
-    UnitError,
-    parse_amount,
-    ten_thousandths,
-)
+from scenarios.values.money import parse_amount
+from scenarios.values.units import Duration, Money, Price, Time, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
 

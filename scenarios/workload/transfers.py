@@ -18,7 +18,8 @@ from nodes.ledger.values.records import Account
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import AccountId
 from scenarios.support.rng import Stream
-from scenarios.values.units import Amount, Duration, Money, parse_amount
+from scenarios.values.money import Amount, parse_amount
+from scenarios.values.units import Duration, Money
 from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.steady import Steady
 from scenarios.workload.urgency import urgency_problems

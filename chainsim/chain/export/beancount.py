@@ -14,7 +14,7 @@ from decimal import Decimal
 
 from chainsim.chain.entries import Chain, ChainEntry, Taxed
 from chainsim.support.text.foreign import harmless
-from scenarios.values.units import NO_DECIMALS, Decimals, places_of
+from scenarios.values.money import NO_DECIMALS, Decimals, places_of
 
 ISSUED = "Equity:Issued"
 OPENING = "Equity:Opening"

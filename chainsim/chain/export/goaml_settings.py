@@ -12,7 +12,7 @@ import msgspec
 from chainsim.support.exit_codes import Refused
 from nodes.ledger.genesis import Genesis
 from scenarios.support.unicode_files import read_unicode
-from scenarios.values.units import places_of
+from scenarios.values.money import places_of
 
 THRESHOLDS: Final = {"PKR": 2_000_000, "USD": 10_000, "EUR": 10_000}
 """The default reporting thresholds, in major units."""

@@ -32,7 +32,7 @@ from chainsim.checks.money.step import (
 )
 from chainsim.checks.money.versions import AuditRules
 from nodes.ledger.transactions import AuctionAllot, AuctionClose, AuctionSettle
-from scenarios.values.units import Amount
+from scenarios.values.money import Amount
 
 PRICE_TOLERANCE_E4: Final = 0.501
 """Half a unit for the ledger's rounding of a price, and a margin for floating point."""

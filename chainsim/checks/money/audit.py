@@ -54,7 +54,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import Evidence, Transaction
 from nodes.ledger.values.receipts import CYCLE_TYPES, DVP_EXPIRE, DVP_SETTLE, SYSTEM_INDEX, Receipt
 from nodes.ledger.values.records import BalanceKey
-from scenarios.values.units import Amount
+from scenarios.values.money import Amount
 
 RULES: Final = {
     body: (check, rule)

@@ -25,7 +25,7 @@ from chainsim.checks.money.step import (
 from chainsim.checks.money.terms import PAR_E4
 from nodes.ledger.transactions import CollateralSet, CreditDraw, CreditRepay
 from nodes.ledger.values.records import MAX_SUPPLY, Series
-from scenarios.values.units import Amount
+from scenarios.values.money import Amount
 
 
 def lending_value(books: Books, series: str, face: int) -> int:

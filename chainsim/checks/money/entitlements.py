@@ -28,7 +28,7 @@ from chainsim.checks.money.step import (
 )
 from nodes.ledger.conventions.terms import Fixing
 from nodes.ledger.transactions import CouponDeclare, CouponPay, RateFixing
-from scenarios.values.units import Amount
+from scenarios.values.money import Amount
 
 EARLY: Final = "early"
 AMOUNT: Final = "amount"

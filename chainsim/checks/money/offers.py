@@ -35,7 +35,7 @@ from chainsim.checks.money.step import (
 from chainsim.checks.money.versions import MAX_PRICE_E4
 from nodes.ledger.transactions import OfferClose, OfferOpen, OfferSettle, Subscribe, Tender
 from nodes.ledger.values.records import MAX_SUPPLY
-from scenarios.values.units import Amount
+from scenarios.values.money import Amount
 
 
 class Offers(MoneyProperty):

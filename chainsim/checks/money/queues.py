@@ -38,7 +38,7 @@ from nodes.ledger.values.receipts import (
     SYSTEM_INDEX,
     Receipt,
 )
-from scenarios.values.units import Amount
+from scenarios.values.money import Amount
 
 MAX_WAITING: Final = 10_000
 MAX_WAITING_PER_PARTY: Final = 1_000

@@ -50,7 +50,7 @@ from nodes.ledger.transactions import (
     VaultAttest,
 )
 from nodes.ledger.values.records import Series
-from scenarios.values.units import Amount
+from scenarios.values.money import Amount
 
 
 class Securities(MoneyProperty):

@@ -16,7 +16,7 @@ from chainsim.checks.money.step import SECURITIES, AuditStep, Objection, Objecti
 from nodes.ledger.conventions.terms import HolderRate
 from nodes.ledger.transactions import TaxRateSet
 from nodes.ledger.values.records import Series
-from scenarios.values.units import Amount
+from scenarios.values.money import Amount
 
 MAX_HOLDERS: Final = 256
 

@@ -22,7 +22,8 @@ from scenarios.support.rng import Stream
 from scenarios.tables.expect_spec import Expect
 from scenarios.tables.explore_spec import Policy
 from scenarios.validation.rules import problems
-from scenarios.values.units import HOUR_US, parse_amount
+from scenarios.values.money import parse_amount
+from scenarios.values.units import HOUR_US
 from scenarios.workload.requests import Requests
 from scenarios.workload.transfers import Transfers
 

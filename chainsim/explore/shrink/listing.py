@@ -17,7 +17,8 @@ from chainsim.support.text.columns import aligned
 from nodes.ledger.transactions import BODIES
 from scenarios.schema import Scenario
 from scenarios.syntax.toml_writer import inline, to_document
-from scenarios.values.units import Amount, parse_amount, show_duration
+from scenarios.values.money import Amount, parse_amount
+from scenarios.values.units import show_duration
 from scenarios.workload.bodies import convert_fields, unit_of
 from scenarios.workload.script import Script, Step
 from scenarios.workload.verbs import Verbs

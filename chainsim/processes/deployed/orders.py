@@ -33,19 +33,18 @@ from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.support.keys import Keys
 from scenarios.support.unicode_files import read_unicode
 from scenarios.syntax.minor_units import LATER_CODES, from_minor
-from scenarios.values.units import (
+from scenarios.values.money import (
     CURRENCIES,
     NO_DECIMALS,
     Decimals,
-    UnitError,
     as_loaded,
-    parse_duration,
     parse_face,
     places_of,
     plain_words,
     show_amount,
     with_point,
 )
+from scenarios.values.units import UnitError, parse_duration
 from scenarios.workload.bodies import convert_amounts, convert_fields, read_body, stated_units
 
 MAX_ORDERS: Final = 50_000

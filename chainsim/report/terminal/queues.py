@@ -7,7 +7,8 @@ from collections.abc import Iterator
 from chainsim.results.money.summary.market_values import Queues
 from chainsim.support.text.amounts import amount
 from chainsim.support.text.quantities import ppm_percent, seconds
-from scenarios.values.units import PPM, Decimals
+from scenarios.values.money import Decimals
+from scenarios.values.units import PPM
 
 
 def queue_rows(queues: Queues, gap: str, decimals: Decimals) -> Iterator[tuple[str, str]]:

@@ -29,7 +29,8 @@ from scenarios.support.short_lists import listed
 from scenarios.tables.expect_spec import stated
 from scenarios.tables.metrics import METRICS
 from scenarios.tables.table import ROLES
-from scenarios.values.units import parse_amount, show_duration
+from scenarios.values.money import parse_amount
+from scenarios.values.units import show_duration
 
 MAX_LISTED_VALIDATORS: Final = 30
 """The maximum number of validators listed individually; more are grouped by role and city."""

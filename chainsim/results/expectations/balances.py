@@ -13,7 +13,7 @@ from chainsim.support.text.amounts import scenario_units
 from scenarios.plan.censoring import ROUTINE
 from scenarios.schema import Scenario
 from scenarios.support.short_lists import listed
-from scenarios.values.units import parse_amount, show_amount
+from scenarios.values.money import parse_amount, show_amount
 from scenarios.verbs.names import Names, UnknownName
 
 

@@ -18,7 +18,8 @@ from scenarios.market.genesis import decimals_of
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
 from scenarios.tables.metrics import ESCAPED, METRICS, Unit, comparable, shown
-from scenarios.values.units import parse_amount, show_duration
+from scenarios.values.money import parse_amount
+from scenarios.values.units import show_duration
 
 _MISSES: Final[dict[Unit, tuple[str, str]]] = {
     "count": ("few", "many"),

@@ -11,7 +11,7 @@ from chainsim.support.text.amounts import tokens_of
 from nodes.ledger.genesis import Genesis
 from scenarios.market.exchange_rates import stated_rates
 from scenarios.schema import Scenario
-from scenarios.values.units import places_of
+from scenarios.values.money import places_of
 
 
 class Valuation:

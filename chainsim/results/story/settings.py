@@ -17,14 +17,8 @@ from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.overrides import parse_path
 from scenarios.syntax.raw import Raw, named_tables
 from scenarios.values.client_ids import party_of
-from scenarios.values.units import (
-    UnitError,
-    parse_amount,
-    parse_duration,
-    parse_face,
-    parse_moment,
-    show_amount,
-)
+from scenarios.values.money import parse_amount, parse_face, show_amount
+from scenarios.values.units import UnitError, parse_duration, parse_moment
 
 TIMES: Final = {
     "allots": "allotment",

@@ -18,7 +18,8 @@ from nodes.block import Block
 from nodes.ledger.transactions import DvpPropose, PaymentQueue, Transfer, decode_body
 from nodes.ledger.values.codes import OK
 from scenarios.schema import Scenario
-from scenarios.values.units import CLOCK_DAY_US, MINUTE_US, parse_amount
+from scenarios.values.money import parse_amount
+from scenarios.values.units import CLOCK_DAY_US, MINUTE_US
 from scenarios.workload import Submission
 from scenarios.workload.log import Log, LogRow
 

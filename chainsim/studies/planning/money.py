@@ -33,7 +33,7 @@ from chainsim.results.transactions.requests import Requests
 from chainsim.runs.recorded import summarise
 from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import Scale, scale_of, spoken
-from scenarios.values.units import places_of
+from scenarios.values.money import places_of
 
 Harm = Literal["failed", "late", "owed overnight", "changed", "open", "after hours"]
 """The ways in which money comes to harm, the worst first; ``PHRASES`` describes each."""

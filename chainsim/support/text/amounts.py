@@ -10,7 +10,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import SeriesDefine
 from nodes.ledger.values.records import Series
 from scenarios.support.keys import Keys
-from scenarios.values.units import Decimals
+from scenarios.values.money import Decimals
 
 if TYPE_CHECKING:
     from scenarios.schema import Scenario

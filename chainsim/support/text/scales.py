@@ -8,7 +8,7 @@ from typing import Final
 import msgspec
 
 from nodes.ledger.conventions.currencies import NO_DECIMALS, places_of
-from scenarios.values.units import Decimals
+from scenarios.values.money import Decimals
 
 _NAMES: Final = {10**6: "million", 10**9: "billion", 10**12: "trillion"}
 

@@ -7,7 +7,7 @@ change.
 The ledger counts every asset in minor units: cash in cents, a bond or bill in cents of its face
 value, and a commodity in thousandths of its unit. ``amount`` is here so that every layer can use
 it. Its text must never enter a receipt, because receipts are hashed.
-``scenarios.values.units.show_amount`` writes the notation of scenario files instead.
+``scenarios.values.money.show_amount`` writes the notation of scenario files instead.
 """
 
 from __future__ import annotations

@@ -26,7 +26,8 @@ from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.support.short_lists import listed
 from scenarios.syntax.raw import Raw
-from scenarios.values.units import CURRENCIES, UnitError, parse_amount, places_of
+from scenarios.values.money import CURRENCIES, parse_amount, places_of
+from scenarios.values.units import UnitError
 
 COLUMNS: Final = (
     Column("account", ("account", "account id", "account name", "account no", "account number",

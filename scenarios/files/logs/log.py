@@ -31,7 +31,7 @@ from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.totals import question_timeless
 from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.support.short_lists import listed
-from scenarios.values.units import parse_amount
+from scenarios.values.money import parse_amount
 
 
 def log(sheets: list[Sheet], options: Reading) -> tuple[list[dict[str, Any]], Table]:

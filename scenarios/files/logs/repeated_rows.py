@@ -15,7 +15,7 @@ from scenarios.files.records import Table
 from scenarios.files.remedies import MAX_SKIPPED, abridged
 from scenarios.files.summary import Proposal
 from scenarios.support.short_lists import listed
-from scenarios.values.units import parse_amount
+from scenarios.values.money import parse_amount
 
 
 def warn_of_repeats(rows: Sequence[Row], table: Table, options: Reading) -> None:

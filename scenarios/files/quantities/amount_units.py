@@ -43,7 +43,7 @@ from scenarios.files.quantities.shared_signs import (
 from scenarios.files.quantities.title_units import title_currency, title_scale
 from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.sheets import MAX_TEXT, FileError, Remedy, words
-from scenarios.values.units import CURRENCIES
+from scenarios.values.money import CURRENCIES
 
 _NO_UNIT: Final = MoneyUnit()
 _SCALE_NAMES: Final = {

@@ -22,10 +22,9 @@ from scenarios.files.records import NIL, CellEntry, Column, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.market.raw_genesis import raw_commodity_unit
 from scenarios.syntax.minor_units import from_minor
-from scenarios.values.units import (
+from scenarios.values.money import (
     CURRENCIES,
     FACE_PLACES,
-    UnitError,
     decimals_advice,
     parse_amount,
     parse_face,
@@ -34,6 +33,7 @@ from scenarios.values.units import (
     show_amount,
     whole_amount,
 )
+from scenarios.values.units import UnitError
 
 FACE_VALUE: Final = (
     "face value", "face amount", "nominal", "nominal amount", "nominal value", "par value",

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from scenarios.files.locales.cldr import Codes, compact_scales, countries_of, signs_of
 from scenarios.files.quantities.money_words import CURRENCY_WORDS, SCALES
 from scenarios.files.sheets import words
-from scenarios.values.units import CURRENCIES
+from scenarios.values.money import CURRENCIES
 
 
 class LocalMeaning(NamedTuple):

@@ -23,7 +23,7 @@ from scenarios.files.locales.cldr import (
     signs_of,
 )
 from scenarios.files.sheets import SheetRow, words
-from scenarios.values.units import CURRENCIES
+from scenarios.values.money import CURRENCIES
 
 MINOR: Final = 0
 """A scale marker for amounts that are in the currency's minor unit."""

@@ -39,7 +39,7 @@ from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.market.raw_genesis import raw_commodity_unit
 from scenarios.values.commodity_units import UNIT_WORDS, as_ounces, size_in
-from scenarios.values.units import Amount, parse_amount, places_of, show_amount
+from scenarios.values.money import Amount, parse_amount, places_of, show_amount
 
 _EXAMPLES: Final = {"quantity": "oz", "amount": "oz", "price": "per oz"}
 _MIXED: Final = {"quantity": "ones, g", "price": "clean per 100, per g"}

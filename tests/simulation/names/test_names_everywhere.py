@@ -18,7 +18,7 @@ from chainsim.support.exit_codes import Refused
 from chainsim.testing import WrongUse, cluster
 from nodes.ledger.transactions import decode
 from scenarios.tables.metrics import METRICS
-from scenarios.values.units import parse_amount
+from scenarios.values.money import parse_amount
 from tests.unit.cli.conftest import chainsim
 from tests.unit.dashboard.support import live, until
 

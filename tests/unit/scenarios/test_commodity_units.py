@@ -8,7 +8,8 @@ from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.market.genesis import make_genesis
 from scenarios.support.keys import Keys
-from scenarios.values.units import Amount, UnitError, parse_amount
+from scenarios.values.money import Amount, parse_amount
+from scenarios.values.units import UnitError
 from tests.unit.scenarios.payment_logs import SCENARIO, rows_of
 
 AMOUNTS = TypedAmounts(

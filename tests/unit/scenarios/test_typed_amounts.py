@@ -12,7 +12,8 @@ from chainsim.processes.deployed.orders import order_of
 from chainsim.support.text.amounts import scenario_units
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
 from scenarios.market.genesis import cheap_keys, make_genesis
-from scenarios.values.units import UNITS, Amount, parse_amount, parse_moment
+from scenarios.values.money import Amount, parse_amount
+from scenarios.values.units import UNITS, parse_moment
 
 MARKET = """
 schema = %d

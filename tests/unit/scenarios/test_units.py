@@ -9,19 +9,17 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from scenarios.values.money import Amount, parse_amount, show_amount
 from scenarios.values.units import (
     NUMERIC_UNITS,
     UNITS,
-    Amount,
     UnitError,
-    parse_amount,
     parse_bandwidth,
     parse_duration,
     parse_factor,
     parse_probability,
     parse_rate,
     parse_signed_duration,
-    show_amount,
     show_bandwidth,
     show_duration,
     show_ppm,

@@ -26,7 +26,8 @@ from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec
 from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
-from scenarios.values.units import HOUR_US, Amount, show_amount
+from scenarios.values.money import Amount, show_amount
+from scenarios.values.units import HOUR_US
 from scenarios.workload.script import Script, Step
 from scenarios.workload.transfers import Transfers
 

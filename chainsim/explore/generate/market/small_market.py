@@ -27,7 +27,7 @@ from scenarios.market.genesis_spec import (
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 from scenarios.validation.genesis import checked_genesis
-from scenarios.values.units import Amount, parse_amount, show_amount
+from scenarios.values.money import Amount, parse_amount, show_amount
 from scenarios.workload.market import Market
 from scenarios.workload.market.features import FEATURES
 from scenarios.workload.market.participants import TRADING_ROLES

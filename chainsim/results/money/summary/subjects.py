@@ -26,7 +26,7 @@ from chainsim.results.money.summary.obligations import (
 from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.values import details
 from nodes.ledger.values.codes import E_CAP
-from scenarios.values.units import NO_DECIMALS, Decimals
+from scenarios.values.money import NO_DECIMALS, Decimals
 
 T = TypeVar("T")
 

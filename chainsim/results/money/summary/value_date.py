@@ -17,7 +17,7 @@ from chainsim.results.money.rows.planned import came_too_late
 from chainsim.results.money.summary.obligations import MissedClose, Payer, ValueDate
 from chainsim.results.money.summary.subjects import MAX_WORST
 from chainsim.results.money.summary.values import COLUMN_OF
-from scenarios.values.units import NO_DECIMALS, Decimals
+from scenarios.values.money import NO_DECIMALS, Decimals
 
 
 def value_date(

@@ -11,7 +11,7 @@ from babel import numbers
 
 from scenarios.loader import ScenarioErrors
 from scenarios.support.rng import Stream
-from scenarios.values.units import parse_amount
+from scenarios.values.money import parse_amount
 from tests.unit.scenarios.files.local_logs import market
 
 LOCALES = (

@@ -1,0 +1,40 @@
+"""Exact decimal arithmetic for the parsers of quantities and amounts."""
+
+from __future__ import annotations
+
+import re
+from decimal import Context, Decimal, Inexact, InvalidOperation, Overflow
+from typing import Any, Final
+
+_LARGEST: Final = 10**18
+"""Larger quantities are rejected, because they would overflow 64 bits downstream."""
+
+NUMBER: Final = r"(-?[0-9]{1,30}(?:\.[0-9]{1,30})?)"
+
+
+class UnitError(ValueError):
+    """Raised for an invalid quantity; the message describes the expected format."""
+
+
+EXACT: Final = Context(prec=100, traps=[Inexact, InvalidOperation, Overflow])
+"""A decimal context that raises instead of rounding."""
+
+
+def scaled_integer(number: Decimal, scale: int, finest: str) -> int:
+    """``number`` times ``scale``. Raises ``UnitError`` if it is more precise than ``finest``."""
+    if number.copy_abs() > _LARGEST:  # abs() would round, and overflow
+        raise UnitError("the value is too large (at most 10^18)")
+    try:
+        return int(EXACT.to_integral_exact(EXACT.multiply(number, Decimal(scale))))
+    except Inexact as error:
+        raise UnitError(f"the value can't be more precise than {finest}") from error
+
+
+def number_and_unit(pattern: re.Pattern[str], value: Any, wanted: str) -> tuple[Decimal, str]:
+    """The first two groups of ``pattern``. Raises ``UnitError``, which says what is ``wanted``."""
+    if not isinstance(value, str):
+        raise UnitError(f"expected {wanted}, as a string")
+    found = pattern.fullmatch(value.strip())
+    if found is None:
+        raise UnitError(f"expected {wanted}")
+    return Decimal(found[1]), found[2]
