@@ -132,7 +132,7 @@ def _row(row: RunRow) -> Case:
 
 def of_sweep(name: str, report: SweepReport) -> Suite:
     """A JUnit suite with a case for each kind of property, and one for the sweep's completion."""
-    from chainsim.explore.sweep.report import caveats, headline  # a single run needs no sweeps
+    from chainsim.explore.sweep.terminal import caveats, headline  # a single run needs no sweeps
 
     cases = [_kind(report, kind) for kind in report.property_kinds]
     if report.failures_by_kind.get("error"):

@@ -12,7 +12,8 @@ from chainsim.api.ledger_tables import Ledger, not_recorded
 from chainsim.api.table import Table, as_html, without_math
 from chainsim.api.varying import csv_lines, rank_cells
 from chainsim.chain.schema import NO_LEDGER
-from chainsim.explore.sweep.report import SweepReport, caveats, headline
+from chainsim.explore.sweep.report import SweepReport
+from chainsim.explore.sweep.terminal import caveats, headline
 from chainsim.report.terminal.fork import fork_text
 from chainsim.report.terminal.layout import UNICODE
 from chainsim.results.judging.complaints import complaints

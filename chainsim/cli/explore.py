@@ -165,7 +165,7 @@ def _show(reports: list[SweepReport], plans: list[Job], *, as_json: bool) -> Non
     if as_json:
         output.write_json({"sweeps": reports})
         return
-    from chainsim.explore.sweep.report import render
+    from chainsim.explore.sweep.terminal import render
 
     flags = [flag(job.base.consensus.protocol) for job in plans]
     context = click.get_current_context(silent=True)

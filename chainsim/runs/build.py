@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import cache, partial
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Final
 
-from msgspec import UNSET
-from msgspec.structs import force_setattr, replace
+from msgspec.structs import replace
 
 from chainsim.checks.suite import CheckResult, CheckSuite, checks_of
 from chainsim.protocols.external.session import SEEMS_DISKLESS
@@ -21,22 +20,19 @@ from chainsim.results.validators import final_state
 from chainsim.runs.baseline import SHARED, BaselineUse, undisturbed
 from chainsim.runs.check_context import check_context
 from chainsim.runs.digest_guard import DigestGuard
+from chainsim.runs.dispatching import connect_dispatcher, schedule_plan
 from chainsim.runs.failover import yearly_downtime
 from chainsim.runs.hostility import hostile_validators, turns_validators
-from chainsim.runs.joining import Joining
 from chainsim.runs.legacy import CURRENT, Legacy
+from chainsim.runs.message_cap import MessageCap
 from chainsim.runs.setup import MakeWorld, Setup
-from chainsim.simulation.dispatch.censored import Censored
-from chainsim.simulation.dispatch.dispatcher import Dispatcher
-from chainsim.simulation.dispatch.permissions import Permissions
-from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import BaselineProgress, Progress, awaits_election, holds_requests
 from chainsim.simulation.swaps import code_is_unpatched
 from chainsim.simulation.world import World
 from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import FaultChanged, Offered
+from chainsim.trace.records import FaultChanged
 from consensus.crypto import Ed25519Scheme
 from consensus.cycles import break_cycles
 from consensus.protocol import PROTOCOLS
@@ -52,19 +48,10 @@ from scenarios.plan.attackers import hostile_parties
 from scenarios.plan.clients import active_parties
 from scenarios.schema import Scenario, seats
 from scenarios.validation.fault_budget import clocks_apart
-from scenarios.verbs.register import Register
 from scenarios.workload.base import Submission
-from scenarios.workload.dvp import Dvp
-from scenarios.workload.trades import Trades
 
-SETTLING_MESSAGES: Final = 500_000
-SETTLING_ROUNDS: Final = 200
-"""A run that continues to finish its open requests (settling) is abandoned once it has sent
-``SETTLING_MESSAGES`` and this many all-to-all rounds without a request becoming final."""
 EXTERNAL_CHUNK: Final = 64
 """The events between two progress reports under an external protocol, which may be slow."""
-OVERTIME: Final = 10
-"""The factor by which a run's message limit is extended if a check's deadline is that near."""
 
 
 class Simulation(Setup):
@@ -84,9 +71,10 @@ class Simulation(Setup):
         verify_own: bool = False,
         plan: Sequence[Submission] = (),
         has_checks: bool = True,
+        baseline: BaselineUse = "own",
     ) -> None:
-        """``hostile`` names the Byzantine validators (None: derive them). ``further`` and
-        ``verify_own`` are as in ``build``. If ``world`` runs real processes, use only
+        """``hostile`` names the Byzantine validators (None: derive them). ``further``, ``baseline``
+        and ``verify_own`` are as in ``build``. If ``world`` runs real processes, use only
         ``measurement``. Without ``has_checks``, use only that and ``world``."""
         super().__init__(scenario, recorder, world, genesis, legacy, plan)
         scheme, is_simulated = self.keys.scheme, self.world.KIND == "simulated"
@@ -94,7 +82,7 @@ class Simulation(Setup):
             scheme.vouch_to(self.verifier)
         self.recorder: Final = recorder
         self.memo: Final = memo
-        self.baseline_use: BaselineUse = "own"
+        self.baseline_use: Final = baseline
         self.given_baseline: Callable[[], Reference | None] | None = None
         """A function that supplies the baseline at the end. If it can't, a second run does."""
         self.checks_determinism = True
@@ -114,7 +102,7 @@ class Simulation(Setup):
             self.session.hostile = hostile
             if any(getattr(fault, "behaviour", "") == ALTER for fault in scenario.faults):
                 self.session.altering = hostile
-        self._schedule_plan()
+        schedule_plan(self)
         self.context: Final = check_context(self, self.honest_clients())
         self.context.roster.turn(0, hostile)
         names_digests = self.session is None and scenario.consensus.protocol not in PROTOCOLS
@@ -134,10 +122,7 @@ class Simulation(Setup):
             scheme,
         )
         self.measurement.listen(recorder)
-        self._keep_order()
-        users = self.measurement.service.absences.users
-        self.world.dispatch.on_due = Joining(self, self.context, users.add).on_due
-        self.world.dispatch.on_access = self.nodes.set_access
+        connect_dispatcher(self, self.context, self.measurement.service.absences.users.add)
         if self.world.faults.standbys.hosts:
             self.world.faults.standbys.availability = self.context.availability(
                 self.world.faults.fault
@@ -146,10 +131,7 @@ class Simulation(Setup):
         self._progress: Callable[[Progress], None] | None = None
         self._closing: Reading | None = None
         """The measurements at the scenario's end, if the run continued afterwards; else None."""
-        self._finals, self._give_up_at = -1, 0
-        """The number of final requests, and the message count at which the run is abandoned."""
-        self._counted_from_us: int | None = None
-        """When the count towards the message limit began; None once the limit was extended."""
+        self._message_cap: Final = MessageCap(self.world, self.suite)
 
     def _on_fault(self, record: FaultChanged) -> None:
         if record.active and turns_validators(self.scenario, self.world.faults.fault(record.index)):
@@ -176,78 +158,12 @@ class Simulation(Setup):
         """Gives checks and results the faults and expectations of a changed ``scenario``."""
         self.scenario = replace(self.scenario, faults=scenario.faults, expect=scenario.expect)
         self.measurement.adopt(self.scenario)
-        force_setattr(self.context, "faults", scenario.faults)  # every check holds this context
-
-    def new_steps(self) -> Iterator[DispatchStep]:
-        """Yield a step for each planned transaction, in their order."""
-        client_of = cache(self.nodes.client_of)  # so that a client's steps share one string
-        workloads = enumerate(self.scenario.workload)
-        random = {index for index, workload in workloads if isinstance(workload, Dvp | Trades)}
-        if self.legacy.continues_refused_trades or self.scenario.as_release == "0.13.0":
-            random.clear()
-        proposals: dict[str, DispatchStep] = {}
-        for index, (item, place) in enumerate(zip(self.plan, self.places, strict=True)):
-            step = DispatchStep(client_of(item.party), item, index, place)
-            if item.workload in random and place and place.subjects:
-                if item.type == "DVP_PROPOSE":
-                    proposals[place.subjects.deal] = step
-                else:
-                    step.proposal = proposals.get(place.subjects.deal)
-            yield step
-
-    def new_dispatcher(self, *, has_nodes: bool = True) -> Dispatcher:
-        """A dispatcher that keeps the order of ``new_steps``; see ``Permissions.has_nodes``."""
-        context = self.context
-        quorum = self.scenario.consensus.quorum
-        permissions = Permissions(Register.of(self.genesis), has_nodes=has_nodes, quorum=quorum)
-        if has_nodes and not any(self.places):
-            return Dispatcher(self.world.settings, self.genesis, permissions=permissions)
-        parties = {it.party for it, place in zip(self.plan, self.places, strict=True) if place}
-        if any(step.cut_off_us for step in self.plan):  # Such a step waits for unordered ones too.
-            parties = {step.party for step in self.plan}
-        return Dispatcher(
-            self.world.settings,
-            self.genesis,
-            map(self.nodes.client_of, sorted(parties)),
-            context.clients,
-            context.delay_us,
-            context.link_recovery_us,
-            permissions=permissions,
-        )
-
-    def _schedule_plan(self) -> None:
-        """Hand the planned transactions to the world's dispatcher."""
-        world = self.world
-        for step in self.new_steps():
-            world.dispatch.add(step)
-        if any(item.fault is not None for item in self.plan):
-            world.recorder.subscribe(Offered, self._on_offered)
-
-    def _keep_order(self) -> None:
-        """Let the dispatcher follow the ledger, and the network too if any step has an order."""
-        world, context = self.world, self.context
-        if not self.FOLLOWS_PLAN:
-            return
-        if any(self.places):
-            availability = context.availability(world.faults.fault)
-            world.dispatch.keep_order(
-                availability,
-                Censored(availability.voting, world.faults.fault, self.plan, context.clients),
-                self.recorder,
-                context.block_limit,
-                world.faults.interpreter.count_withheld,
-            )
-        world.dispatch.follow_ledger(self.new_dispatcher(), context.honest, self.recorder)
+        self.context.faults = scenario.faults
 
     def _inform_standbys(self) -> None:
         standbys = self.world.faults.standbys
         if standbys.hosts:
             standbys.availability.subscribe(self.world.recorder, standbys.availability.follow)
-
-    def _on_offered(self, record: Offered) -> None:
-        """Tells the fault scheduler which request carries out a fault's own transaction."""
-        if record.step is not UNSET and (item := self.plan[record.step]).fault is not None:
-            self.world.faults.order(item.fault, item.party, record.ticket)
 
     def run_before(self, at_us: int, progress: Callable[[Progress], None] | None = None) -> None:
         """Runs the part of ``run`` that precedes ``at_us``."""
@@ -349,23 +265,9 @@ class Simulation(Setup):
         needs_repair = self.suite.is_waiting() or not cluster.connectivity.may_have_quorum()
         if world.faults.is_pending() or (world.faults.distant and needs_repair):
             return False
-        if self._is_out_of_messages():
+        if self._message_cap.is_exceeded():
             return True
         return not self._wants_more() if self.settled() else self.suite.is_decided(world.now_us)
-
-    def _is_out_of_messages(self) -> bool:
-        """Whether the run has sent too many messages since a request last became final."""
-        world, finals = self.world, self.suite.cluster.requests.finals
-        sent, now_us = world.traffic()[0], world.now_us
-        cap = max(SETTLING_MESSAGES, SETTLING_ROUNDS * len(world.validators) ** 2)
-        if self._finals != finals:
-            self._finals, self._give_up_at, self._counted_from_us = finals, sent + cap, now_us
-        if sent > self._give_up_at and self._counted_from_us is not None:
-            until_us = now_us + OVERTIME * (now_us - self._counted_from_us)
-            self._counted_from_us = None
-            if self.suite.on_message_cap(until_us):
-                self._give_up_at += OVERTIME * cap
-        return sent > self._give_up_at
 
     def _wants_more(self) -> bool:
         return self.suite.wants_more(self.world.now_us, final_state.standings(self.world))
@@ -488,8 +390,8 @@ def build(
             further=further,
             legacy=legacy,
             verify_own=verify_own,
+            baseline=baseline,
         )
-    simulation.baseline_use = baseline
     simulation.world.plain = (
         plain or simulation.nodes.observe is not None or not code_is_unpatched()
     )

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import partial
-from typing import Any, Final
-
-from msgspec.structs import force_setattr
+from typing import Final
 
 from chainsim.checks.context import CheckContext, Watching
 from chainsim.results.measuring.spans import NEVER_US
@@ -61,24 +59,20 @@ def _own_settings(scenario: Scenario) -> dict[tuple[NodeId, str], str]:
     return found
 
 
-def _delays(setup: Setup) -> dict[str, Any]:
-    """The fields of the context that depend on the places and machines of the present nodes."""
-    world, is_simulated = setup.world, setup.world.KIND == "simulated"
+def update_delays(context: CheckContext, setup: Setup) -> None:
+    """Sets the fields of the context that depend on the places and machines of the present nodes.
+    A newcomer may be farther away or slower than the others."""
+    world = setup.world
     machines = [host.machine for host in world.validators]
     voters = setup.genesis.committee.n + sum(host.id in world.joined for host in world.validators)
-    return {
-        "delay_us": world.network.longest_us(),
-        "link_recovery_us": world.network.recovery_us(),
-        "fsync_us": max(2 * it.disk.fsync for it in machines) if is_simulated else REAL_FSYNC_US,
-        "cpu_us": max(it.cpu.sign + voters * it.cpu.verify + it.cpu.execute for it in machines),
-        "execute_us": {it.id: it.machine.cpu.execute for it in world.validators if is_simulated},
-    }
-
-
-def update_delays(context: CheckContext, setup: Setup) -> None:
-    """Lets the checks allow for a newcomer, which may be farther away or slower than the others."""
-    for field, value in _delays(setup).items():
-        force_setattr(context, field, value)  # every check holds this context
+    context.delay_us = world.network.longest_us()
+    context.link_recovery_us = world.network.recovery_us()
+    context.cpu_us = max(it.cpu.sign + voters * it.cpu.verify + it.cpu.execute for it in machines)
+    if world.KIND == "simulated":
+        context.fsync_us = max(2 * it.disk.fsync for it in machines)
+        context.execute_us = {host.id: host.machine.cpu.execute for host in world.validators}
+    else:
+        context.fsync_us = REAL_FSYNC_US
 
 
 def check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
@@ -93,7 +87,7 @@ def check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
         foreseen = (step for step in setup.plan if not step.is_typed)
         names, parties = watch_list(observer.watch, setup.genesis, foreseen)
         watching[observer.id] = Watching(names, observer.max_age, parties)
-    return CheckContext(
+    context = CheckContext(
         committee=committee,
         chain=setup.genesis.hash,
         honest={host.id for host in setup.world.validators},
@@ -107,7 +101,6 @@ def check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
         within_us=scenario.expect.within,
         lossless=is_simulated,
         loss_ppm=0 if is_simulated and not setup.spec.declared.opaque else scenario.network.loss,
-        **_delays(setup),
         client_settings=setup.spec.clients,
         block_room=block_room(setup.parameters, _largest_request(setup)),
         clock_error_us=total_clock_error_us(scenario),
@@ -127,3 +120,5 @@ def check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
         submissions=() if setup.session is None else setup.session.submissions,
         entry_nodes={client: nodes for client, nodes in entry_nodes.items() if nodes},
     )
+    update_delays(context, setup)
+    return context

@@ -226,10 +226,11 @@ class AccessChanged(Record, frozen=True, tag="access"):
 class Refused(Record, frozen=True, tag="refused"):
     """A request of a client (``node``) will never get a result. ``reason`` is one of:
 
-    - queue-full: the client's queue had no space; - window-passed: the ledger no longer stores the
-    result; - disk-lost: the client lost its record of the request, which may still have executed; -
-    abandoned: an operator gave up the request, which may still have executed; - not-recorded: the
-    request was executed, but the client's trace ends before a result.
+    - queue-full: the client's queue had no space;
+    - window-passed: the ledger no longer stores the result;
+    - disk-lost: the client lost its record of the request, which may still have executed;
+    - abandoned: an operator gave up the request, which may still have executed;
+    - not-recorded: the request was executed, but the client's trace ends before a result.
     """
 
     ticket: int

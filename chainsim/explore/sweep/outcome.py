@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from hashlib import sha256
+from pathlib import PurePath
 from typing import Final
 
 import msgspec
@@ -388,7 +389,7 @@ def _where(error: Exception, scenario: Scenario) -> str:
     function, file, line = last.name, last.filename, last.lineno
     if origin := origin_of(error, users_code(scenario)):
         _, function, file, line = origin
-    place = f"{function} ({file.rpartition('/')[2]}:{line})"
+    place = f"{function} ({PurePath(file).name}:{line})"
     return f"{type(error).__name__} in {place}"
 
 
@@ -401,7 +402,7 @@ def _where_in_node(error: BaseException) -> str:
         package = module.partition(".")[0]
         is_ours = package in PACKAGES and not module.startswith("chainsim.examples.")
         if not (is_ours or package in sys.stdlib_module_names or file == "<string>"):
-            places.append(f" in {frame.f_code.co_name} ({file.rpartition('/')[2]}:{line})")
+            places.append(f" in {frame.f_code.co_name} ({PurePath(file).name}:{line})")
     if isinstance(error, RecursionError):
         # The last line depends on the depth of the caller's stack, but the cycle does not.
         places = sorted(place for place, calls in Counter(places).items() if calls > RECURSIVE)

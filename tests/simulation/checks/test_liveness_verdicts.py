@@ -7,10 +7,10 @@ import pytest
 from chainsim.api.exploring import explore
 from chainsim.api.findings import Observer
 from chainsim.api.sweep_plan import Plan
-from chainsim.explore.sweep.report import caveats, headline
 from chainsim.explore.sweep.strategies import STRATEGIES, Strategy
+from chainsim.explore.sweep.terminal import caveats, headline
 from chainsim.results.judging.verdict import full_verdict
-from chainsim.runs import build
+from chainsim.runs import build, message_cap
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
 from tests.cases import sized
@@ -84,8 +84,8 @@ def test_recovery_delayed_by_doubled_round_timers_fails_an_expect_within_deadlin
 
 
 def test_liveness_is_not_judged_if_the_message_limit_ends_the_run_before_recovery(monkeypatch):
-    monkeypatch.setattr(build, "SETTLING_MESSAGES", 0)
-    monkeypatch.setattr(build, "OVERTIME", 0)
+    monkeypatch.setattr(message_cap, "SETTLING_MESSAGES", 0)
+    monkeypatch.setattr(message_cap, "OVERTIME", 0)
     code, line, _ = run(duration="21m", **OUTAGE)
     assert code == 0
     assert "liveness is not judged" in line
@@ -93,8 +93,8 @@ def test_liveness_is_not_judged_if_the_message_limit_ends_the_run_before_recover
 
 
 def test_sweep_saves_and_reports_runs_that_have_no_liveness_verdict(monkeypatch, tmp_path):
-    monkeypatch.setattr(build, "SETTLING_MESSAGES", 0)
-    monkeypatch.setattr(build, "OVERTIME", 0)
+    monkeypatch.setattr(message_cap, "SETTLING_MESSAGES", 0)
+    monkeypatch.setattr(message_cap, "OVERTIME", 0)
     base = scenario_of(duration="21m", **OUTAGE)
     monkeypatch.setitem(STRATEGIES, "random", Strategy(lambda *_: base))
     plan = Plan(first=0, last=1, strategy="random", out=tmp_path)

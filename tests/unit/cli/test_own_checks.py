@@ -12,8 +12,8 @@ import pytest
 
 import chainsim as api
 from chainsim.examples.paxos import Paxos
-from chainsim.explore.sweep.report import caveats
 from chainsim.explore.sweep.strategies import OFFERED
+from chainsim.explore.sweep.terminal import caveats
 from chainsim.runs.build import build
 from chainsim.runs.users_errors import origin_of
 from chainsim.studies.planning.variation import measure

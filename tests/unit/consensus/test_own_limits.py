@@ -14,9 +14,10 @@ from chainsim.examples.two_phase import TwoPhase
 from chainsim.explore.generate.model import hostile_in, model_of
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.explore.sweep.report import caveats, report
+from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import drawn
+from chainsim.explore.sweep.terminal import caveats
 from chainsim.protocols.external import commands
 from chainsim.runs.digest_guard import ForeignDigest
 from chainsim.testing import cluster

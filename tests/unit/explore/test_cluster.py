@@ -23,8 +23,9 @@ from chainsim.explore.sweep.chunks import CHUNK
 from chainsim.explore.sweep.cluster_code import PACKAGES
 from chainsim.explore.sweep.journal import NAME
 from chainsim.explore.sweep.pools import Here
-from chainsim.explore.sweep.report import render, report
+from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep, sweep
+from chainsim.explore.sweep.terminal import render
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Refused
 from chainsim.support.stopping import checkpoint

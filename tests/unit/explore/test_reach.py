@@ -15,8 +15,9 @@ from chainsim.explore.sweep.chunks import Chunk, run_chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.reach_wording import NO_CLAIMS, NO_ROUNDS, reach_lines
-from chainsim.explore.sweep.report import caveats, render, report
+from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep
+from chainsim.explore.sweep.terminal import caveats, render
 from scenarios.loader import load
 
 

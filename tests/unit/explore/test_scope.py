@@ -14,9 +14,10 @@ from chainsim.explore.generate.model import CRASH_SIZES, model_of
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal, as_begun, folder_of
-from chainsim.explore.sweep.report import caveats, render, report
+from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.shares import parts_of
+from chainsim.explore.sweep.terminal import caveats, render
 from chainsim.protocols.external import commands, setting
 from scenarios.loader import load
 

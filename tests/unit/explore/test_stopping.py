@@ -21,8 +21,9 @@ from chainsim.explore.sweep import strategies
 from chainsim.explore.sweep.journal import Journal
 from chainsim.explore.sweep.outcome import Found, Outcome
 from chainsim.explore.sweep.pools import Here
-from chainsim.explore.sweep.report import caveats, headline, report
+from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep, sweep
+from chainsim.explore.sweep.terminal import caveats, headline
 from chainsim.runs.build import Simulation
 from chainsim.runs.recorded import run_recorded
 from chainsim.studies.planning.variation import measure

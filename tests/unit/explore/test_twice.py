@@ -17,8 +17,9 @@ from chainsim.explore.sweep.executors import workers
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import job_digest
 from chainsim.explore.sweep.pools import Here
-from chainsim.explore.sweep.report import _sweep, report
+from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep, sweep
+from chainsim.explore.sweep.terminal import _sweep
 from tests.cases import sized
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.explore.support import COMMIT_BUG, QUICK, a_job, facts

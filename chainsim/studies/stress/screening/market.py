@@ -25,6 +25,7 @@ from chainsim.results.transactions.request_log import RequestLog, RequestRow
 from chainsim.results.transactions.requests import Requests, read_requests
 from chainsim.runs.bare_chain import BareChain
 from chainsim.runs.build import Simulation
+from chainsim.runs.dispatching import new_dispatcher, new_steps
 from chainsim.simulation.dispatch.driver import drive
 from chainsim.simulation.dispatch.interface import Alarm, Appended, Due, Event, Note, Submit
 from chainsim.simulation.dispatch.verb_run import VerbRun
@@ -59,8 +60,8 @@ class Market:
             setup.genesis, None, setup.verifier, context.protocol, has_roots=False
         )
         self._chain: Final = BareChain(self.ledger, setup.keys)
-        self._dispatcher: Final = setup.new_dispatcher(has_nodes=False)
-        self._steps: Final = list(setup.new_steps())
+        self._dispatcher: Final = new_dispatcher(setup, context, has_nodes=False)
+        self._steps: Final = list(new_steps(setup))
         self._logged = self._steps
         """The steps that have rows in the table of requests."""
         self._times_us: Final = [*(step.at_us for step in setup.plan), NEVER_US]

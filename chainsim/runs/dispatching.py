@@ -1,0 +1,100 @@
+"""Gives a run's plan to its dispatcher, and connects that to the ledger, network and nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from functools import cache
+
+from msgspec import UNSET
+
+from chainsim.checks.context import CheckContext
+from chainsim.runs.joining import Joining
+from chainsim.runs.setup import Setup
+from chainsim.simulation.dispatch.censored import Censored
+from chainsim.simulation.dispatch.dispatcher import Dispatcher
+from chainsim.simulation.dispatch.permissions import Permissions
+from chainsim.simulation.dispatch.steps import DispatchStep
+from chainsim.trace.records import Offered
+from consensus.types import NodeId
+from scenarios.verbs.register import Register
+from scenarios.workload.dvp import Dvp
+from scenarios.workload.trades import Trades
+
+
+def new_steps(setup: Setup) -> Iterator[DispatchStep]:
+    """Yields a step for each planned transaction, in their order.
+
+    The later steps of a random trade know its proposal, so that they can be left out if the ledger
+    refuses it. Release 0.13.0 sent them anyway.
+    """
+    client_of = cache(setup.nodes.client_of)  # so that a client's steps share one string
+    workloads = enumerate(setup.scenario.workload)
+    random = {index for index, workload in workloads if isinstance(workload, Dvp | Trades)}
+    if setup.legacy.continues_refused_trades or setup.scenario.as_release == "0.13.0":
+        random.clear()
+    proposals: dict[str, DispatchStep] = {}
+    for index, (item, place) in enumerate(zip(setup.plan, setup.places, strict=True)):
+        step = DispatchStep(client_of(item.party), item, index, place)
+        if item.workload in random and place and place.subjects:
+            if item.type == "DVP_PROPOSE":
+                proposals[place.subjects.deal] = step
+            else:
+                step.proposal = proposals.get(place.subjects.deal)
+        yield step
+
+
+def new_dispatcher(setup: Setup, context: CheckContext, *, has_nodes: bool = True) -> Dispatcher:
+    """A dispatcher that keeps the order of ``new_steps``; see ``Permissions.has_nodes``."""
+    quorum = setup.scenario.consensus.quorum
+    permissions = Permissions(Register.of(setup.genesis), has_nodes=has_nodes, quorum=quorum)
+    if has_nodes and not any(setup.places):
+        return Dispatcher(setup.world.settings, setup.genesis, permissions=permissions)
+    parties = {it.party for it, place in zip(setup.plan, setup.places, strict=True) if place}
+    if any(step.cut_off_us for step in setup.plan):  # Such a step waits for unordered ones too.
+        parties = {step.party for step in setup.plan}
+    return Dispatcher(
+        setup.world.settings,
+        setup.genesis,
+        map(setup.nodes.client_of, sorted(parties)),
+        context.clients,
+        context.delay_us,
+        context.link_recovery_us,
+        permissions=permissions,
+    )
+
+
+def schedule_plan(setup: Setup) -> None:
+    """Schedules the planned transactions in the world."""
+    world, plan = setup.world, setup.plan
+
+    def on_offered(record: Offered) -> None:
+        # The fault scheduler must know which request carries out a fault's own transaction.
+        if record.step is not UNSET and (item := plan[record.step]).fault is not None:
+            world.faults.order(item.fault, item.party, record.ticket)
+
+    for step in new_steps(setup):
+        world.dispatch.add(step)
+    if any(item.fault is not None for item in plan):
+        world.recorder.subscribe(Offered, on_offered)
+
+
+def connect_dispatcher(
+    setup: Setup, context: CheckContext, add_user: Callable[[NodeId], None]
+) -> None:
+    """Lets the dispatcher start newcomers, and follow the ledger. It follows the network too if any
+    step has an order. ``add_user`` is as in ``Joining``."""
+    world = setup.world
+    world.dispatch.on_due = Joining(setup, context, add_user).on_due
+    world.dispatch.on_access = setup.nodes.set_access
+    if not setup.FOLLOWS_PLAN:
+        return
+    if any(setup.places):
+        availability = context.availability(world.faults.fault)
+        world.dispatch.keep_order(
+            availability,
+            Censored(availability.voting, world.faults.fault, setup.plan, context.clients),
+            world.recorder,
+            context.block_limit,
+            world.faults.interpreter.count_withheld,
+        )
+    world.dispatch.follow_ledger(new_dispatcher(setup, context), context.honest, world.recorder)
