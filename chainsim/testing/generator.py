@@ -30,7 +30,7 @@ from scenarios.places.cities import city_matrix
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 from scenarios.tables.qbft_spec import Qbft, usual_spelling
-from scenarios.validation.rules import largest_round_trip_us
+from scenarios.validation.latencies import largest_round_trip_us
 from scenarios.values.units import HOUR_US, MILLISECOND_US, MINUTE_US, SECOND_US
 from scenarios.workload.transfers import Transfers
 

@@ -19,7 +19,7 @@ from scenarios.faults import FAULTS
 from scenarios.market.genesis_spec import CrowdSpec
 from scenarios.schema import ConsensusLimits, Scenario, conduct, declared
 from scenarios.support.rng import Stream
-from scenarios.validation.rules import largest_round_trip_us
+from scenarios.validation.latencies import largest_round_trip_us
 from scenarios.values.units import HOUR_US, MILLISECOND_US, SECOND_US
 from scenarios.workload.transfers import Transfers
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator
-from itertools import chain, product
+from itertools import chain
 from typing import Any, Final
 
 import msgspec
@@ -22,54 +22,37 @@ from scenarios.errors import (
     ScenarioError,
     did_you_mean,
     nearest,
-    printable,
     quoted,
-    typing_hint,
-    unknown,
 )
 from scenarios.faults import Fault
 from scenarios.faults.membership import ProactiveRecovery
 from scenarios.market.genesis import cheap_keys
-from scenarios.market.genesis_spec import CrowdSpec, PartySpec
-from scenarios.places.cities import (
-    CityMatrix,
-    city_matrix,
-    client_cities,
-    investor_cities,
-    matrix_lines,
-    matrix_names,
-    own_matrix,
-)
-from scenarios.places.sites import standby_cities, stated_standbys
+from scenarios.places.sites import standby_cities
 from scenarios.plan.attackers import busy_problems, client_problems
 from scenarios.plan.clients import fault_selectors
 from scenarios.plan.membership import council_secretary
-from scenarios.plan.newcomers import all_ledger_nodes, governance_verbs, newcomers
+from scenarios.plan.newcomers import governance_verbs, newcomers
 from scenarios.plan.node_names import NodeNames
 from scenarios.plan.owners import ALL_VALIDATORS, OWNER, owners
 from scenarios.plan.remedies import names_of
 from scenarios.plan.selectors import group_selectors
 from scenarios.plan.submissions import context_of, revocation_problems, submissions
 from scenarios.schema import (
-    MatrixLatency,
     Scenario,
     Validator,
     declared,
     last_planned_us,
     ledger_nodes,
-    light_observers,
     seats,
 )
 from scenarios.support.keys import Keys
-from scenarios.support.short_lists import listed
 from scenarios.syntax.conversion import entries, whole
-from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
-from scenarios.syntax.toml_writer import inline
 from scenarios.tables.table import SELECTOR_WORDS
 from scenarios.validation.clients import reply_problems, room_problems
 from scenarios.validation.expect import expect_problems
 from scenarios.validation.faults import fault_problems
 from scenarios.validation.genesis import checked_genesis
+from scenarios.validation.latencies import latency_problems, status_interval_problems, valid_matrix
 from scenarios.validation.observers import observer_problems
 from scenarios.validation.placement import (
     missing_cities,
@@ -81,16 +64,13 @@ from scenarios.validation.protocol import protocol_problems
 from scenarios.validation.reliability import reliability_problems
 from scenarios.validation.schedule import schedule_problems
 from scenarios.validation.sites import entry_problems, standby_problems
-from scenarios.values.units import CLOCK_DAY_US, PPM, UnitError, parse_hours, show_duration
+from scenarios.values.units import CLOCK_DAY_US, parse_hours, show_duration
 from scenarios.workload import Workload
 from scenarios.workload.evidence import EvidenceDesk
 from scenarios.workload.script import Script
 from scenarios.workload.verbs import Verbs
 
 _ENDLESS_US: Final = 10**18
-
-MAX_CITIES: Final = 50
-"""The maximum number of a latency matrix's cities that an error lists."""
 
 
 def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[ScenarioError]:
@@ -109,12 +89,10 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
         # Most other rules need the protocol's declaration, and a reader uses only the genesis.
         needed = (*_validators(scenario), *genesis_problems)
         return [error for error in needed if error.path not in invalid]
-    matrix = _matrix(scenario)
+    matrix = valid_matrix(scenario)
     found = [
         *_validators(scenario),
-        *_cities(scenario),
-        *_latency(scenario),
-        *_missing_pairs(scenario, has_clients=genesis is not None),
+        *latency_problems(scenario, has_clients=genesis is not None),
         *protocol_problems(scenario, genesis, keys),
         *_consensus(scenario),
         *schedule_problems(scenario),
@@ -179,96 +157,6 @@ def _validators(scenario: Scenario) -> Iterator[ScenarioError]:
         seen.setdefault(validator.id, path)
 
 
-def _matrix(scenario: Scenario) -> CityMatrix | None:
-    latency = scenario.network.latency
-    if isinstance(latency, MatrixLatency) and whole(latency) and not list(_latency(scenario)):
-        return own_matrix(latency)[0]
-    return city_matrix(latency) if isinstance(latency, str) and latency in matrix_names() else None
-
-
-def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
-    yield from unknown("network.latency", "city matrix", scenario.network.latency, matrix_names())
-    matrix = _matrix(scenario)
-    if matrix is None:
-        return
-    placed: dict[str, object] = dict(entries("cities", scenario.cities, str))
-    cities = [*placed.values()]
-    for field, nodes in (("validators", scenario.validators), ("observers", scenario.observers)):
-        unplaced = []
-        for path, node in entries(field, nodes, Validator):
-            if field == "validators" and node.city in cities:
-                continue  # it may have come from ``cities``, which gets the error
-            if node.city == DEFAULT_NODE_CITY and node.city not in (*matrix.cities, *cities):
-                unplaced.append(path)
-            else:
-                placed[f"{path}.city"] = node.city
-        if unplaced:
-            yield ScenarioError(f"{unplaced[0]}.city", _unplaced(field, matrix))
-    for path, party in entries("genesis.parties", scenario.genesis.parties, PartySpec):
-        placed[f"{path}.city"] = party.city
-    for path, _, standby in stated_standbys(scenario):
-        placed[f"{path}.city"] = standby.city
-    if scenario.meanings.stated_cities:
-        for path, crowd in entries("genesis.crowds", scenario.genesis.crowds, CrowdSpec):
-            placed[f"{path}.city"] = crowd.city
-    yield from _unknown_cities({at: it for at, it in placed.items() if isinstance(it, str)}, matrix)
-
-
-def _unknown_cities(placed: dict[str, str], matrix: CityMatrix) -> Iterator[ScenarioError]:
-    """Report the cities, by path, that the matrix lacks. One error shows how to define them all."""
-    remedy = "; for other cities, set network.latency to a constant or to your own matrix"
-    lines = matrix_lines(list(dict.fromkeys(placed.values())), matrix)
-    for path, city in placed.items():
-        if city in matrix.cities:
-            continue
-        hint = typing_hint(city, matrix.cities)
-        if not hint:
-            hint = did_you_mean(city, matrix.cities)
-            hint = hint or f"; known: {listed(matrix.cities, MAX_CITIES)}"
-            hint += remedy + lines
-            lines = ""
-        message = f"unknown city {printable(quoted(city))}{hint}"
-        yield ScenarioError(path, message, has_lines="\n" in hint)
-
-
-def _unplaced(field: str, matrix: CityMatrix) -> str:
-    """The error for nodes without a city, if the latency matrix lacks the default city."""
-    pair = next((it for it in matrix.one_ways_us if it[0] != it[1]), matrix.cities[:1])
-    remedy = f"give each a city, like city = {inline(pair[0])}"
-    if field == "validators":
-        remedy += f", or add at the top of the scenario cities = {inline(list(pair))}"
-    text = f"{field} without a city are in {DEFAULT_NODE_CITY}, which network.latency lacks"
-    return f"{text}; {remedy}; its cities are {listed(matrix.cities, MAX_CITIES)}"
-
-
-def _furthest(scenario: Scenario, matrix: CityMatrix) -> tuple[str, str] | None:
-    """The cities of ledger nodes with the largest round trip; they may be the same."""
-    used = {node.city for node in all_ledger_nodes(scenario)}
-    used.update(it.city for _, of, it in stated_standbys(scenario) if isinstance(of, Validator))
-    cities = sorted(used & set(matrix.cities))
-    pairs = (pair for pair in product(cities, cities) if pair in matrix.one_ways_us)
-    return max(pairs, key=lambda pair: matrix.round_trip_us(*pair), default=None)
-
-
-def largest_round_trip_us(scenario: Scenario) -> int:
-    """The largest round trip between ledger nodes, without jitter; a tail value if it is random."""
-    matrix = _matrix(scenario)
-    if matrix is not None:
-        pair = _furthest(scenario, matrix)
-        return matrix.round_trip_us(*pair) if pair else 0
-    latency: Any = scenario.network.latency
-    if isinstance(latency, str | MatrixLatency) or not whole(latency):
-        return 0
-    one_way = {
-        "constant": lambda: latency.value,
-        "uniform": lambda: latency.high,
-        "normal": lambda: latency.mean + 3 * latency.deviation,
-        "lognormal": lambda: latency.p99,
-        "exponential": lambda: latency.floor + 5 * latency.mean,
-    }[latency.__struct_config__.tag]()
-    return 2 * int(one_way)
-
-
 def _consensus(scenario: Scenario) -> Iterator[ScenarioError]:
     settings = scenario.consensus
     if settings.window < 2 * settings.checkpoint_interval:
@@ -278,51 +166,7 @@ def _consensus(scenario: Scenario) -> Iterator[ScenarioError]:
     for name in ("request_timeout", "view_change_timeout", "status_interval", "block_interval"):
         if getattr(settings, name) == 0:
             yield ScenarioError(f"consensus.{name}", "expected a duration above zero")
-    round_trip = largest_round_trip_us(scenario) * (PPM + scenario.network.jitter) // PPM
-    if 0 < settings.status_interval <= 2 * round_trip:
-        wanted = f"expected more than twice the largest round trip (2 x {round_trip // 1000} ms)"
-        got = f"got {settings.status_interval // 1000} ms"
-        if (matrix := _matrix(scenario)) and (pair := _furthest(scenario, matrix)):
-            other = "itself" if pair[0] == pair[1] else pair[1]
-            got += f"; in network.latency, the round trip from {pair[0]} to {other} is "
-            got += f"{matrix.round_trip_us(*pair) / 1000:,.0f} ms before jitter; raise the "
-            got += "interval, or correct that latency"
-        yield ScenarioError("consensus.status_interval", f"{wanted}, {got}")
-
-
-def _latency(scenario: Scenario) -> Iterator[ScenarioError]:
-    latency: Any = scenario.network.latency
-    if isinstance(latency, MatrixLatency) and whole(latency):
-        try:
-            own_matrix(latency)
-        except UnitError as error:
-            yield ScenarioError("network.latency", str(error))
-        else:
-            if not latency.pairs:
-                yield ScenarioError("network.latency.pairs", "expected at least one pair of cities")
-    for low, high in (("low", "high"), ("median", "p99")):
-        if hasattr(latency, low) and whole(latency):
-            if getattr(latency, low) > getattr(latency, high):
-                yield ScenarioError(f"network.latency.{high}", f"must not be less than {low}")
-            elif low == "median" and not latency.median:
-                yield ScenarioError("network.latency.median", "expected a duration above zero")
-
-
-def _missing_pairs(scenario: Scenario, *, has_clients: bool) -> Iterator[ScenarioError]:
-    """Report the pairs of cities in use for which the scenario's own matrix has no latency."""
-    latency = scenario.network.latency
-    if not isinstance(latency, MatrixLatency) or _matrix(scenario) is None:
-        return
-    missing = own_matrix(latency)[1]
-    used = {node.city for node in (*all_ledger_nodes(scenario), *light_observers(scenario))}
-    used.update(party.city for party in newcomers(scenario).parties.values())
-    used.update(scenario.cities, standby_cities(scenario))
-    if missing and has_clients and scenario.validators and whole(scenario.validators):
-        used.update(client_cities(scenario).values(), investor_cities(scenario).values())
-    if needed := [pair for pair in missing if used.issuperset(pair)]:
-        remedy = "in a file, 0 and blank mean not measured; add the latency or use another city"
-        pairs = listed((f"{one} - {other}" for one, other in needed), 5)
-        yield ScenarioError("network.latency", f"no latency for {pairs}; {remedy}")
+    yield from status_interval_problems(scenario)
 
 
 def _extension(scenario: Scenario) -> Iterator[ScenarioError]:

@@ -24,7 +24,8 @@ from scenarios.places.cities import city_matrix
 from scenarios.schema import ConstantLatency, LatencyPair, MatrixLatency, Scenario, conduct
 from scenarios.support.rng import Stream
 from scenarios.syntax.toml_writer import to_document, to_toml
-from scenarios.validation.rules import largest_round_trip_us, problems
+from scenarios.validation.latencies import largest_round_trip_us
+from scenarios.validation.rules import problems
 from scenarios.values.units import UNITS, UnitError
 from scenarios.workload.transfers import Transfers
 from tests.properties.figure_relations import FIGURE_RELATIONS, applies, differences, same_elections
