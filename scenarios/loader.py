@@ -13,7 +13,6 @@ import tomllib
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
-from itertools import cycle
 from pathlib import Path
 from typing import Any, Final
 
@@ -25,7 +24,7 @@ from scenarios.calendar.calendar_gaps import warn_of_calendar_gaps
 from scenarios.calendar.timetable import timetable_of
 from scenarios.converting import lengthening, older_schemas
 from scenarios.converting.limits import expand_limits
-from scenarios.converting.notation import Notation, rewrite_early, written
+from scenarios.converting.notation import Notation, rewrite_early
 from scenarios.converting.short_forms import ShortForms
 from scenarios.converting.written_amounts import with_written_amount, written_texts
 from scenarios.errors import Advisory, ScenarioError, ScenarioErrors, printable
@@ -34,12 +33,7 @@ from scenarios.faults.network import Link
 from scenarios.files import expand
 from scenarios.files.references import named_files
 from scenarios.files.summary import FileSummary, Report
-from scenarios.market.genesis import (
-    USUAL_START,
-    first_business_day,
-    has_assets,
-    rules_version,
-)
+from scenarios.market.genesis import first_business_day
 from scenarios.market.genesis_merge import merged
 from scenarios.market.implied import with_implied
 from scenarios.market.market_warnings import market_warnings
@@ -62,10 +56,9 @@ from scenarios.syntax import shorthands
 from scenarios.syntax.conversion import Converter, Families, struct_type
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.field_remedies import Homes, homes_of
-from scenarios.syntax.minor_units import from_minor, minor_codes, to_minor
+from scenarios.syntax.minor_units import from_minor, minor_codes
 from scenarios.syntax.overrides import Setting, apply, parse_setting, undecodable
 from scenarios.syntax.raw import Raw, table_at, tables
-from scenarios.syntax.toml_writer import to_toml
 from scenarios.tables.meanings import Meanings
 from scenarios.tables.qbft_spec import expand_preset
 from scenarios.validation.backlog import backlog_warnings
@@ -87,12 +80,8 @@ from scenarios.values.units import show_duration
 from scenarios.warning.misleading import Origin, judge_amounts, price_warnings
 from scenarios.warning.overridden import lost_city_warnings, override_warnings
 from scenarios.workload import WORKLOADS, Workload
-from scenarios.workload.commodity import Commodity
-from scenarios.workload.coupons import Coupons
-from scenarios.workload.days import Days
 from scenarios.workload.log import Log
-from scenarios.workload.market import Market
-from scenarios.workload.requests import Requests
+from scenarios.writing.scenario_toml import brief_toml, resolved_toml
 
 __all__ = [
     "ScenarioError",
@@ -474,43 +463,6 @@ def files_of(argument: str, overrides: Iterable[str] = ()) -> list[Path]:
     document = Source(read_text(argument), argument, folder).document
     apply(document, map(parse_setting, overrides))
     return named_files(document, folder)
-
-
-def resolved_toml(scenario: Scenario) -> str:
-    """TOML with every default written out; it loads as an equal scenario."""
-    document = written(scenario)
-    to_minor(document, minor_codes(document.get("genesis")))
-    return to_toml(document)
-
-
-def brief_toml(scenario: Scenario) -> str:
-    """TOML without defaults, except the format, seed and rules version, which later releases must
-    not choose. It loads as an equal scenario that states its rules version."""
-    document: dict[str, Any] = {key: getattr(scenario, key) for key in ("schema", "name", "seed")}
-    genesis = msgspec.structs.replace(scenario.genesis, rules_version=rules_version(scenario))
-    document |= written(msgspec.structs.replace(scenario, genesis=genesis), brief=True)
-    rotation = cycle(scenario.cities or [shorthands.DEFAULT_NODE_CITY])
-    for table, validator in zip(document["validators"], scenario.validators, strict=True):
-        if scenario.meanings.stated_cities and not scenario.cities:
-            break  # ``written`` has kept exactly the stated cities.
-        table["city"] = validator.city
-        if validator.city == next(rotation):
-            del table["city"]
-    if all(table == {"id": f"v{index}"} for index, table in enumerate(document["validators"])):
-        document["validators"] = len(scenario.validators)
-    elif not has_assets(scenario):
-        document["validators"] = tuple(document["validators"])  # on one line
-    if scenario.meanings.real_clock:  # its defaults are not those of the structs
-        document.setdefault("calendar", {})["day"] = show_duration(scenario.calendar.day)
-        for table, workload in zip(document.get("workload", ()), scenario.workload, strict=True):
-            if isinstance(workload, Days | Coupons | Commodity | Market):
-                table["start"] = show_duration(workload.start)
-    elif not has_assets(scenario) and scenario.calendar == Calendar(start=USUAL_START):
-        del document["calendar"]
-    if scenario.workload and all(isinstance(workload, Requests) for workload in scenario.workload):
-        document["genesis"]["include"] = genesis.include  # its default depends on the workloads
-    to_minor(document, minor_codes(document["genesis"]))
-    return to_toml(document)
 
 
 def _with_lines(

@@ -29,23 +29,20 @@ from scenarios.calendar.timetable import Timetable, timetable_of
 from scenarios.errors import ScenarioError, quoted, unknown
 from scenarios.files.quantities.quotes import PRICE_FIELDS
 from scenarios.files.quantities.typed import TypedAmounts
-from scenarios.market.genesis import decimals_of, first_business_day
-from scenarios.market.genesis_merge import holders_without_account, merged
+from scenarios.market.genesis import first_business_day
+from scenarios.market.genesis_merge import merged
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.schema import Scenario
 from scenarios.support.data_files import shipped_calendars
 from scenarios.syntax.conversion import Converter, entries, whole
 from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
-from scenarios.syntax.raw import Raw, expectations, placed_tables, table_at, tables
-from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
-from scenarios.syntax.toml_writer import Rows, to_document
+from scenarios.syntax.raw import Raw, expectations, placed_steps, placed_tables, table_at, tables
 from scenarios.tables.meanings import Meanings
 from scenarios.validation.closed_days import SENDING_TIMES
 from scenarios.values.money import (
     CURRENCIES,
     Decimals,
     as_loaded,
-    as_written,
     parse_amount,
     parse_face,
     show_amount,
@@ -65,7 +62,7 @@ from scenarios.values.units import (
 from scenarios.verbs.spec import VerbError
 from scenarios.verbs.typed import AMOUNT_KEYS, plain_amount
 from scenarios.workload import WORKLOADS, Workload
-from scenarios.workload.bodies import convert_amounts, convert_fields, unit_of
+from scenarios.workload.bodies import convert_fields, unit_of
 from scenarios.workload.script import Script
 from scenarios.workload.verbs import Verbs
 
@@ -86,7 +83,7 @@ class Notation:
         self.doubts: Final[dict[str, str]] = {}
         """Path -> why the amount that was typed there misleads."""
         self._imported: Final = tuple(f"{it}[" for it in imported)
-        self._amounts: Final = _amounts_of(document)
+        self._amounts: Final = amounts_of(document)
         self._minor_codes: Final = minor_codes(document.get("genesis"))
         self._document: Final = document
         self._tokens: Final = token_decimals(document.get("genesis"))
@@ -217,14 +214,14 @@ class Notation:
                 errors.append(ScenarioError(path, f"{error}, got {quoted(value)}"))
                 return "0s" if unit == "time" else "1 PKR"  # avoids a second error
 
-        for path, step in _steps(self._document):
+        for path, step in placed_steps(self._document):
             if (cls := BODIES.get(str(step.get("tx")))) and isinstance(step.get("body"), dict):
                 step["body"] = convert_fields(cls, step["body"], convert, f"{path}.body")
         return errors
 
     def rewrite_verbs(self) -> Iterator[ScenarioError]:
         """Rewrite the amounts of verbs in place, and yield the errors."""
-        for path, step in _steps(self._document):
+        for path, step in placed_steps(self._document):
             for key in AMOUNT_KEYS:
                 # Only in a sale is ``for`` an amount; other verbs refuse the field itself.
                 if not isinstance(step.get(key), str) or (key == "for" and "sell" not in step):
@@ -331,14 +328,14 @@ class Notation:
         is_ignored = has_first_rules(self._document.get("genesis"))
         return tuple(
             f"{path}.body"
-            for path, step in _steps(self._document)
+            for path, step in placed_steps(self._document)
             if is_ignored or step.get("expect_code") == E_CURRENCY
         )
 
     @cached_property
     def _sending_times(self) -> set[str]:
         """The paths of the fields that say when a workload sends a transaction."""
-        return {f"{path}.at" for path, _ in _steps(self._document)} | {
+        return {f"{path}.at" for path, _ in placed_steps(self._document)} | {
             f"{path}.{field}"
             for path, table in placed_tables(self._document, "workload")
             for field in SENDING_TIMES.get(str(table.get("kind")), ())
@@ -351,7 +348,7 @@ class Notation:
         starts = (f"{path}.start" for path, it in loads if it.get("kind") in ("days", "market"))
         return dict.fromkeys(starts) | {
             f"{path}.at": step["body"].get("date")
-            for path, step in _steps(self._document)
+            for path, step in placed_steps(self._document)
             if step.get("tx") == "DAY_OPEN" and isinstance(step.get("body"), dict)
             if step.get("expect_code", OK) == OK
         }
@@ -374,7 +371,8 @@ class Notation:
         return _read_timetable(self._document, regular.time_of)
 
 
-def _amounts_of(document: Raw) -> TypedAmounts:
+def amounts_of(document: Raw) -> TypedAmounts:
+    """The notation of amounts that follows from a document's currencies, tokens and series."""
     genesis = RawGenesis(document)
     tokens = token_decimals(document.get("genesis"))
     return TypedAmounts(
@@ -390,7 +388,7 @@ def rewrite_early(document: Raw) -> None:
     """Rewrite, in place, the typed values that are read before ``Notation`` or without it. A
     denomination gives its series a currency, and a file of bids is compared with the target."""
     genesis = document.get("genesis")
-    fields = [(step.get("body"), "denomination") for _, step in _steps(document)]
+    fields = [(step.get("body"), "denomination") for _, step in placed_steps(document)]
     fields += [(series, "denomination") for series in tables(genesis, "series")]
     fields += [(metric, "value") for metric in expectations(document, "metric")]
     for workload in tables(document, "workload"):
@@ -399,7 +397,7 @@ def rewrite_early(document: Raw) -> None:
             for key in ("time", "deadline"):
                 if isinstance(row.get(key), str | datetime.time):
                     row[key] = padded_clock(str(row[key]))
-    amounts = _amounts_of(document)
+    amounts = amounts_of(document)
     for table, key in fields:
         text = table.get(key) if isinstance(table, dict) else None
         if table is None or not isinstance(text, str) or _is_duration(text):
@@ -426,42 +424,6 @@ def _smallest_usual_percent(path: str) -> Decimal:
     return Decimal("0.05" if path.endswith((".spread", ".ncb_share")) else "0.25")
 
 
-def written(scenario: Scenario, *, brief: bool = False) -> Raw:
-    """Convert a loaded scenario back to a TOML document, with token amounts in major units. If its
-    schema requires that, so are the amounts of series."""
-    decimals = decimals_of(scenario)
-    amounts = None
-    if scenario.meanings.explicit_amounts:
-        scripts = [to_document(it) for it in scenario.workload if isinstance(it, Script)]
-        amounts = _amounts_of({"genesis": to_document(scenario.genesis), "workload": scripts})
-
-    def in_major_units(text: str, tokens: Decimals = decimals) -> str:
-        return as_written(amounts.explicit(text) if amounts else text, tokens)
-
-    money = in_major_units if decimals or amounts else None
-    document: Raw = to_document(scenario, brief=brief, money=money)
-    if brief and scenario.calendar.hours and scenario.workload:  # they have other default times
-        document["workload"] = [to_document(it, money=money) for it in scenario.workload]
-    if scenario.meanings.stated_cities:  # A default city must not become a stated one.
-        nodes = (*document["validators"], *document.get("observers", ()))
-        for table, node in zip(nodes, (*scenario.validators, *scenario.observers), strict=True):
-            table["city"] = node.city
-            if node.city is DEFAULT_NODE_CITY:
-                del table["city"]
-    if scenario.meanings.holder_accounts:  # A generated party must not gain an account.
-        without_account = holders_without_account(merged(scenario))
-        for party in tables(document, "genesis", "parties"):
-            if party["id"] in without_account:
-                party["balance"] = "none"
-    if scenario.schedule is not None:  # Hundreds of steps get a line each, without their defaults.
-        steps = (to_document(step, brief=True) for step in scenario.schedule.steps)
-        document["schedule"] = to_document(scenario.schedule, brief=True) | {"steps": Rows(steps)}
-    for _, step in _steps(document) if money else ():
-        if "body" in step and step["tx"] in BODIES:
-            step["body"] = convert_amounts(step["tx"], step["body"], in_major_units, decimals)
-    return document
-
-
 def _read_timetable(document: Raw, time_of: Callable[[datetime.datetime], int]) -> Timetable | None:
     """Convert only the parts of a document that determine its timetable."""
 
@@ -478,7 +440,7 @@ def _read_timetable(document: Raw, time_of: Callable[[datetime.datetime], int]) 
     if isinstance(genesis, dict):
         dated = ("include", "calendar", "weekend", "fx")
         genesis = {key: genesis[key] for key in dated if key in genesis}
-    steps = [it for _, it in _steps(document) if it.get("tx") in ("DAY_OPEN", "HOLIDAYS_ADD")]
+    steps = [it for _, it in placed_steps(document) if it.get("tx") in ("DAY_OPEN", "HOLIDAYS_ADD")]
     openers = (it for it in tables(document, "workload") if it.get("kind") in ("days", "market"))
     part = {"name": "days", "duration": "0s", "validators": [], "genesis": genesis}
     part["schema"] = Meanings.of(document).version
@@ -516,8 +478,3 @@ def _place_of(path: str) -> tuple[str, int]:
     """The array and the index of the step to which a path leads."""
     owner, _, rest = path.partition("steps[")
     return f"{owner}steps", int(rest.partition("]")[0])
-
-
-def _steps(document: Raw) -> Iterator[tuple[str, Raw]]:
-    for path, workload in placed_tables(document, "workload"):
-        yield from placed_tables(workload, "steps", f"{path}.")

@@ -13,7 +13,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.byzantine import BEHAVIOURS
-from scenarios.converting.notation import Notation, written
+from scenarios.converting.notation import Notation
 from scenarios.errors import ScenarioError, ScenarioErrors, by_group, quoted, typing_hint
 from scenarios.faults import FAULTS, Fault, client
 from scenarios.plan.newcomers import without_business
@@ -27,6 +27,7 @@ from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.typed_line import STRING, split_line
 from scenarios.validation.placement import occupied_cities
 from scenarios.validation.rules import problems
+from scenarios.writing.scenario_toml import written
 
 EXAMPLES: Final = {
     **dict.fromkeys(FAULTS, "node=exchange-a at=5s for=10s"),

@@ -43,3 +43,9 @@ def placed_tables(parent: Any, key: str, prefix: str = "") -> Iterator[tuple[str
     for index, item in enumerate(array_at(parent, key)):
         if isinstance(item, dict):
             yield f"{prefix}{key}[{index}]", item
+
+
+def placed_steps(document: Raw) -> Iterator[tuple[str, Raw]]:
+    """Yield (field path, table) for the steps of all workloads."""
+    for path, workload in placed_tables(document, "workload"):
+        yield from placed_tables(workload, "steps", f"{path}.")

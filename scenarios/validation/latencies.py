@@ -6,14 +6,7 @@ from collections.abc import Iterator
 from itertools import product
 from typing import Any, Final
 
-from scenarios.errors import (
-    ScenarioError,
-    did_you_mean,
-    printable,
-    quoted,
-    typing_hint,
-    unknown,
-)
+from scenarios.errors import ScenarioError, did_you_mean, printable, quoted, typing_hint, unknown
 from scenarios.market.genesis_spec import CrowdSpec, PartySpec
 from scenarios.places.cities import (
     CityMatrix,
@@ -26,12 +19,7 @@ from scenarios.places.cities import (
 )
 from scenarios.places.sites import standby_cities, stated_standbys
 from scenarios.plan.newcomers import all_ledger_nodes, newcomers
-from scenarios.schema import (
-    MatrixLatency,
-    Scenario,
-    Validator,
-    light_observers,
-)
+from scenarios.schema import MatrixLatency, Scenario, Validator, light_observers
 from scenarios.support.short_lists import listed
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY

@@ -18,12 +18,7 @@ from consensus.protocol import is_withheld
 from consensus.types import Bound, max_faulty
 from nodes.ledger.genesis import Genesis
 from scenarios.calendar.opening_hours import OpeningHours
-from scenarios.errors import (
-    ScenarioError,
-    did_you_mean,
-    nearest,
-    quoted,
-)
+from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted
 from scenarios.faults import Fault
 from scenarios.faults.membership import ProactiveRecovery
 from scenarios.market.genesis import cheap_keys
@@ -37,14 +32,7 @@ from scenarios.plan.owners import ALL_VALIDATORS, OWNER, owners
 from scenarios.plan.remedies import names_of
 from scenarios.plan.selectors import group_selectors
 from scenarios.plan.submissions import context_of, revocation_problems, submissions
-from scenarios.schema import (
-    Scenario,
-    Validator,
-    declared,
-    last_planned_us,
-    ledger_nodes,
-    seats,
-)
+from scenarios.schema import Scenario, Validator, declared, last_planned_us, ledger_nodes, seats
 from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import entries, whole
 from scenarios.tables.table import SELECTOR_WORDS

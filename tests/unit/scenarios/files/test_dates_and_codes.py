@@ -5,9 +5,9 @@ import re
 import pytest
 
 from chainsim.results.story.settings import Settings
-from scenarios.converting.notation import written
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.syntax.toml_writer import inline
+from scenarios.writing.scenario_toml import written
 from tests.unit.scenarios.workbook import write_workbook
 
 MARKET = """
