@@ -61,24 +61,24 @@ from scenarios.syntax.overrides import Setting, apply, parse_setting, undecodabl
 from scenarios.syntax.raw import Raw, table_at, tables
 from scenarios.tables.meanings import Meanings
 from scenarios.tables.qbft_spec import expand_preset
-from scenarios.validation.backlog import backlog_warnings
-from scenarios.validation.behaviours import behaviour_warnings
-from scenarios.validation.closed_days import closed_day_warnings
-from scenarios.validation.collateral import collateral_warnings
-from scenarios.validation.country_codes import code_warnings
-from scenarios.validation.even_load import lock_warnings
 from scenarios.validation.expect import limit_warnings, placement_warnings
-from scenarios.validation.issue_rates import rate_warnings, verb_warnings
-from scenarios.validation.old_rules import upgrade_warnings
-from scenarios.validation.opening_holdings import holding_warnings
-from scenarios.validation.permissions import permission_warnings
 from scenarios.validation.placement import city_warnings
-from scenarios.validation.replaced_keys import replaced_key_warnings
 from scenarios.validation.rules import problems
-from scenarios.validation.scripted_rates import scripted_rate_warnings
 from scenarios.values.units import show_duration
+from scenarios.warning.backlog import backlog_warnings
+from scenarios.warning.behaviours import behaviour_warnings
+from scenarios.warning.closed_days import closed_day_warnings
+from scenarios.warning.collateral import collateral_warnings
+from scenarios.warning.country_codes import code_warnings
+from scenarios.warning.even_load import lock_warnings
+from scenarios.warning.issue_rates import rate_warnings, verb_warnings
 from scenarios.warning.misleading import Origin, judge_amounts, price_warnings
+from scenarios.warning.old_rules import upgrade_warnings
+from scenarios.warning.opening_holdings import holding_warnings
 from scenarios.warning.overridden import lost_city_warnings, override_warnings
+from scenarios.warning.permissions import permission_warnings
+from scenarios.warning.replaced_keys import replaced_key_warnings
+from scenarios.warning.scripted_rates import scripted_rate_warnings
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.log import Log
 from scenarios.writing.scenario_toml import brief_toml, resolved_toml

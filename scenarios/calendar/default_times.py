@@ -30,6 +30,12 @@ STARTS_LATER: Final = ("offer", "onboarding")
 """The kinds of workload without a rate whose default ``start`` moves into the opening hours."""
 DAILY: Final = ("days", "coupons", "commodity", "market")
 """The kinds of workload whose ``start`` is the beginning of the first business day."""
+SENDING_TIMES: Final = {
+    "auction": ("opens", "first_bid", "closes", "allots", "settles"),
+    "offer": ("start", "close"),
+    "onboarding": ("start",),
+}
+"""For each kind of workload except scripts, the fields that say when a transaction is sent."""
 
 
 def start_at_zero(document: dict[str, Any], is_meant: Callable[[str], bool]) -> None:

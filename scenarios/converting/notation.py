@@ -38,7 +38,6 @@ from scenarios.syntax.conversion import Converter, entries, whole
 from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
 from scenarios.syntax.raw import Raw, expectations, placed_steps, placed_tables, table_at, tables
 from scenarios.tables.meanings import Meanings
-from scenarios.validation.closed_days import SENDING_TIMES
 from scenarios.values.money import (
     CURRENCIES,
     Decimals,
@@ -338,7 +337,7 @@ class Notation:
         return {f"{path}.at" for path, _ in placed_steps(self._document)} | {
             f"{path}.{field}"
             for path, table in placed_tables(self._document, "workload")
-            for field in SENDING_TIMES.get(str(table.get("kind")), ())
+            for field in default_times.SENDING_TIMES.get(str(table.get("kind")), ())
         }
 
     @cached_property

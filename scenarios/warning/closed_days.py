@@ -4,21 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import islice
-from typing import Final
 
 from nodes.ledger.conventions.calendar import ONE_DAY
 from scenarios.calendar.business_days import Timetable
+from scenarios.calendar.default_times import SENDING_TIMES
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.schema import Scenario
 from scenarios.workload.script import Script
 from scenarios.workload.verbs import Verbs
-
-SENDING_TIMES: Final = {
-    "auction": ("opens", "first_bid", "closes", "allots", "settles"),
-    "offer": ("start", "close"),
-    "onboarding": ("start",),
-}
-"""For each kind of workload except scripts, the fields that say when a transaction is sent."""
 
 
 def closed_day_warnings(scenario: Scenario, days: Timetable) -> Iterator[str]:

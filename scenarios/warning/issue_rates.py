@@ -17,7 +17,7 @@ from scenarios.plan.context import cheap_context
 from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
 from scenarios.validation.planned_issues import issues
-from scenarios.validation.step_roles import role_warnings
+from scenarios.warning.step_roles import role_warnings
 from scenarios.workload.auction import Auction
 from scenarios.workload.commodity import Commodity
 from scenarios.workload.market import Market
