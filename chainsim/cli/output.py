@@ -144,7 +144,7 @@ def invocation() -> str:
 
 def _local_program(program: str) -> str | None:
     """A program's quoted path, if it is under the working directory."""
-    from scenarios import shell  # a user's file may hide the package when this module loads
+    from scenarios.support import shell  # a user's file may hide the package when this module loads
 
     try:
         path = os.path.relpath(program)
