@@ -66,6 +66,7 @@ MOVED: Final = {
     "validation_genesis": "validation.genesis",
     "validation_observers": "validation.observers",
     "validation_protocol": "validation.protocol",
+    "verbs.moves": "verbs.kinds.move",
     "wording": "syntax.type_names",
     "workload.context": "workload.base",
     "workload.plan": "plan.submissions",

@@ -6,10 +6,10 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from scenarios.errors import by_group, typing_hint
-from scenarios.verbs.spec import FIELDS, GOVERNANCE
+from scenarios.verbs.table import BUSINESS, GOVERNANCE
 
 PARTY_GROUPS: Final = {
-    "business": [verb for verb in FIELDS if verb not in GOVERNANCE],
+    "business": BUSINESS,
     "governance": GOVERNANCE,
     "transactions": ("submit", "submit_all", "send", "wait"),
     "queries": ("balance", "receipt", "statement"),

@@ -25,7 +25,7 @@ from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.values.units import UnitError, parse_duration
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import travel_hash
-from scenarios.verbs.spec import FIELDS, VerbError
+from scenarios.verbs.spec import VERB_NAMES, VerbError
 from scenarios.verbs.typed import amounts_of, plain_amount
 
 T = TypeVar("T")
@@ -48,7 +48,7 @@ class _DeployedParty:
     if not TYPE_CHECKING:  # a type checker would accept every name
 
         def __getattr__(self, name: str) -> object:
-            if name in FIELDS:
+            if name in VERB_NAMES:
                 raise AttributeError(
                     f"only simulated parties can {name}(), because it may sign with other "
                     "parties' keys. Send each party's own transactions with submit()"

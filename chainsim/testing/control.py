@@ -51,7 +51,8 @@ from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
 from scenarios.values.units import show_duration
-from scenarios.verbs.spec import FIELDS, Verb
+from scenarios.verbs.spec import Verb
+from scenarios.verbs.table import VERBS
 
 __all__ = ["CheckFailed", "Cluster", "ClusterFailure", "Duration", "Injected", "NotReached"]
 
@@ -118,7 +119,7 @@ class Cluster(MessageRules):
     if not TYPE_CHECKING:  # a type checker would accept every name
 
         def __getattr__(self, name: str) -> object:
-            if name in FIELDS:
+            if name in VERBS:
                 message = f"{name} is a verb of a party: call party(ID).{name}(...) on the cluster"
                 raise AttributeError(message, name=name, obj=None)
             return refuse_unknown(self, name, _GROUPS)
@@ -170,7 +171,8 @@ class Cluster(MessageRules):
         self._require_running()
         if verb.expel:
             verb = replace(verb, expel=self._id(verb.expel))
-        senders = filter(None, (verb.from_, verb.by, None if verb.pay else verb.to))
+        other_side = None if VERBS[verb.kind].is_payment else verb.to  # A payee sends nothing.
+        senders = filter(None, (verb.from_, verb.by, other_side))
         self._check_not_attackers(set(map(self._recording.live.planner.names.id_of, senders)))
         at_us = self._stepper.now_us + 1
         if not self._recording.add_verb(at_us, verb):

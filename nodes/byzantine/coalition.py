@@ -24,9 +24,9 @@ from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import SENDING, Behaviour
 from nodes.byzantine.sampling import Drawn, Sampling
 from nodes.ledger.governance.validators import ValidatorUpdate
-from nodes.ledger.transactions import decode, decode_body
+from nodes.ledger.transactions import TRANSFERS, decode, decode_body
 
-PAYMENTS: Final = ("TRANSFER", "PAYMENT_QUEUE")
+PAYMENTS: Final = (*sorted(TRANSFERS), "PAYMENT_QUEUE")
 
 
 class Coalition(Behaviour):

@@ -59,7 +59,8 @@ from scenarios.values.units import (
     without_percent_sign,
 )
 from scenarios.verbs.spec import VerbError
-from scenarios.verbs.typed import AMOUNT_KEYS, plain_amount
+from scenarios.verbs.table import VERBS
+from scenarios.verbs.typed import plain_amount
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.bodies import convert_fields, unit_of
 from scenarios.workload.script import Script
@@ -221,10 +222,7 @@ class Notation:
     def rewrite_verbs(self) -> Iterator[ScenarioError]:
         """Rewrite the amounts of verbs in place, and yield the errors."""
         for path, step in placed_steps(self._document):
-            for key in AMOUNT_KEYS:
-                # Only in a sale is ``for`` an amount; other verbs refuse the field itself.
-                if not isinstance(step.get(key), str) or (key == "for" and "sell" not in step):
-                    continue
+            for key in _amount_keys(step):
                 try:
                     step[key] = plain_amount(self._amounts, step[key], key)
                 except VerbError as error:
@@ -477,3 +475,12 @@ def _place_of(path: str) -> tuple[str, int]:
     """The array and the index of the step to which a path leads."""
     owner, _, rest = path.partition("steps[")
     return f"{owner}steps", int(rest.partition("]")[0])
+
+
+def _amount_keys(step: Raw) -> Iterator[str]:
+    """Yield the keys of a step that its verb reads as amounts."""
+    for name in filter(VERBS.__contains__, step):
+        for field in VERBS[name].amount_fields:
+            key = field.rstrip("_")
+            if isinstance(step.get(key), str):
+                yield key

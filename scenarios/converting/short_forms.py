@@ -35,7 +35,7 @@ from scenarios.syntax.raw import Raw, named_tables, placed_tables, tables
 from scenarios.syntax.shorthands import NAMED_BY_PARTY
 from scenarios.tables.table import ROLES
 from scenarios.values.money import Amount, plain_words, show_amount
-from scenarios.verbs.spec import FIELDS
+from scenarios.verbs.spec import VERB_NAMES
 from scenarios.workload import Workload
 from scenarios.workload.auction import Auction
 from scenarios.workload.dvp import Dvp
@@ -274,10 +274,10 @@ def _traders(workload: Auction | Dvp, scenario: Scenario) -> list[str]:
 
 
 def _missing_verb(step: Raw) -> str:
-    hints = (typing_hint(key, FIELDS) for key in step)
+    hints = (typing_hint(key, VERB_NAMES) for key in step)
     hint = next(filter(None, hints), ".")
     return (
-        f"the step has no verb{hint} The verbs are {', '.join(FIELDS)}; "
+        f"the step has no verb{hint} The verbs are {', '.join(VERB_NAMES)}; "
         'for other transactions, use a workload of kind = "script"'
     )
 
@@ -287,4 +287,4 @@ def _lacks_type(step: Any) -> bool:
 
 
 def _has_verb(step: Any) -> bool:
-    return _lacks_type(step) and not FIELDS.keys().isdisjoint(step)
+    return _lacks_type(step) and not step.keys().isdisjoint(VERB_NAMES)

@@ -19,7 +19,8 @@ from scenarios.schema import Scenario, Validator, ledger_nodes, seats
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import city_key
 from scenarios.tables.table import ROLES, Role
-from scenarios.verbs.spec import GOVERNANCE, Verb
+from scenarios.verbs.spec import Verb
+from scenarios.verbs.table import GOVERNANCE
 from scenarios.workload.verbs import Verbs
 
 _subjects: Final = attrgetter(*GOVERNANCE)

@@ -1,4 +1,4 @@
-"""Expands onboard, license, suspend, revoke, move, admit and expel into ordinary transactions.
+"""Foresees the parties, licences and seats that a verb of governance will find.
 
 The planner can't know which earlier verbs will fail. So a verb gets every stage that its subject
 may lack, and every co-signer that may have a seat. When a stage is due, ``is_needless`` decides
@@ -10,31 +10,29 @@ from __future__ import annotations
 from bisect import insort
 from collections.abc import Iterable
 from operator import attrgetter
-from typing import Final
+from typing import Final, Literal
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.compliance.parties import AUTHORITIES, CUSTODIANS, is_admitted_jointly
+from nodes.ledger.compliance.parties import AUTHORITIES, is_admitted_jointly
 from nodes.ledger.values.codes import E_DEADLINE, OK
 from nodes.ledger.values.records import Role
 from scenarios.errors import did_you_mean, quoted
-from scenarios.market.genesis_spec import plain_role
 from scenarios.syntax.shorthands import city_key
 from scenarios.tables.table import SELECTOR_WORDS
-from scenarios.verbs.moves import move_parts
 from scenarios.verbs.names import Move, Names
-from scenarios.verbs.parts import Part, authority
-from scenarios.verbs.register import PlannedChange, Register, licensing, withdrawal
-from scenarios.verbs.spec import ANY_CODE, NEW_ROLES, Verb, VerbError
+from scenarios.verbs.parts import Part, first_account
+from scenarios.verbs.register import PlannedChange, Register
+from scenarios.verbs.spec import ANY_CODE, Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
 
 
 class Governance:
-    """Plans the verbs that change who takes part."""
+    """Follows the planned changes of who takes part, and builds what their verbs share."""
 
     def __init__(self, surroundings: Surroundings, names: Names) -> None:
         self._surroundings: Final = surroundings
         self._names: Final = names
-        self._at_start: Final = Register.of(surroundings.genesis)
+        self.at_start: Final = Register.of(surroundings.genesis)
         self.changes: Final[list[PlannedChange]] = []
         """The changes of the register that all workloads and faults plan, in order of time."""
         for change in sorted(surroundings.changes, key=attrgetter("at_us")):
@@ -61,7 +59,7 @@ class Governance:
     def on_planned(self, verb: Verb, parts: Iterable[Part], at_us: int) -> None:
         """Take account of a verb that begins at ``at_us``."""
         if verb.move:
-            move = self._move(verb, at_us)
+            move = self.move(verb, at_us)
             # A firm without a licence can open no account, so the customers' names stay.
             is_bank = self._names.roles[move.to] == "dealer"
             if is_bank or self._predict(at_us).licence(move.to) == "LICENSED":
@@ -85,23 +83,14 @@ class Governance:
                 register.enter(change.body)
         return register
 
-    def parts(self, verb: Verb, at_us: int) -> list[Part]:
-        """The transactions that a verb may need. Raises ``VerbError``."""
+    def check_names(self, verb: Verb) -> None:
+        """Raise ``VerbError`` for a wrong ``city`` or ``by``."""
         self._check_city(verb)
         if verb.by is not None:
-            self._party(verb.by, "by")
-        match verb.kind:
-            case "onboard":
-                return self._onboarding(verb)
-            case "move":
-                return move_parts(self._surroundings, self._names, verb, self._move(verb, at_us))
-            case "license":
-                return self._licence(verb)
-            case "suspend" | "revoke":
-                return self._withdrawal(verb)
-        return self._seat_change(verb, at_us)
+            self.party(verb.by, "by")
 
-    def _party(self, name: str, field: str) -> str:
+    def party(self, name: str, field: str) -> str:
+        """Return a name that must be a party's."""
         if (owner := self._names.owner(name, field)) != name:
             raise VerbError(field, f"expected a party, but {name} is an account of {owner}")
         return name
@@ -118,25 +107,8 @@ class Governance:
 
     # Parties
 
-    def _onboarding(self, verb: Verb) -> list[Part]:
-        names, id_, word = self._names, verb.subject, verb.as_ or "investor"
-        if word not in NEW_ROLES:
-            raise VerbError("as", f"expected one of {', '.join(NEW_ROLES)}, got {quoted(word)}")
-        role = NEW_ROLES[word]
-        if self._at_start.has_party(id_) or names.roles.get(id_, role) != role:
-            problem = f"{id_} is a party already, with the role {plain_role(names.roles[id_])}"
-            raise VerbError("onboard", f"{problem}; choose another id")
-        if role == "investor" and names.roles.get(verb.by or "") not in CUSTODIANS:
-            problem = "expected the bank or exchange that keeps the investor's account"
-            raise VerbError("by", f"{problem}; for another kind of party, give its role with `as`")
-        parts = [self._registration(verb, role, verb.by)]
-        if role == "investor":
-            parts.append(Part(parts[0].sender, _first_account(id_)))
-        elif role == "dealer":  # An exchange needs its licence to open an account.
-            parts.append(Part(id_, _first_account(id_)))
-        return parts
-
-    def _registration(self, verb: Verb, role: Role, sender: str | None) -> Part:
+    def registration(self, verb: Verb, role: Role, sender: str | None) -> Part:
+        """Registers the subject; without a ``sender``, the licensor does."""
         names, surroundings, id_ = self._names, self._surroundings, verb.subject
         is_taken = names.is_taken(id_) or id_ in (*surroundings.topology.nodes, *SELECTOR_WORDS)
         if is_taken and id_ not in names.roles:
@@ -156,82 +128,36 @@ class Governance:
         )
         return Part(sender, body, cosigners)
 
-    def _move(self, verb: Verb, at_us: int) -> Move:
-        subject, to = self._party(verb.subject, "move"), self._party(str(verb.to), "to")
+    def move(self, verb: Verb, at_us: int) -> Move:
+        subject, to = self.party(verb.subject, "move"), self.party(str(verb.to), "to")
         return Move(at_us, subject, to, bool(verb.typed))
 
     # Licences
 
-    def _exchange(self, verb: Verb) -> str:
-        firm = self._party(verb.subject, verb.kind)
+    def exchange(self, verb: Verb) -> str:
+        """Return the subject, which must be an exchange."""
+        firm = self.party(verb.subject, verb.kind)
         if self._names.roles[firm] != "vasp":
             problem = f"{firm} is no exchange, and only exchanges have licences"
             remedy = "" if verb.license else "; `freeze` stops any party's payments"
             raise VerbError(verb.kind, problem + remedy)
         return firm
 
-    def _licence(self, verb: Verb) -> list[Part]:
-        names, firm, grade = self._names, self._exchange(verb), (verb.as_ or "full").lower()
-        licensor, stages = authority(names, verb, "pvara"), licensing(firm)
-        if grade == "noc":
-            return [Part(licensor, stages[0][1])]
-        if grade != "full":
-            raise VerbError("as", f'expected "noc" or "full", got {quoted(grade)}')
-        parts = []
-        regulations = tx.RegulationsCommence()
-        if self._at_start.may_apply(firm) and not self._at_start.has_passed(regulations):
-            parts.append(Part(names.with_role("mof"), regulations, (licensor,)))
-        for role, body in stages:
-            if not self._at_start.has_passed(body):
-                parts.append(Part(licensor if role == "pvara" else self._registrar(), body))
-        if names.may_lack_account(firm):
-            parts.append(Part(firm, _first_account(firm)))
-        return parts
-
-    def _registrar(self) -> str:
-        if "secp" not in self._names.roles.values():
-            remedy = "add one to genesis.parties, or first `onboard` a party `as` registrar"
-            raise VerbError("", f"a full licence needs a party with the role registrar; {remedy}")
-        return self._names.with_role("secp")
-
-    def _withdrawal(self, verb: Verb) -> list[Part]:
-        firm, licensor = self._exchange(verb), authority(self._names, verb, "pvara")
-        suspension, revocation = withdrawal(firm)
-        if verb.kind == "suspend":
-            return [Part(licensor, suspension)]
-        bodies = [suspension, revocation]
-        if self._at_start.may_apply(firm):  # It may have only a no-objection certificate by then.
-            bodies.insert(0, tx.LicenceSet(party=firm, state="LAPSED"))
-        return [Part(licensor, body) for body in bodies]
-
     # Seats
 
-    def _seat_change(self, verb: Verb, at_us: int) -> list[Part]:
+    def seats_at(self, verb: Verb, at_us: int) -> Register:
+        """The register that a change of seats will find."""
         if self._surroundings.topology.has_fixed_validators:
             problem = "this protocol has a fixed set of validators"
             raise VerbError(verb.kind, f"{problem}; choose pbft or qbft, or remove the verb")
-        node, register, parts = verb.subject, self._predict(at_us), []
-        if verb.expel:
-            self._party(node, "expel")
-        elif self._is_only_a_node(node):
-            parts.append(self._registration(verb, "validator", None))
-        if verb.admit and node in register.members:
-            # Either the ledger refuses this, or the last admission failed and left its key unused.
-            register.keys_used[node] -= 1
-        body = register.seat_change(
-            "add" if verb.admit else "remove", node, self._surroundings.keys
-        )
-        cosigners = (id_ for id_ in register.keys_used if id_ != node)
-        return [*parts, Part(verb.by or register.proposer(node), body, tuple(cosigners))]
+        return self._predict(at_us)
 
-    def _is_only_a_node(self, id_: str) -> bool:
-        """Whether ``admit`` is the verb that registers this party."""
-        role = self._names.roles.get(id_, "validator")
-        return role == "validator" and not self._at_start.has_party(id_)
-
-
-def _first_account(owner: str) -> tx.AccountOpen:
-    return tx.AccountOpen(id=f"{owner}/cash", owner=owner)
+    def vote(self, verb: Verb, action: Literal["add", "remove"], register: Register) -> Part:
+        """The change of the subject's seat, with every co-signer that may have one."""
+        node = verb.subject
+        body = register.seat_change(action, node, self._surroundings.keys)
+        cosigners = tuple(id_ for id_ in register.keys_used if id_ != node)
+        return Part(verb.by or register.proposer(node), body, cosigners)
 
 
 def is_needless(register: Register, body: tx.Body, *, is_last: bool, is_begun: bool) -> bool:
@@ -250,6 +176,6 @@ def is_needless(register: Register, body: tx.Body, *, is_last: bool, is_begun: b
         case tx.LicenceSet(state="REVOKED"):
             return register.licence(body.party) == "LAPSED"
         case tx.LicenceSet(state="LICENSED"):
-            lacks_account = not register.has_passed(_first_account(body.party))
+            lacks_account = not register.has_passed(first_account(body.party))
             return register.licence(body.party) == "LICENSED" and lacks_account
     return register.has_passed(body)

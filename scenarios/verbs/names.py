@@ -6,19 +6,22 @@ from collections import defaultdict
 from collections.abc import Iterable
 from itertools import count
 from operator import attrgetter
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, TypeVar
 
 from nodes.ledger.conventions.currencies import CURRENCIES, commodity_unit
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.request_checks.access import row_for
-from nodes.ledger.transactions import Money, Transfer
+from nodes.ledger.transactions import TYPES, Money
+from nodes.ledger.values.bodies import OneLeg
 from nodes.ledger.values.records import MAX_AMOUNT, Account, Role, Series
 from scenarios.errors import did_you_mean, quoted
 from scenarios.market.genesis_spec import plain_role
 from scenarios.market.party_names import name_key
 from scenarios.values.money import resolve_amount
 from scenarios.values.units import UnitError
-from scenarios.verbs.spec import VerbError
+from scenarios.verbs.spec import Verb, VerbError
+
+Payment = TypeVar("Payment", bound=OneLeg)
 
 
 class UnknownName(VerbError):
@@ -268,9 +271,9 @@ class Names:
         needed = f'a party with role = "{plain_role(role)}"'
         raise VerbError("", f"this verb needs {needed}; add one to genesis.parties")
 
-    def transfer(self, amount: str, payer: str, payee: str) -> tuple[str, Transfer]:
-        """The sender and the transaction of a payment. It settles at once, and never queues."""
-        money = self.money(amount, "pay")
-        source = self.account(payer, money.asset, "from", "TRANSFER")
-        target = self.account(payee, money.asset, "to")
-        return source.owner, Transfer(source=source.id, target=target.id, amount=money)
+    def payment(self, verb: Verb, body: type[Payment]) -> tuple[str, Payment]:
+        """The sender and the body of a verb that moves its subject from ``from`` to ``to``."""
+        money = self.money(verb.subject, verb.kind)
+        source = self.account(str(verb.from_), money.asset, "from", TYPES[body])
+        target = self.account(str(verb.to), money.asset, "to")
+        return source.owner, body(source=source.id, target=target.id, amount=money)

@@ -22,15 +22,16 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from scenarios.values.units import show_duration
-from scenarios.verbs import parts
 from scenarios.verbs.cash_accounts import CashAccounts
+from scenarios.verbs.declaration import Planning, Request
 from scenarios.verbs.governance import Governance
 from scenarios.verbs.issues import Issues
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import Part
 from scenarios.verbs.register import REGISTERED_TYPES, PlannedChange
-from scenarios.verbs.spec import GOVERNANCE, PlannedVerb, Purchase, Verb, VerbError
+from scenarios.verbs.spec import PlannedVerb, Purchase, Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
+from scenarios.verbs.table import GOVERNANCE, VERBS
 
 _PREPARATIONS: Final = (tx.VaultAttest, tx.PriceFixing)
 
@@ -47,7 +48,6 @@ class Planner:
     that is added to a running simulation gets the same transactions as it does in a file."""
 
     def __init__(self, surroundings: Surroundings) -> None:
-        self._surroundings: Final = surroundings
         self.start_us: Final = surroundings.ready_us(0)
         """When a first verb without a time begins."""
         self.names: Final = Names(surroundings.genesis, surroundings.series)
@@ -56,6 +56,9 @@ class Planner:
         self._cash_accounts: Final = CashAccounts(surroundings, self.names)
         self._issues: Final = Issues(surroundings, self.names, self._cash_accounts, self.notes)
         self.governance: Final = Governance(surroundings, self.names)
+        self._planning: Final = Planning(
+            surroundings, self.names, self._cash_accounts, self._issues, self.governance
+        )
         self._foreseen: Final[list[Verb]] = []
         """The timed governance verbs of later workloads that are still ahead, the latest first."""
         self._counts: Final[Counter[str]] = Counter()
@@ -81,7 +84,7 @@ class Planner:
         while self._foreseen and (at_us := self._foreseen[-1].at or 0) < until_us:
             verb = self._foreseen.pop()
             with suppress(VerbError):  # The verb's own workload reports it.
-                self.governance.on_planned(verb, self.governance.parts(verb, at_us), at_us)
+                self.governance.on_planned(verb, self._parts(verb, "", at_us), at_us)
 
     def note(self, at_us: int, sender: str, body: tx.Body) -> None:
         """Take account of a transaction that is added to a running network outside any verb."""
@@ -93,17 +96,17 @@ class Planner:
     def plan(self, verb: Verb, default_us: int = 0) -> Expansion:
         """The transactions of a verb, from its ``at`` or else from ``default_us``.
         Raises ``VerbError``, and then plans later verbs as if it had not been called."""
-        verb.check_fields()
-        for field in ("from_", "to", "freeze", "unfreeze", "license", "suspend", "revoke", "move"):
-            if name := getattr(verb, field):
-                verb = replace(verb, **{field: self.names.id_of(name, field.rstrip("_"))})
+        kind = VERBS[verb.kind]
+        kind.check_fields(verb)
+        verb = self._with_ids(verb)
         at_us = default_us if verb.at is None else verb.at
         self._pass_foreseen(at_us)
         self.names.at_us = at_us
         id_ = f"{verb.kind}-{self._counts[verb.kind] + 1}"
-        planned = PlannedVerb(id_, verb, self._owner(verb), verb.wait)
+        owner = kind.owner(self._planning, verb)
+        planned = PlannedVerb(id_, verb, owner, verb.wait, kind.is_governance, kind.is_payment)
         first = self._referenced.get((planned.owner, verb.reference or ""))
-        if first is None or first.verb.spec.kind == verb.kind == "pay":
+        if first is None or (first.verb.is_payment and planned.is_payment):
             expansion = self._expanded(planned, at_us)  # The ledger itself compares two payments.
         else:
             expansion = self._repetition(planned, at_us, first)
@@ -112,10 +115,20 @@ class Planner:
         self._counts[verb.kind] += 1
         return expansion
 
+    def _with_ids(self, verb: Verb) -> Verb:
+        """The verb with ids in place of display names."""
+        fields = ["from_", "to"]
+        if VERBS[verb.kind].subject in ("PARTY", "EXCHANGE"):
+            fields.append(verb.kind)
+        for field in fields:
+            if name := getattr(verb, field):
+                verb = replace(verb, **{field: self.names.id_of(name, field.rstrip("_"))})
+        return verb
+
     def _expanded(self, planned: PlannedVerb, at_us: int) -> Expansion:
         verb = planned.spec
         key = f"{planned.owner}/{verb.reference}"
-        if verb.reference and verb.kind != "pay" and len(key) > tx.MAX_REFERENCE:
+        if verb.reference and not planned.is_payment and len(key) > tx.MAX_REFERENCE:
             room = tx.MAX_REFERENCE - len(planned.owner) - 1
             raise VerbError("reference", f"expected a reference of at most {room} characters")
         untimed = self._parts(verb, planned.id, at_us)
@@ -140,39 +153,19 @@ class Planner:
         timed = self._timed(planned, untimed, at_us)
         if self.names.joins_us:
             planned = replace(planned, newcomers=self._newcomers(verb, timed))
-        if verb.is_governance:
+        if planned.is_governance:
             self.governance.on_planned(verb, timed, at_us)
         for part in timed:
             self._cash_accounts.note(PlannedChange(at_us, part.sender, part.body))
         return Expansion(planned, timed)
 
     def _parts(self, verb: Verb, id_: str, at_us: int) -> list[Part]:
-        if verb.is_governance:
-            return self.governance.parts(verb, at_us)
-        match verb.kind:
-            case "pay":
-                return parts.payment(self.names, verb)
-            case "sell":
-                return parts.sale(
-                    self._surroundings, self.names, self._cash_accounts, verb, id_, at_us
-                )
-            case "issue":
-                return self._issues.parts(verb, id_, at_us)
-            case "redeem":
-                return parts.redemption(self.names, verb)
-        return parts.restraint(self.names, verb)
+        kind = VERBS[verb.kind]
+        if kind.is_governance:
+            self.governance.check_names(verb)
+        return kind.parts(self._planning, Request(verb, id_, at_us))
 
     # References
-
-    def _owner(self, verb: Verb) -> str:
-        """The party in whose name a verb acts, and to which its reference belongs."""
-        if verb.is_governance:  # It has no reference.
-            return verb.by or ""
-        if verb.from_ is not None:
-            return self.names.owner(verb.from_, "from")
-        if verb.kind == "issue":
-            return self._issues.issuer(verb)
-        return parts.authority(self.names, verb)
 
     def _repetition(self, planned: PlannedVerb, at_us: int, first: Expansion) -> Expansion:
         """A verb whose reference is taken. Its one step only marks its time, and is never sent."""
@@ -185,7 +178,7 @@ class Planner:
     def _terms(self, verb: Verb) -> tuple[object, ...]:
         """The business of a verb, however its amounts and accounts are spelt."""
         names = self.names
-        if verb.kind in ("freeze", "unfreeze"):
+        if VERBS[verb.kind].subject != "AMOUNT":
             names.owner(verb.subject, verb.kind)  # An unknown name is an error, and no conflict.
             return verb.kind, verb.subject
         money = names.money(verb.subject, verb.kind)
@@ -199,9 +192,12 @@ class Planner:
     def _parties(self, verb: Verb) -> tuple[str, ...]:
         if verb.onboard and verb.by and verb.as_ in (None, "investor"):
             return verb.onboard, verb.by
-        if verb.is_governance:
+        kind = VERBS[verb.kind]
+        if kind.is_governance:
             return (verb.subject, verb.to) if verb.to else (verb.subject,)
-        named = filter(None, (verb.from_, verb.to, verb.freeze, verb.unfreeze))
+        named = [name for name in (verb.from_, verb.to) if name]
+        if kind.subject == "PARTY":
+            named.append(verb.subject)
         return tuple(dict.fromkeys(self.names.owner(name, "") for name in named))
 
     def _newcomers(self, verb: Verb, expanded: list[Part]) -> tuple[str, ...]:

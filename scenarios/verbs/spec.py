@@ -1,4 +1,4 @@
-"""The fields of a verb, and the combinations of them that are valid."""
+"""A verb as a scenario states it, and as the plan passes it on."""
 
 from __future__ import annotations
 
@@ -21,29 +21,6 @@ DEADLINE_US: Final = 24 * 3_600_000_000
 """The maximum wait of a verb for an absent party. It is fixed, because the duration of a run may
 grow."""
 
-FIELDS: Final[dict[str, tuple[tuple[str, ...], tuple[str, ...]]]] = {
-    "issue": (("to",), ("by", "price", "rate", "reference")),
-    "pay": (("from_", "to"), ("reference", "travel_data")),
-    "sell": (("from_", "to"), ("for_", "reference")),
-    "redeem": (("from_",), ("by", "reference")),
-    "freeze": ((), ("by", "reference")),
-    "unfreeze": ((), ("by", "reference")),
-    "onboard": ((), ("as_", "by", "country", "city")),
-    "license": ((), ("as_", "by")),
-    "suspend": ((), ("by",)),
-    "revoke": ((), ("by",)),
-    "move": (("to",), ("by",)),
-    "admit": ((), ("by", "city")),
-    "expel": ((), ("by",)),
-}
-"""The required and the optional fields of each verb, apart from those that all verbs have."""
-OWN_FIELDS: Final = (
-    "from_", "to", "for_", "price", "rate", "by", "reference", "as_", "country", "city",
-    "travel_data",
-)  # fmt: skip
-"""The fields that only some verbs have."""
-GOVERNANCE: Final = ("onboard", "license", "suspend", "revoke", "move", "admit", "expel")
-"""The verbs that change who takes part."""
 NEW_ROLES: Final[dict[str, Role]] = {
     "investor": "investor",
     "bank": "dealer",
@@ -75,7 +52,7 @@ class VerbError(ValueError):
 
 
 class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "for", "as_": "as"}):
-    """One piece of business. It has exactly one of the thirteen verbs."""
+    """One piece of business. It has exactly one of the verbs."""
 
     at: Time | None = None
     """When the verb begins. Left out: after the verb above it, or early on the first day."""
@@ -151,9 +128,9 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     @property
     def kind(self) -> str:
         """The name of the verb. Raises ``VerbError`` unless exactly one is given."""
-        given = [name for name in FIELDS if getattr(self, name) is not None]
+        given = [name for name in VERB_NAMES if getattr(self, name) is not None]
         if len(given) != 1:
-            raise VerbError("", f"expected exactly one of the verbs {', '.join(FIELDS)}")
+            raise VerbError("", f"expected exactly one of the verbs {', '.join(VERB_NAMES)}")
         return given[0]
 
     @property
@@ -161,33 +138,18 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
         """The amount, party or account that follows the verb."""
         return str(getattr(self, self.kind))
 
-    @property
-    def is_governance(self) -> bool:
-        """Whether the verb changes parties, custodians, licences or seats."""
-        return self.kind in GOVERNANCE
-
-    def check_fields(self) -> None:
-        """Raise ``VerbError`` if a field is missing, or would be ignored."""
-        required, optional = FIELDS[self.kind]
-        if self.typed and (self.at is None or self.wait is not False):
-            raise VerbError("typed", "a typed verb has `at` and `wait = false`; remove `typed`")
-        if self.at_once is not None and not self.admit:
-            raise VerbError("at_once", "only admit takes `at_once`; remove it")
-        for name in OWN_FIELDS:
-            key, is_given = name.rstrip("_"), getattr(self, name) is not None
-            if name in required and not is_given:
-                raise VerbError(key, f"`{key}` is missing; expected a party or account")
-            if is_given and name not in required + optional:
-                known = ", ".join(field.rstrip("_") for field in required + optional)
-                problem = f"{self.kind} takes no `{key}`, only {known}"
-                if (self.kind, key) == ("freeze", "for"):
-                    problem += "; end it with a later `unfreeze`"
-                raise VerbError(key, problem)
-
     def __str__(self) -> str:
         parts = {self.kind: self.subject, "from": self.from_, "to": self.to, "for": self.for_}
         parts["as"] = self.as_
         return " ".join(f"{word} {value}" for word, value in parts.items() if value)
+
+
+_FIELDS: Final = Verb.__struct_fields__
+VERB_NAMES: Final = _FIELDS[_FIELDS.index("at") + 1 : _FIELDS.index("from_")]
+"""The fields that are verbs. ``scenarios.verbs.table`` has the declaration of each."""
+_SHARED_FIELDS: Final = ("at", "at_once", "expect_code", "wait", "typed", "origin")
+OWN_FIELDS: Final = tuple(field for field in _FIELDS if field not in VERB_NAMES + _SHARED_FIELDS)
+"""The fields that a verb has only if it declares them."""
 
 
 class Need(NamedTuple):
@@ -247,6 +209,9 @@ class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):
     """The party in whose name the verb acts, and to which its reference belongs."""
     wait: bool | None
     """True for a strict verb, and False for one that waits for no other."""
+    is_governance: bool = False
+    is_payment: bool = False
+    """As its ``VerbKind`` declares, like ``is_governance``."""
     length: int = 1
     """The number of its transactions."""
     binding: int = 0

@@ -5,8 +5,6 @@ As under schema 5, a misleading amount is an error, whatever the scenario's sche
 
 from __future__ import annotations
 
-from typing import Final
-
 from msgspec.structs import replace
 
 from nodes.ledger.conventions.currencies import OUNCES, commodity_unit
@@ -17,15 +15,7 @@ from scenarios.values.money import WEIGHT
 from scenarios.values.units import UnitError
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import Verb, VerbError
-
-AMOUNT_KEYS: Final = {
-    "issue": "issue",
-    "pay": "pay",
-    "sell": "sell",
-    "redeem": "redeem",
-    "for": "for_",
-}
-"""The keys of a verb that are amounts, each with its attribute."""
+from scenarios.verbs.table import VERBS
 
 
 def amounts_of(names: Names, *, comma_thousands: bool = False) -> TypedAmounts:
@@ -53,9 +43,9 @@ def plain_amount(amounts: TypedAmounts, typed: str, field: str) -> str:
 
 def plain_verb(amounts: TypedAmounts, verb: Verb) -> Verb:
     """A verb with all its amounts in plain notation. Raises ``VerbError``."""
-    for key, attribute in AMOUNT_KEYS.items():
-        if (typed := getattr(verb, attribute)) is not None:
-            verb = replace(verb, **{attribute: plain_amount(amounts, typed, key)})
+    for field in VERBS[verb.kind].amount_fields:
+        if (typed := getattr(verb, field)) is not None:
+            verb = replace(verb, **{field: plain_amount(amounts, typed, field.rstrip("_"))})
     return verb
 
 

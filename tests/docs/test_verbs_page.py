@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import msgspec
+
 import chainsim
-from scenarios.verbs.spec import FIELDS
-from tests.docs.verb_reference import TRANSACTIONS
+from chainsim.dashboard.actions.command_syntax import read_verb
+from nodes.ledger.transactions import TYPES
+from scenarios.verbs.table import VERBS
 
 STEPS = (
     {"issue": "1000 USD BOND", "to": "bank-a"},
@@ -26,13 +29,22 @@ STEPS = (
 )
 
 
-def test_every_verb_has_a_row_and_sends_the_transactions_of_its_rows() -> None:
-    assert {verb for verb, _, _ in TRANSACTIONS} == set(FIELDS)
-    scenario = {"extends": "programme", "schema": 6, "name": "verbs", "steps": list(STEPS)}
+def example_step(name):
+    values = {"amount": "10 USD", "goods": "BOND", "payer": "bank-a", "payee": "bank-b"}
+    verb = read_verb(name, VERBS[name].example.format(**values).split())
+    return {key: value for key, value in msgspec.to_builtins(verb).items() if value}
+
+
+def test_every_verb_sends_the_transactions_that_it_declares() -> None:
+    steps = [*STEPS, *(example_step(name) for name, verb in VERBS.items() if verb.example)]
+    scenario = {"extends": "programme", "schema": 6, "name": "verbs", "steps": steps}
     settings = {"replace": ["workload", "expect"], "consensus": {"signatures": "fast"}}
     sent = set()
     for request in chainsim.run(scenario | settings).requests.rows():
-        for index, step in enumerate(STEPS):
+        for index, step in enumerate(steps):
             if request["code"] == "OK" and f"steps[{index}]" in request["source"]:
                 sent.add((next(iter(step)), request["type"]))
-    assert {(verb, transaction) for verb, _, transaction in TRANSACTIONS} - sent == set()
+    for name, verb in VERBS.items():
+        for body, _ in verb.transactions:
+            problem = f"no step of `{name}` sent {TYPES[body]}; give it an example that succeeds"
+            assert (name, TYPES[body]) in sent, problem

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from scenarios.files.options import FileTable
-from scenarios.verbs.spec import FIELDS
+from scenarios.verbs.table import VERBS
 from scenarios.workload import WORKLOADS
 from scenarios.writing.json_schema import json_schema
 from tests.docs.pages import ROOT, rows
@@ -46,5 +46,6 @@ def test_workloads_page_lists_every_field_of_every_workload_including_nested_one
 def test_verbs_page_has_an_example_of_every_verb_and_lists_every_other_field() -> None:
     examples = " ".join(rows(VERBS_PAGE, "## Business") + rows(VERBS_PAGE, "## Governance"))
     verbs = set(re.findall(r"\{ (\w+) =", examples))
-    shown = verbs | (set(rows(VERBS_PAGE, "## Fields")) - set(FIELDS) - {"field"})
+    assert verbs == set(VERBS), f"{VERBS_PAGE} needs a row for each verb, with an example"
+    shown = verbs | (set(rows(VERBS_PAGE, "## Fields")) - set(VERBS) - {"field"})
     assert shown == set(json_schema()["$defs"]["Verb"]["properties"])

@@ -16,25 +16,25 @@ from scenarios.faults.membership import VERB_OF
 from scenarios.plan.newcomers import newcomers
 from scenarios.support.short_lists import capped
 from scenarios.syntax.typed_line import split_line
+from scenarios.verbs.declaration import VerbKind
 from scenarios.verbs.names import Names
-from scenarios.verbs.spec import FIELDS, NEW_ROLES
-from scenarios.verbs.typed import AMOUNT_KEYS
+from scenarios.verbs.spec import NEW_ROLES
+from scenarios.verbs.table import VERBS
 
 _PLACEHOLDERS: Final = {
-    **dict.fromkeys(AMOUNT_KEYS, "AMOUNT"),
-    **dict.fromkeys(("from", "to", "by", "freeze", "unfreeze", "move"), "PARTY"),
-    **dict.fromkeys(("license", "suspend", "revoke"), "EXCHANGE"),
-    "onboard": "NAME",
-    "admit": "CANDIDATE",
-    "expel": "VALIDATOR",
+    **dict.fromkeys(("from", "to", "by"), "PARTY"),
     **dict.fromkeys(("reference", "travel_data"), "TEXT"),
 }
 """The word that stands for a field's value in the form of a verb, unless it is the field's name."""
 
 
-def _placeholder(verb: str, key: str) -> str:
+def _placeholder(verb: VerbKind, key: str) -> str:
+    if key == verb.name:
+        return verb.subject
     if key == "as":
-        return "ROLE" if verb == "onboard" else "LICENCE"
+        return verb.as_placeholder
+    if f"{key}_" in verb.amount_fields:
+        return "AMOUNT"
     return _PLACEHOLDERS.get(key, key.upper())
 
 
@@ -76,15 +76,15 @@ def words_after(run: LiveRun, text: str) -> list[str]:
     if not typed:
         return [f"{command} " for command in COMMANDS]
     kind, last, values = typed[0], typed[-1], _values(run)
-    if kind in FIELDS:
-        keys = [field.rstrip("_") for fields in FIELDS[kind] for field in fields]
+    if verb := VERBS.get(kind):
+        keys = [field.rstrip("_") for field in verb.fields]
         if last in (kind, "node", *keys):
-            placeholder = _placeholder(kind, kind if last == "node" else last)
+            placeholder = _placeholder(verb, kind if last == "node" else last)
             accounts = values["ACCOUNT"] if placeholder == "PARTY" else []
             return values.get(placeholder, []) + accounts
-        assets = values["ASSET"] if kind in AMOUNT_KEYS else []
+        assets = values["ASSET"] if verb.subject == "AMOUNT" else []
         # Required fields come first, so that "t" completes to "to" and not to a rare option.
-        required = [field.rstrip("_") for field in FIELDS[kind][0]]
+        required = [field.rstrip("_") for field in verb.required]
         missing = [key for key in required if key not in typed]
         offered = missing or [key for key in keys if key not in typed]
         return [f"{word} " for word in assets + offered]
@@ -123,13 +123,14 @@ def examples(run: LiveRun, text: str) -> list[str]:
 
 def _form(kind: str) -> str:
     """The form of a command, with optional parts in brackets; empty for an unknown one."""
-    if kind in FIELDS:
-        required, optional = FIELDS[kind]
+    if verb := VERBS.get(kind):
         parts = []
-        for field in (kind, *required, *optional):
+        for field in (kind, *verb.fields):
             key = field.rstrip("_")
-            part = f"{key} {_placeholder(kind, key)}{' ASSET' if key in AMOUNT_KEYS else ''}"
-            parts.append(f"[{part}]" if field in optional else part)
+            part = f"{key} {_placeholder(verb, key)}"
+            if field in verb.amount_fields:
+                part += " ASSET"
+            parts.append(f"[{part}]" if field in verb.optional else part)
         return " ".join(parts)
     if kind in FAULTS and kind in COMMANDS:
         parts = [kind]
@@ -146,7 +147,7 @@ def _form(kind: str) -> str:
 
 
 def _verb_examples(run: Setup) -> dict[str, str]:
-    """Example arguments for each verb; empty unless a party can pay another."""
+    """Example arguments for the verbs that have any; empty unless a party can pay another."""
     genesis = run.genesis
     owners = {account.id: account.owner for account in genesis.accounts}
     banks = {party.id for party in genesis.parties if party.role == "dealer"}
@@ -158,10 +159,7 @@ def _verb_examples(run: Setup) -> dict[str, str]:
     payer, payee, amount = parties[0], parties[1], f"10 {cash[0].asset}"
     goods = genesis.series[0].id if genesis.series else genesis.currencies[-1]
     return {
-        "pay": f"{amount} from {payer} to {payee}",
-        "issue": f"{amount} to {payer}",
-        "sell": f"100.00 {goods} from {payer} to {payee} for {amount}",
-        "redeem": f"{amount} from {payer}",
-        "freeze": payer,
-        "unfreeze": payer,
+        name: verb.example.format(amount=amount, goods=goods, payer=payer, payee=payee)
+        for name, verb in VERBS.items()
+        if verb.example
     }

@@ -15,10 +15,11 @@ from scenarios.syntax.conversion import Converter
 from scenarios.syntax.field_remedies import for_kind
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.typed_line import split_line, unquoted
-from scenarios.verbs.spec import FIELDS, GOVERNANCE, OWN_FIELDS, Verb
+from scenarios.verbs.spec import OWN_FIELDS, Verb
+from scenarios.verbs.table import BUSINESS, GOVERNANCE
 
 _GROUPS: Final = {
-    "business": [verb for verb in FIELDS if verb not in GOVERNANCE],
+    "business": BUSINESS,
     "governance": GOVERNANCE,
     "faults": [kind for kind in FAULTS if kind not in VERB_OF],
     "other": ("heal", "undo", "save", "help", "quit"),

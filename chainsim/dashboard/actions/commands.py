@@ -34,7 +34,8 @@ from scenarios.schema import Scenario
 from scenarios.syntax.typed_line import split_line, unquoted
 from scenarios.validation.rules import problems
 from scenarios.verbs.outcome import VerbOutcome
-from scenarios.verbs.spec import FIELDS, Verb, VerbError
+from scenarios.verbs.spec import Verb, VerbError
+from scenarios.verbs.table import VERBS
 from scenarios.workload.verbs import Verbs
 
 
@@ -54,7 +55,7 @@ def _dispatch(run: LiveRun, words: list[str], leader: str | None) -> str:
     kind, rest = command_named(words[0]), " ".join(words[1:])
     if run.REAL and run.over:
         raise Refused("the run is over")
-    if kind in FIELDS:
+    if kind in VERBS:
         return _send(run, read_verb(kind, words[1:]), leader)
     if kind in VERB_OF:
         return _send(run, _verb_of_fault(run, f"{kind} {rest}", leader), leader)
@@ -78,7 +79,7 @@ def _send(run: LiveRun, typed: Verb, leader: str | None) -> str:
     kind = typed.kind
     if run.REAL:
         raise Refused(f"with --real, the prompt takes only faults and heal; {kind} in a simulation")
-    if not (typed.is_governance or run.simulation.genesis.accounts):
+    if not (VERBS[kind].is_governance or run.simulation.genesis.accounts):
         raise Refused("this scenario has no accounts; chainsim run --live opens a market")
     if typed.expel:
         typed = replace(typed, expel=NodeNames.of(run.scenario).selector(typed.expel, leader))

@@ -36,7 +36,7 @@ from nodes.client_log import Settled
 from nodes.durable import CLIENT_FORMATS
 from nodes.effects import RequestSigned, SubmissionRefused
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.transactions import Transaction, decode, type_of
+from nodes.ledger.transactions import TRANSFERS, Transaction, decode, type_of
 from nodes.ledger.values.records import Referenced
 from scenarios.values.client_ids import client_id
 
@@ -265,7 +265,7 @@ class OperatorClient(DeployedDriver):
         queue_limit = self.role.spec.parameters.limits.client_queue
         for intent in await self._under_current_rules(call, fresh):
             # Only transfers overlap: anything else may depend on what comes before it.
-            is_transfer = type_of(intent.operation) == "TRANSFER"
+            is_transfer = type_of(intent.operation) in TRANSFERS
             if not (is_transfer and self._after_transfer):
                 await self._settle()
             await until(lambda: len(self.intents.unsigned) < queue_limit)

@@ -114,7 +114,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         result = line(f"{text} ({place})", wanted in (outcome.code, IGNORED), wanted, got, covered)
         is_open = not outcome.code and outcome.receipt is None
         # A change of seats has its last receipt before it takes effect.
-        is_unfinished = is_open or (not outcome.code and verb.spec.is_governance)
+        is_unfinished = is_open or (not outcome.code and verb.is_governance)
         # A user may save at any moment, but a test must save after the steps that are due.
         may_be_open = step.at_us > scenario.duration or scenario.expect.set_aside is not None
         # A user may also quit before a typed verb has a result, or after going back to before it.
@@ -195,7 +195,7 @@ def _result(
         reason = f"it still waited for an earlier step, its proposer {step.party}, or a quorum"
     elif outcome.receipt is None:
         code, reason = "no result", f"a request of {step.party} was not executed"
-    elif not code and verb.spec.is_governance:
+    elif not code and verb.is_governance:
         code, reason = "no result", unfinished_change(verb)
     elif not code:
         code = "no delivery"

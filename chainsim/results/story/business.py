@@ -19,7 +19,9 @@ from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal
 from chainsim.support.text.scales import spoken
 from nodes.ledger.conventions.currencies import COMMODITY_UNITS
+from nodes.ledger.transactions import TRANSFERS
 from nodes.ledger.values.codes import E_CAP, E_DUP, E_FREE_BAL, E_FUNDS, E_NONCE, E_STATE, OK
+from scenarios.verbs.table import VERBS
 
 MAX_REASONS: Final = 5
 
@@ -40,30 +42,6 @@ NOUNS: Final[dict[Kind, str]] = {
 }
 """The noun for each kind of business, in the order in which a sentence lists them."""
 CASH_ISSUE: Final = "cash issue"
-
-_VERBS: Final = {
-    "issue": "issue",
-    "pay": "payment",
-    "sell": "sale",
-    "redeem": "withdrawal",
-    "freeze": "freeze",
-    "unfreeze": "unfreezing",
-    "onboard": "onboarding",
-    "license": "licensing",
-    "suspend": "suspension",
-    "revoke": "revocation",
-    "move": "move transaction",  # One move has several for each customer.
-    "admit": "admission",
-    "expel": "expulsion",
-}
-_VERB_OF: Final[dict[Kind, str]] = {
-    "allotment": "issue",
-    "auction": "issue",
-    "mint": "issue",
-    "transfer": "pay",
-    "trade": "sell",
-    "burn": "redeem",
-}
 
 _ACTS: Final = {
     "RULES_UPGRADE": "rule upgrade",
@@ -86,7 +64,7 @@ _ACTS: Final = {
 }
 """The transactions that are worth telling although they settle nothing."""
 _STEPS: Final = {
-    "TRANSFER": "transfer",
+    **dict.fromkeys(TRANSFERS, "transfer"),
     "PAYMENT_QUEUE": "payment",
     "FREEZE": "freeze",
     "FORCED_TRANSFER": "seizure",
@@ -128,14 +106,15 @@ def _steps(types: list[str], summary: RunSummary) -> str:
     parts = [part for part in highlights.steps or () if {part.type} == set(types) and part.verb]
     count = sum(tally.count for tally in highlights.receipts if tally.type in types)
     if len({part.verb for part in parts}) == 1 and sum(part.count for part in parts) == count:
-        return counted(len(types), _VERBS[parts[0].verb])
+        return counted(len(types), VERBS[parts[0].verb].noun)
     return counted(len(types), noun_of(types))
 
 
 def verb_noun(verbs: Container[VerbBusiness], kind: Kind, series: str, reference: str = "") -> str:
     """The noun of the verb that asked for some settlements; empty unless verbs asked for all."""
     is_verb = VerbBusiness(kind, series) in verbs or VerbBusiness(kind, series, reference) in verbs
-    return _VERBS[_VERB_OF[kind]] if is_verb and kind in _VERB_OF else ""
+    nouns = (verb.noun for verb in VERBS.values() if kind in verb.settlements)
+    return next(nouns, "") if is_verb else ""
 
 
 def settled(summary: RunSummary, *, is_doubtful: bool) -> Iterator[str]:
@@ -277,7 +256,8 @@ def refusals(summary: RunSummary) -> Iterator[str]:
             noun, rest = _STEPS.get(tally.type, "transaction"), tally.count
             for part in highlights.steps or ():
                 if (part.type, part.code) == (tally.type, tally.code):
-                    by_reason[tally.code, part.limit][_VERBS.get(part.verb, noun)] += part.count
+                    part_noun = VERBS[part.verb].noun if part.verb else noun
+                    by_reason[tally.code, part.limit][part_noun] += part.count
                     rest -= part.count
             if rest > 0:
                 by_reason[tally.code, ""][noun] += rest

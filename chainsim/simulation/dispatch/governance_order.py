@@ -47,7 +47,7 @@ class GovernanceOrder:
                 self._of_seats.pop()
             run.prerequisites += (it for it in self._of_seats if _may_wait_for(verb, it.verb))
             self._of_seats.append(run)
-        if spec.is_governance:
+        if run.verb.is_governance:
             self._by_subject[verb.parties[0]].append(run)
 
     def leave(self, run: VerbRun) -> None:
@@ -109,7 +109,7 @@ def _follows(verb: PlannedVerb, earlier: PlannedVerb) -> bool:
         return earlier.length > 1 and not (verb.spec.admit or verb.spec.expel)
     if spec.onboard:
         return True
-    return not verb.spec.expel and (bool(spec.license) or verb.spec.is_governance)
+    return not verb.spec.expel and (bool(spec.license) or verb.is_governance)
 
 
 def _may_wait_for(verb: PlannedVerb, earlier: PlannedVerb) -> bool:

@@ -39,7 +39,7 @@ class VerbOrder:
             # verbs that otherwise wait for none. A client's requests may overtake each other.
             earlier |= self._attestations[verb.commodity]
             self._attestations[verb.commodity] = {run: step}
-        if verb.spec.pay and verb.spec.reference:
+        if verb.is_payment and verb.spec.reference:
             # A repetition that overtook a payment which waits for its money would be refused, and
             # the ledger would keep that result for both.
             key = verb.owner, verb.spec.reference

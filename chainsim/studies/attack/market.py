@@ -21,6 +21,7 @@ from nodes.ledger.conventions.currencies import amount
 from nodes.ledger.execution import Ledger
 from nodes.ledger.store import kinds
 from nodes.ledger.transactions import (
+    TRANSFERS,
     AuctionClose,
     AuctionOpen,
     FreezeOrder,
@@ -53,7 +54,7 @@ CANDIDATES: Final = 4
 The first one that the ledger accepts in a run without an attack is chosen."""
 MAX_CONTEXT: Final = 500
 """An excerpt with more steps leaves out the payments and trades that no script has."""
-BULK: Final = ("TRANSFER", "PAYMENT_", "DVP_", "CREDIT_")
+BULK: Final = (*TRANSFERS, "PAYMENT_", "DVP_", "CREDIT_")
 OPENING: Final = ("DAY_OPEN", "FX_FIX")
 BIDS: Final = ("BID", "BID_COMMIT", "BID_REVEAL")
 PAYING_ROLES: Final = ("dealer", "vasp", "investor", "sbp")

@@ -10,7 +10,8 @@ from consensus.messages import Batch, Request
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.forging.own_proposals import OwnProposals
 from nodes.byzantine.sampling import Drawn, Sampling
-from nodes.ledger.transactions import Transfer, decode
+from nodes.ledger.transactions import TRANSFERS, decode
+from nodes.ledger.values.bodies import OneLeg
 
 
 class ForgePayment(OwnProposals):
@@ -34,12 +35,13 @@ class ForgePayment(OwnProposals):
 
     def _forged(self, request: Request) -> Request:
         transaction = decode(request.operation)
-        if transaction is None or not isinstance(transaction.body, Transfer):
+        if transaction is None or transaction.type not in TRANSFERS:
             return request
         # A refused forgery leaves the real request waiting, so repeating it would never end.
         if request.number <= self._latest.get(request.sender, 0):
             return request
         self._latest[request.sender] = request.number
+        assert isinstance(transaction.body, OneLeg)
         money = transaction.body.amount
         body = replace(transaction.body, amount=replace(money, amount=2 * money.amount))
         return self.impersonate(request, replace(transaction, body=body).encode())

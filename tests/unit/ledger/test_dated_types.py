@@ -6,7 +6,7 @@ import inspect
 from types import CodeType
 
 from nodes.ledger.request_execution import handler_of
-from nodes.ledger.transactions import BODIES, types_with
+from nodes.ledger.transactions import BODIES, TRANSFERS, types_with
 
 # fmt: off
 FOLLOWS_A_DATED_TYPE = {
@@ -14,7 +14,7 @@ FOLLOWS_A_DATED_TYPE = {
     "SUBSCRIBE", "TENDER",
 }
 # fmt: on
-DATED_BY_A_RULE = {"DVP_ACCEPT", "DVP_MATCH", "DVP_SETTLE", "TRANSFER"}
+DATED_BY_A_RULE = {"DVP_ACCEPT", "DVP_MATCH", "DVP_SETTLE", *TRANSFERS}
 """A settlement date or a window; ``scenarios.plan.needed_days`` finds them in the plan."""
 WORKS_WITHOUT_A_DAY = {"DAY_OPEN", "FORCED_TRANSFER", "HOLIDAYS_ADD", "SERIES_DEFINE"}
 EXPIRY_OF_CLAIMS = "_expired"

@@ -20,8 +20,10 @@ from nodes.ledger.outcomes.deals import STEPS
 from nodes.ledger.request_checks import access
 from nodes.ledger.request_execution import handler_of
 from nodes.ledger.transactions import BODIES, Body, Trait, types_with
+from nodes.ledger.values.bodies import OneLeg
 from nodes.ledger.values.receipts import SYSTEM_TYPES
 from nodes.ledger.values.records import Licence, Role
+from nodes.ledger.versions import RULES_V9
 from tests.unit.ledger.samples import SAMPLES
 
 MODULES = [
@@ -85,8 +87,10 @@ def test_modules_with_handlers_export_only_data_types() -> None:
             assert methods <= {"legs", "rules_needed", "__post_init__"}, name
 
 
-def test_each_trait_selects_the_expected_transaction_types() -> None:
-    assert {trait: " ".join(sorted(types_with(trait))) for trait in get_args(Trait)} == {
+def test_released_types_keep_their_traits() -> None:
+    released = {name for name, body in BODIES.items() if body.SINCE <= RULES_V9}
+    selected = {trait: sorted(types_with(trait) & released) for trait in get_args(Trait)}
+    assert {trait: " ".join(names) for trait, names in selected.items()} == {
         "payment": "CASH_BURN CASH_MINT COMMODITY_MINT COMMODITY_REDEEM FORCED_TRANSFER "
         "PAYMENT_QUEUE TRANSFER",
         "meets obligations": "AUCTION_SETTLE COUPON_PAY DVP_SETTLE OFFER_SETTLE REDEEM",
@@ -104,6 +108,9 @@ def test_every_type_declares_its_own_deal_in_agreement_with_its_fields_and_trait
         kind, effect, id_field = STEPS[name]
         if {"payment", "meets obligations", "queues"}.intersection(body.TRAITS):
             assert body.DEAL, f"{name} moves value, so it is part of a deal"
+        if kind == "transfer":
+            assert issubclass(body, OneLeg), f"{name} is a transfer, so its base class is OneLeg"
+            assert "payment" in body.TRAITS, f'{name} is a transfer, so its TRAITS have "payment"'
         if kind in ("payment", "trade", "auction", "bid", "offer", "order"):
             assert id_field in body.__struct_fields__, f"{name} must name the field with its id"
         elif body.DEAL:

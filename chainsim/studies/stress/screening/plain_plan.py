@@ -12,7 +12,7 @@ from chainsim.results.transactions.requests import Requests
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.plain_payments import PlainPayment
 from nodes.ledger.queues.payment_lines import Holding
-from nodes.ledger.transactions import PaymentQueue, decode
+from nodes.ledger.transactions import TRANSFERS, PaymentQueue, decode
 from nodes.ledger.values.codes import E_CAP, E_DEADLINE, OK
 
 HARMLESS_TYPES: Final = frozenset({
@@ -21,7 +21,7 @@ HARMLESS_TYPES: Final = frozenset({
     "COUPON_PAY", "CREDIT_DRAW", "CREDIT_REPAY", "DAY_OPEN", "DVP_ACCEPT", "DVP_CANCEL",
     "DVP_MATCH", "DVP_PROPOSE", "DVP_SETTLE", "FX_FIX", "NOOP", "OFFER_CLOSE", "OFFER_OPEN",
     "OFFER_SETTLE", "PRICE_FIX", "RATE_FIX", "REDEEM", "SERIES_DEFINE", "SUBSCRIBE", "TENDER",
-    "TRANSFER",
+    *TRANSFERS,
 })  # fmt: skip
 """The types that affect a payment only through balances and the length of the queue."""
 

@@ -1,4 +1,4 @@
-"""Expands ``move`` into a *lane* for each customer, which waits for no other customer's lane.
+"""``move``: a *lane* for each customer, which waits for no other customer's lane.
 
 A lane opens the new account, and then has a transfer for each old account and asset. The plan can't
 know what will be free, so their amounts are placeholders, which the dispatcher replaces.
@@ -6,18 +6,21 @@ know what will be free, so their amounts are placeholders, which the dispatcher 
 
 from __future__ import annotations
 
+from typing import Final
+
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.parties import CUSTODIANS
 from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.outcomes.custody import MOVE_ORDER, move_hash
-from scenarios.verbs.names import Move, Names
+from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
 from scenarios.verbs.parts import Part
-from scenarios.verbs.spec import Lane, Verb, VerbError
-from scenarios.verbs.surroundings import Surroundings
+from scenarios.verbs.spec import Lane, VerbError
 
 
-def move_parts(surroundings: Surroundings, names: Names, verb: Verb, move: Move) -> list[Part]:
-    """The transactions of all lanes, one lane after the other. Raises ``VerbError``."""
+def _parts(planning: Planning, request: Request) -> list[Part]:
+    """The transactions of all lanes, one lane after the other."""
+    surroundings, names, verb = planning.surroundings, planning.names, request.verb
+    move = planning.governance.move(verb, request.at_us)
     if names.roles[move.to] not in CUSTODIANS or move.to == move.subject:
         raise VerbError("to", "expected another bank or exchange, which takes the holdings over")
     if verb.by and names.roles[verb.by] != "pvara":
@@ -53,3 +56,20 @@ def move_parts(surroundings: Surroundings, names: Names, verb: Verb, move: Move)
         expected = "an investor at another custodian, or a bank or exchange with customers"
         raise VerbError("move", f"{move.subject} has no accounts to move; expected {expected}")
     return parts
+
+
+MOVE: Final = VerbKind(
+    name="move",
+    noun="move transaction",  # One move has several for each customer.
+    subject="PARTY",
+    required=("to",),
+    optional=("by",),
+    example="",
+    transactions=(
+        Sent(tx.AccountOpen, "to a custodian"),
+        Sent(tx.ForcedTransfer, "with `by`"),
+    ),
+    owner=stated_actor,
+    parts=_parts,
+    is_governance=True,
+)

@@ -1,0 +1,129 @@
+"""What each module of ``kinds`` declares about its verb, and what it may use to expand it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
+
+import msgspec
+
+from nodes.ledger import transactions as tx
+from scenarios.verbs.spec import OWN_FIELDS, Verb, VerbError
+
+if TYPE_CHECKING:
+    from scenarios.verbs.cash_accounts import CashAccounts
+    from scenarios.verbs.governance import Governance
+    from scenarios.verbs.issues import Issues
+    from scenarios.verbs.names import Names
+    from scenarios.verbs.parts import Part
+    from scenarios.verbs.surroundings import Surroundings
+
+Subject = Literal["AMOUNT", "PARTY", "EXCHANGE", "NAME", "CANDIDATE", "VALIDATOR"]
+"""What follows a verb, as the prompt's help shows it. A ``PARTY`` may also be an account."""
+
+_AMOUNT_FIELDS: Final = ("for_",)
+"""The fields, apart from a subject, that are amounts."""
+
+
+class Planning(NamedTuple):
+    """What the planner of a run knows when it expands a verb."""
+
+    surroundings: Surroundings
+    names: Names
+    cash_accounts: CashAccounts
+    issues: Issues
+    governance: Governance
+
+
+class Request(NamedTuple):
+    """A verb that is to be expanded."""
+
+    verb: Verb
+    id: str
+    """Unique within the run, for the auction, offer or trade that the verb opens."""
+    at_us: int
+
+
+class Sent(NamedTuple):
+    """A transaction whose access rule decides who may use a verb."""
+
+    body: type[tx.Body]
+    case: str = ""
+    """When the verb sends it, such as "of cash", unless it always does."""
+
+
+class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
+    """Declares a verb. The planner, the prompt, the summary and the reference read only this."""
+
+    name: str
+    """Its key in a step, which is also a field of ``Verb``."""
+    noun: str
+    """What a summary calls it, such as "payment"."""
+    subject: Subject
+    required: tuple[str, ...]
+    """The fields of ``Verb`` that it needs."""
+    optional: tuple[str, ...]
+    """The fields that it may have, apart from those that all verbs have."""
+    example: str
+    """The words after the verb in the prompt's example, in which ``{amount}``, ``{goods}``,
+    ``{payer}`` and ``{payee}`` are filled in. Empty if those can't make one."""
+    transactions: tuple[Sent, ...]
+    """For the reference. A chain starts under rules that have them all."""
+    owner: Callable[[Planning, Verb], str]
+    """Finds the party in whose name the verb acts, and to which its reference belongs."""
+    parts: Callable[[Planning, Request], list[Part]]
+    """Expands the verb into its transactions, or raises ``VerbError``."""
+    is_governance: bool = False
+    """Whether it changes parties, custodians, licences or seats."""
+    settlements: tuple[str, ...] = ()
+    """The kinds of settlement that a summary calls by this verb's noun, if only verbs made them."""
+    as_placeholder: str = ""
+    """What the field ``as`` means, as the prompt's help shows it."""
+
+    @property
+    def fields(self) -> tuple[str, ...]:
+        return self.required + self.optional
+
+    @property
+    def amount_fields(self) -> tuple[str, ...]:
+        """The fields of ``Verb`` whose values are amounts, for this verb."""
+        others = tuple(field for field in self.fields if field in _AMOUNT_FIELDS)
+        return (self.name, *others) if self.subject == "AMOUNT" else others
+
+    @property
+    def rules_needed(self) -> int:
+        return max(sent.body.SINCE for sent in self.transactions)
+
+    @property
+    def is_payment(self) -> bool:
+        """Whether the verb is a single transfer. Only the payer acts, and the ledger itself
+        compares the transfer with an earlier one that has its reference."""
+        return [tx.TYPES[sent.body] in tx.TRANSFERS for sent in self.transactions] == [True]
+
+    def check_fields(self, verb: Verb) -> None:
+        """Raise ``VerbError`` if a field is missing, or would be ignored."""
+        if verb.typed and (verb.at is None or verb.wait is not False):
+            raise VerbError("typed", "a typed verb has `at` and `wait = false`; remove `typed`")
+        if verb.at_once is not None and not verb.admit:
+            raise VerbError("at_once", "only admit takes `at_once`; remove it")
+        for field in OWN_FIELDS:
+            key = field.rstrip("_")
+            is_given = getattr(verb, field) is not None
+            if field in self.required and not is_given:
+                raise VerbError(key, f"`{key}` is missing; expected a party or account")
+            if is_given and field not in self.fields:
+                known = ", ".join(own.rstrip("_") for own in self.fields)
+                problem = f"{self.name} takes no `{key}`, only {known}"
+                if (self.name, key) == ("freeze", "for"):
+                    problem += "; end it with a later `unfreeze`"
+                raise VerbError(key, problem)
+
+
+def giver(planning: Planning, verb: Verb) -> str:
+    """The owner of a verb that has ``from``."""
+    return planning.names.owner(str(verb.from_), "from")
+
+
+def stated_actor(planning: Planning, verb: Verb) -> str:
+    """The owner of a verb of governance. It needs none without ``by``, as it has no reference."""
+    return verb.by or ""

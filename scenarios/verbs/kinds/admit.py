@@ -1,0 +1,37 @@
+"""``admit``: makes a party, an observer or a new name a validator."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from nodes.ledger import transactions as tx
+from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
+from scenarios.verbs.parts import Part
+
+
+def _parts(planning: Planning, request: Request) -> list[Part]:
+    governance, verb, node = planning.governance, request.verb, request.verb.subject
+    register = governance.seats_at(verb, request.at_us)
+    parts = []
+    role = planning.names.roles.get(node, "validator")
+    if role == "validator" and not governance.at_start.has_party(node):
+        # No other verb registers a party that is only a node.
+        parts.append(governance.registration(verb, "validator", None))
+    if node in register.members:
+        # Either the ledger refuses this, or the last admission failed and left its key unused.
+        register.keys_used[node] -= 1
+    return [*parts, governance.vote(verb, "add", register)]
+
+
+ADMIT: Final = VerbKind(
+    name="admit",
+    noun="admission",
+    subject="CANDIDATE",
+    required=(),
+    optional=("by", "city"),
+    example="",
+    transactions=(Sent(tx.ValidatorUpdate),),
+    owner=stated_actor,
+    parts=_parts,
+    is_governance=True,
+)

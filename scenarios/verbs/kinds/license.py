@@ -1,0 +1,55 @@
+"""``license``: every stage of a licence that an exchange may lack, and its first account."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from nodes.ledger import transactions as tx
+from scenarios.errors import quoted
+from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
+from scenarios.verbs.names import Names
+from scenarios.verbs.parts import Part, authority, first_account
+from scenarios.verbs.register import licensing
+from scenarios.verbs.spec import VerbError
+
+
+def _parts(planning: Planning, request: Request) -> list[Part]:
+    names, governance, verb = planning.names, planning.governance, request.verb
+    firm, grade = governance.exchange(verb), (verb.as_ or "full").lower()
+    licensor, stages = authority(names, verb, "pvara"), licensing(firm)
+    if grade == "noc":
+        return [Part(licensor, stages[0][1])]
+    if grade != "full":
+        raise VerbError("as", f'expected "noc" or "full", got {quoted(grade)}')
+    parts = []
+    regulations = tx.RegulationsCommence()
+    if governance.at_start.may_apply(firm) and not governance.at_start.has_passed(regulations):
+        parts.append(Part(names.with_role("mof"), regulations, (licensor,)))
+    for role, body in stages:
+        if not governance.at_start.has_passed(body):
+            parts.append(Part(licensor if role == "pvara" else _registrar(names), body))
+    if names.may_lack_account(firm):
+        parts.append(Part(firm, first_account(firm)))
+    return parts
+
+
+def _registrar(names: Names) -> str:
+    if "secp" not in names.roles.values():
+        remedy = "add one to genesis.parties, or first `onboard` a party `as` registrar"
+        raise VerbError("", f"a full licence needs a party with the role registrar; {remedy}")
+    return names.with_role("secp")
+
+
+LICENSE: Final = VerbKind(
+    name="license",
+    noun="licensing",
+    subject="EXCHANGE",
+    required=(),
+    optional=("as_", "by"),
+    example="",
+    transactions=(Sent(tx.LicenceSet),),
+    owner=stated_actor,
+    parts=_parts,
+    is_governance=True,
+    as_placeholder="LICENCE",
+)

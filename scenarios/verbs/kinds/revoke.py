@@ -1,0 +1,34 @@
+"""``revoke``: ends the licence of an exchange for good, by way of a suspension."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from nodes.ledger import transactions as tx
+from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
+from scenarios.verbs.parts import Part, authority
+from scenarios.verbs.register import withdrawal
+
+
+def _parts(planning: Planning, request: Request) -> list[Part]:
+    firm = planning.governance.exchange(request.verb)
+    licensor = authority(planning.names, request.verb, "pvara")
+    bodies = list(withdrawal(firm))
+    if planning.governance.at_start.may_apply(firm):
+        # It may have only a no-objection certificate by then.
+        bodies.insert(0, tx.LicenceSet(party=firm, state="LAPSED"))
+    return [Part(licensor, body) for body in bodies]
+
+
+REVOKE: Final = VerbKind(
+    name="revoke",
+    noun="revocation",
+    subject="EXCHANGE",
+    required=(),
+    optional=("by",),
+    example="",
+    transactions=(Sent(tx.LicenceSet),),
+    owner=stated_actor,
+    parts=_parts,
+    is_governance=True,
+)

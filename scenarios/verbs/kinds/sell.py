@@ -1,0 +1,77 @@
+"""``sell``: the proposal, the acceptance and the settlement of a trade."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.values.records import MAX_AMOUNT, Series
+from scenarios.values.units import ten_thousandths
+from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, giver
+from scenarios.verbs.parts import Part
+from scenarios.verbs.prices import PAR
+from scenarios.verbs.spec import DEADLINE_US, VerbError
+from scenarios.verbs.surroundings import Surroundings
+
+
+def _parts(planning: Planning, request: Request) -> list[Part]:
+    verb, id_, at_us = request
+    surroundings, names, accounts = planning.surroundings, planning.names, planning.cash_accounts
+    goods = names.money(verb.subject, "sell")
+    if verb.for_ is None:
+        cash = _at_usual_price(surroundings, names.series.get(goods.asset), goods.amount, at_us)
+    else:
+        cash = names.money(verb.for_, "for")
+    if cash.asset in names.series or cash.asset == goods.asset:
+        raise VerbError("for", "expected cash, and in another currency if cash is sold")
+    source = names.account(str(verb.from_), goods.asset, "from", "DVP_PROPOSE")
+    target = names.account(str(verb.to), goods.asset, "to", "DVP_ACCEPT")
+    payer = accounts.choose(verb, "to", cash.asset, at_us)
+    payee = accounts.choose(verb, "from", cash.asset, at_us)
+    seller, buyer = source.owner, target.owner
+    proposal = tx.DvpPropose(
+        id=id_,
+        counterparty=buyer,
+        delivery=tx.Leg(source.id, target.id, goods),
+        payment=tx.Leg(payer.id, payee.id, cash),
+        deadline_us=at_us + DEADLINE_US,
+    )
+    # The buyer cancels only if the seller can't, for example because it has been barred.
+    cancel = tx.DvpCancel(id=id_)
+    undo = (Part(seller, cancel), Part(buyer, cancel))
+    return [
+        Part(seller, proposal, undo=undo),
+        Part(buyer, tx.DvpAccept(id=id_), undo=undo),
+        Part(seller, tx.DvpSettle(id=id_)),
+    ]
+
+
+def _at_usual_price(
+    surroundings: Surroundings, series: Series | None, quantity: int, at_us: int
+) -> tx.Money:
+    """The cash for a sale that states none."""
+    problem = "`for` is missing; expected the cash that the buyer pays"
+    if series is None:
+        raise VerbError("for", problem)
+    is_at_par = surroundings.sells_at_par and not series.metal
+    price = surroundings.prices.get(series.id, PAR if is_at_par else None)
+    if price is None:
+        raise VerbError("for", f"{problem}, or a `price` on the series {series.id}")
+    cash = surroundings.cost(series, quantity, ten_thousandths(price), surroundings.date_at(at_us))
+    if not 0 < cash.amount <= MAX_AMOUNT:
+        raise VerbError("for", f"{problem}, since the series' price gives no valid amount")
+    return cash
+
+
+SELL: Final = VerbKind(
+    name="sell",
+    noun="sale",
+    subject="AMOUNT",
+    required=("from_", "to"),
+    optional=("for_", "reference"),
+    example="100.00 {goods} from {payer} to {payee} for {amount}",
+    transactions=(Sent(tx.DvpPropose),),
+    owner=giver,
+    parts=_parts,
+    settlements=("trade",),
+)

@@ -1,0 +1,29 @@
+"""``suspend``: stops the business of an exchange and its customers, until a ``license``."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from nodes.ledger import transactions as tx
+from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
+from scenarios.verbs.parts import Part, authority
+from scenarios.verbs.register import withdrawal
+
+
+def _parts(planning: Planning, request: Request) -> list[Part]:
+    suspension, _ = withdrawal(planning.governance.exchange(request.verb))
+    return [Part(authority(planning.names, request.verb, "pvara"), suspension)]
+
+
+SUSPEND: Final = VerbKind(
+    name="suspend",
+    noun="suspension",
+    subject="EXCHANGE",
+    required=(),
+    optional=("by",),
+    example="",
+    transactions=(Sent(tx.LicenceSet),),
+    owner=stated_actor,
+    parts=_parts,
+    is_governance=True,
+)

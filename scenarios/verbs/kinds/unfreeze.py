@@ -1,0 +1,26 @@
+"""``unfreeze``: lifts the order of a ``freeze``."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from nodes.ledger import transactions as tx
+from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind
+from scenarios.verbs.parts import Part, authority, restraint
+
+
+def _parts(planning: Planning, request: Request) -> list[Part]:
+    return [restraint(planning.names, request.verb, tx.UnfreezeOrder)]
+
+
+UNFREEZE: Final = VerbKind(
+    name="unfreeze",
+    noun="unfreezing",
+    subject="PARTY",
+    required=(),
+    optional=("by", "reference"),
+    example="{payer}",
+    transactions=(Sent(tx.UnfreezeOrder),),
+    owner=lambda planning, verb: authority(planning.names, verb),
+    parts=_parts,
+)

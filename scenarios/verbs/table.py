@@ -1,0 +1,39 @@
+"""The table of verbs."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from scenarios.verbs.declaration import VerbKind
+from scenarios.verbs.kinds.admit import ADMIT
+from scenarios.verbs.kinds.expel import EXPEL
+from scenarios.verbs.kinds.freeze import FREEZE
+from scenarios.verbs.kinds.issue import ISSUE
+from scenarios.verbs.kinds.license import LICENSE
+from scenarios.verbs.kinds.move import MOVE
+from scenarios.verbs.kinds.onboard import ONBOARD
+from scenarios.verbs.kinds.pay import PAY
+from scenarios.verbs.kinds.redeem import REDEEM
+from scenarios.verbs.kinds.revoke import REVOKE
+from scenarios.verbs.kinds.sell import SELL
+from scenarios.verbs.kinds.suspend import SUSPEND
+from scenarios.verbs.kinds.unfreeze import UNFREEZE
+
+_KINDS: Final[tuple[VerbKind, ...]] = (
+    ISSUE,
+    PAY,
+    SELL,
+    REDEEM,
+    FREEZE,
+    UNFREEZE,
+    ONBOARD,
+    LICENSE,
+    SUSPEND,
+    REVOKE,
+    MOVE,
+    ADMIT,
+    EXPEL,
+)
+VERBS: Final = {kind.name: kind for kind in _KINDS}
+BUSINESS: Final = tuple(kind.name for kind in _KINDS if not kind.is_governance)
+GOVERNANCE: Final = tuple(kind.name for kind in _KINDS if kind.is_governance)
