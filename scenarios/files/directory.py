@@ -12,6 +12,7 @@ from copy import copy, deepcopy
 from difflib import get_close_matches
 from typing import Any, Final
 
+from nodes.ledger.values.records import UNKNOWN_COUNTRY
 from scenarios.errors import quoted
 from scenarios.files.sheets import FileError, Remedy
 from scenarios.market.genesis_spec import ACCOUNT_ID, PARTY_ROLES
@@ -269,16 +270,29 @@ class Directory:
         tables = (self.parties[party], *(node for node in self._nodes if node["id"] == party))
         return next((str(table["city"]) for table in tables if "city" in table), "")
 
-    def place(self, cities: dict[str, str]) -> None:
-        """Write the city of each of these parties into the genesis."""
+    def country_of(self, holder: str) -> str:
+        """The country stated for a party, or for the crowd of an investor; otherwise empty."""
+        table = self.parties.get(holder) or self.crowds.get(holder.rpartition("-")[0], {})
+        country = str(table.get("country", ""))
+        return "" if country == UNKNOWN_COUNTRY else country
+
+    def owner_of(self, account: str) -> str:
+        """The owner of a declared account, or of a crowd's account."""
+        if self._in_crowd(account, "/"):
+            crowd, _, number = account.rpartition("/")
+            return str(self.crowds[crowd].get("owner", f"{crowd}-{number}"))
+        return str(self.accounts[account].get("owner"))
+
+    def assign(self, field: str, values: dict[str, str]) -> None:
+        """Write one field of several parties into the genesis; ``values`` has it by party."""
         own = {table["id"]: table for table in named_tables(self._document, "genesis", "parties")}
-        for party, city in cities.items():
-            self.parties[party] = self.parties[party] | {"city": city}
+        for party, value in values.items():
+            self.parties[party] = self.parties[party] | {field: value}
             if party in own:
-                own[party]["city"] = city
+                own[party][field] = value
             else:
                 role = self.parties[party].get("role")
-                self._append("parties", {"id": party, "role": role, "city": city})
+                self._append("parties", {"id": party, "role": role, field: value})
 
     def key_in_file(self, party: str) -> str:
         """The text by which a file identifies a party: its code, or else its name."""

@@ -40,6 +40,8 @@ class RawGenesis:
         codes = self._own.get("currencies", self._below.get("currencies"))
         self.currencies: Final = [str(it) for it in codes] if isinstance(codes, list) else [PKR]
         self.home: Final = next(iter(self.currencies), PKR) if PKR not in self.currencies else PKR
+        self.has_country: Final = "country" in self._own
+        """Whether the scenario gives a country to the parties that state none."""
 
     @property
     def included_cities(self) -> list[str]:

@@ -6,10 +6,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from nodes.ledger.values.records import UNKNOWN_COUNTRY
+
 
 def code_warnings(document: dict[str, Any]) -> Iterator[str]:
     """Describe each unassigned code in the document of a valid scenario."""
-    codes = set(_codes(document))
+    codes = set(_codes(document)) - {UNKNOWN_COUNTRY}
     if not codes:
         return
     from holidays.registry import COUNTRIES

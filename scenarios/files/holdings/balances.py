@@ -16,6 +16,7 @@ from scenarios.files.copied_rows import copied_runs
 from scenarios.files.header import Column, find
 from scenarios.files.holdings.balance_assets import Assets
 from scenarios.files.holdings.holder_cities import city_column, place_holders
+from scenarios.files.holdings.holder_countries import assign_countries, country_column
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.amounts import FACE_VALUE, UNIT_COLUMN, money
 from scenarios.files.quantities.money_words import MONEY
@@ -57,7 +58,7 @@ _KIND_OF_NAME: Final = re.compile(r"\b(bic|swift|code|name)\b")
 
 def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     """Read the rows of ``genesis.balances``; add new holders. Raises ``FileError``."""
-    columns = (*COLUMNS, city_column(options))
+    columns = (*COLUMNS, city_column(options), country_column(options))
     found = table.read(find(sheets, columns, options), columns, options)
     is_export = _EXPORTED.items() <= found.headers.items()
     if is_export and "amount" not in found.units:
@@ -86,7 +87,9 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
 
     rows, found = converted(found, row, options)
     holders.question_conflicts()
-    place_holders(rows, found, options)
+    owners = [holders.owner_of(it["account"]) for it in rows]
+    place_holders(owners, found, options)
+    assign_countries(owners, {*holders.owners, *holders.custodians}, found, options)
     check_denominations(rows, found, options)
     balances = Counter((it["account"], it["amount"].split()[-1], "frozen_by" in it) for it in rows)
     if added := [f"{key[0]} ({count:,} rows)" for key, count in balances.items() if count > 1]:
@@ -196,6 +199,10 @@ class _Holders:
             text = f'the account "{row["account"]}" belongs to "{earlier}" in an earlier row'
             raise FileError(text, record.line)
         return row
+
+    def owner_of(self, account: str) -> str:
+        """The owner that the file gives an account, or else the one that the scenario does."""
+        return self._owner_of.get(account) or self._directory.owner_of(account)
 
     def _state(self, subject: str, attribute: str, value: str, line: int) -> None:
         """Record an attribute of a holder or an account, and a conflict with an earlier row."""

@@ -11,7 +11,6 @@ from scenarios.files.options import Reading
 from scenarios.files.records import CellEntry, Column, Record, Table, is_placeholder
 from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.support.short_lists import listed
-from scenarios.syntax.raw import Raw
 from scenarios.syntax.shorthands import city_key
 
 MAX_CITIES: Final = 50
@@ -25,19 +24,16 @@ def city_column(options: Reading) -> Column:
     return Column("city", () if was_unread else ("city",), required=False)
 
 
-def place_holders(rows: list[Raw], table: Table, options: Reading) -> None:
-    """Give the holder of each row the row's city. Raises ``FileError``."""
+def place_holders(holders: list[str], table: Table, options: Reading) -> None:
+    """Give each record's holder the record's city. Raises ``FileError``."""
     directory = options.directory
     matrix = directory.shipped_cities
     spelled = directory.city_spellings | {city_key(city): city for city in matrix}
-    owners = {row["account"]: row["owner"] for row in rows if "owner" in row}
     stated: dict[str, str] = {}
     defaults: dict[str, str] = {}
     first_lines: dict[str, int] = {}
-    for row, record in zip(rows, table.records, strict=True):
+    for holder, record in zip(holders, table.records, strict=True):
         cell = _city_cell(record, options)
-        account = row["account"]
-        holder = str(owners.get(account) or directory.accounts[account].get("owner"))
         if holder not in directory.parties:
             continue
         first_lines.setdefault(holder, record.line)
@@ -56,7 +52,7 @@ def place_holders(rows: list[Raw], table: Table, options: Reading) -> None:
                 raise _refusal(f"{cause}; give each holder one city", cell, table)
         elif not directory.city_of(holder):
             defaults[holder] = city
-    directory.place(defaults | stated)
+    directory.assign("city", defaults | stated)
     if "city" in table.headers:
         _note_cities(first_lines, options)
 

@@ -17,6 +17,7 @@ from scenarios.files.header import DEEPEST_HEADER, Header, cells_below, find, ma
 from scenarios.files.headerless import counts_rows, kind_of, numbered
 from scenarios.files.holdings import balances
 from scenarios.files.holdings.balance_assets import CASH
+from scenarios.files.holdings.holder_countries import country_column
 from scenarios.files.locales.cldr import Codes, is_sign
 from scenarios.files.meanings import meanings_needed
 from scenarios.files.options import IGNORE, SECOND_ID, OptionNeeded, Reading, SkippedLines
@@ -32,6 +33,7 @@ FIELDS: Final = (
     Column("id", ("id",), required=False, meaning="a code that other files use"),
     Column(SECOND_ID, (), required=False),
     Column("city", ("city",), required=False),
+    Column("country", (), required=False),
     Column("role", ("role",), required=False),
     Column("custodian", ("custodian",), required=False),
 )
@@ -70,8 +72,9 @@ def is_list(sheets: list[Sheet], options: Reading) -> bool:
         return True
     if options.columns.keys() - {*_KEYS}:
         return False
+    places = (Column(key, (), required=False) for key in ("city", "country"))
     try:
-        find(sheets, (*balances.COLUMNS, Column("city", (), required=False)), options)
+        find(sheets, (*balances.COLUMNS, *places), options)
     except FileError:
         return any(_has_list_headers(header, options) for header in _headers(sheets, options))
     return False
@@ -131,6 +134,12 @@ def find_columns(sheets: list[Sheet], options: Reading) -> tuple[Header, dict[st
             del unknown[index]
         elif is_serial or any(same(titles[index], name) for name in options.where):
             del unknown[index]
+    if (
+        "country" not in places
+        and (country := _country_index(titles, unknown, places, options)) is not None
+    ):
+        places["country"] = country
+        del unknown[country]
     distinct = [index for index, cells in unknown.items() if _are_names(cells, options)]
     if "name" not in places and len(distinct) == 1:
         places["name"] = distinct[0]
@@ -153,6 +162,19 @@ def find_columns(sheets: list[Sheet], options: Reading) -> tuple[Header, dict[st
                 example["columns"] = {"name": asked["name"] + 1}
         raise question
     return header, places
+
+
+def _country_index(
+    titles: list[str], unknown: dict[int, list[str]], places: dict[str, int], options: Reading
+) -> int | None:
+    """The one of the ``unknown`` columns that has the countries; None if there is no such one."""
+    headers = country_column(options).names
+    indexes = [index for index in unknown if words(titles[index]) in headers]
+    distinct = [index for index, cells in unknown.items() if _are_names(cells, options)]
+    # In a list of states or central banks, the countries may be the only names.
+    if "name" not in places and len(distinct) == 1 and distinct[0] in indexes:
+        return None
+    return min(indexes, key=lambda index: headers.index(words(titles[index])), default=None)
 
 
 def _only_header(sheets: list[Sheet], options: Reading) -> Header:
@@ -202,6 +224,10 @@ def _meaning(header: Header, index: int, cells: list[str], options: Reading) -> 
     if all(role_key(cell) in PARTY_ROLES for cell in cells):
         return "role"
     cities = set(map(city_key, directory.cities))
+    if words(title) in country_column(options).names:
+        # A list without a column of cities has always placed its banks by "Singapore" and the like.
+        has_cities = "city" in map(words, header.title)
+        return "city" if not has_cities and cities.issuperset(map(city_key, cells)) else ""
     return "city" if _mostly(cells, lambda cell: city_key(cell) in cities) else ""
 
 

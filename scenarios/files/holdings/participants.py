@@ -16,6 +16,7 @@ from scenarios.files.absent_values import question_missing_balances
 from scenarios.files.header import Header
 from scenarios.files.holdings.balances import check_denominations
 from scenarios.files.holdings.holder_cities import place_holders
+from scenarios.files.holdings.holder_countries import assign_countries
 from scenarios.files.holdings.participant_columns import (
     AMOUNT,
     FIELDS,
@@ -111,7 +112,8 @@ def _account_for_rest(listing: Table, header: Header, name_column: int, options:
 
 def _check_options(titles: dict[str, str], options: Reading) -> None:
     """Raises ``FileError`` for an unknown key of an option, or a currency that the ledger lacks."""
-    known = {"units": ["amount", *titles.values()], "defaults": ["role", "city", "custodian"]}
+    defaults = ["role", "city", "country", "custodian"]
+    known = {"units": ["amount", *titles.values()], "defaults": defaults}
     for option, keys in known.items():
         for key in sorted(getattr(options, option).keys() - keys):
             text = f'{option} has the unknown field "{key}"{did_you_mean(key, keys)}'
@@ -172,7 +174,7 @@ def _balances(
 
 
 def _declare(listing: Table, options: Reading) -> dict[int, str]:
-    """Add the parties with their cities and accounts; return the party of each line."""
+    """Add the parties with their places and accounts; return the party of each line."""
     directory = options.directory
     _question_roles(listing, options)
     earlier = set(directory.parties)
@@ -190,9 +192,8 @@ def _declare(listing: Table, options: Reading) -> dict[int, str]:
     created = [party for party in lines if party not in earlier]
     for party, record in zip(lines, listing.records, strict=True):
         _open_accounts(party, record, created, options)
-    place_holders(
-        [{"account": f"{party}/cash", "owner": party} for party in lines], listing, options
-    )
+    place_holders(list(lines), listing, options)
+    assign_countries(list(lines), set(created), listing, options)
     names.note_created("new parties", created, options)
     options.summary.note("default: the accounts are PARTY/cash and PARTY/bonds")
 

@@ -1,97 +1,184 @@
-"""Calendars of countries and markets, with their bank holidays and estimated dates."""
+"""Registers of holders and lists of participants with a column of countries."""
 
 from __future__ import annotations
 
-from datetime import date
+from decimal import Decimal
 
 import pytest
-import QuantLib as ql  # noqa: N813
+from msgspec.structs import replace
 
+from chainsim.chain.browse.programme import programme_of
+from chainsim.chain.state import LedgerState
+from nodes.ledger.execution import Ledger
+from scenarios.files.locales.country_names import country_code, english_names
+from scenarios.files.summary import FileSummary
 from scenarios.loader import ScenarioErrors, load_text
-from tests.unit.scenarios.files.calendars import BASE, calendar_days
+from scenarios.market.genesis import cheap_genesis
+from scenarios.syntax.toml_writer import inline
+
+MARKET = """
+name = "market"
+duration = "20s"
+validators = 4
+[genesis]
+include = "market"
+"""
+BOND = "PIB-5Y-05MAR2024"
+REGISTER = "Holder,Custodian,Amount,Country\nOak,bank-a,500,{}\nElm,bank-a,700,{}\n"
+LIST = "Bank,Role,Country,Cash\nOak,bank,{},500\nElm,bank,{},700\n"
+BOTH_KINDS = pytest.mark.parametrize("table", [REGISTER, LIST], ids=["register", "list"])
 
 
-def test_the_ecb_calendar_equals_quantlibs_target() -> None:
-    days, read = calendar_days('"market:ECB"')
-    target = ql.TARGET().holidayList(ql.Date(1, 1, 2025), ql.Date(31, 12, 2056))
-    assert [day for day in days if day.weekday() < 5] == [day.to_date() for day in target]
-    assert "estimated" not in read
+def load(text, *settings, schema=6, **options):
+    """The genesis with ``text`` as its balances, and all that loading reports."""
+    read: list[FileSummary | str] = []
+    file = inline({"file": "t.csv", "text": text, **options})
+    source = f"schema = {schema}{MARKET}balances = {file}\n"
+    scenario = load_text(source, overrides=settings, report=read.append)
+    return cheap_genesis(scenario), "\n".join(map(str, read))
 
 
-def test_a_region_adds_its_holidays_and_estimated_dates_are_reported() -> None:
-    corpus_christi = date(2026, 6, 4)
-    assert corpus_christi in calendar_days('["country:de-he"]')[0]
-    assert corpus_christi not in calendar_days('"country:DE"')[0]
-    assert "dates are estimated" in calendar_days('"country:PK"')[1]
+def countries(text, *settings, **options):
+    genesis, _ = load(text, *settings, **options)
+    return [party.country for party in genesis.parties if party.id in ("oak", "elm")]
 
 
-@pytest.mark.parametrize(
-    ("code", "region", "market"),
-    [("GB", "ENG", "XLON"), ("CA", "AB", "XTSE"), ("AU", "ACT", "XASX")],
-)
-def test_country_whose_regions_all_have_more_holidays_gets_a_warning_with_its_market(
-    code: str, region: str, market: str
-) -> None:
-    (warning,) = load_text(f'{BASE}genesis.calendar = "country:{code}"').warnings or ()
-    assert f"(country:{code}-{region}, " in warning
-    assert f"(market:{market})" in warning
-    assert "regions" not in calendar_days(f'"country:{code}-{region}"')[1]
-
-
-def test_holidays_of_only_some_regions_are_a_warning_in_the_summary_alone() -> None:
-    assert "warning: some regions have further holidays" in calendar_days('"country:DE"')[1]
-    assert not load_text(f'{BASE}genesis.calendar = "country:DE"').warnings
-
-
-@pytest.mark.parametrize(
-    ("country", "day"), [("SE", date(2026, 4, 30)), ("LU", date(2026, 12, 24))]
-)
-def test_a_day_on_which_banks_close_early_is_open(country: str, day: date) -> None:
-    days = calendar_days(f'"country:{country}"')[0]
-    assert (day in days, date(2026, 12, 31) in days) == (False, True)
-
-
-@pytest.mark.parametrize("name", ["country:XX", "country:DE-XX", "market:DE", "country:"])
-def test_an_unknown_country_region_or_market_is_refused(name: str) -> None:
-    with pytest.raises(ScenarioErrors, match=r"unknown|has no region"):
-        calendar_days(f'"{name}"')
-
-
-def bank_days(calendar, start="2026-03-31", schema=3):
-    """The closed days, and all that loading reports."""
-    read = []
-    text = f'schema = {schema}\nname = "a"\nduration = "1s"\nvalidators = 4\n'
-    settings = [f"calendar.start={start}", f"genesis.calendar={calendar}"]
-    scenario = load_text(text, overrides=settings, report=read.append)
-    return scenario.genesis.calendar, "\n".join(map(str, read))
-
-
-@pytest.mark.parametrize("schema", [2, 3])
-def test_hong_kong_closes_on_good_friday_under_schema_3_and_warns_before(schema):
-    days, read = bank_days("country:HK", schema=schema)
-    assert (date(2026, 4, 3) in days) == (schema == 3)
-    assert ("2026-04-03 (Good Friday)" in read) == (schema == 2)
-    assert "market:XHKG" in read
-    assert "estimated" not in read
+def refusal(text, *settings, **options):
+    with pytest.raises(ScenarioErrors) as raised:
+        load(text, *settings, **options)
+    return str(raised.value)
 
 
 @pytest.mark.parametrize(
-    ("code", "reference"),
-    [("BR", ql.Brazil()), ("CA", ql.Canada(ql.Canada.Settlement)), ("DK", ql.Denmark())],
+    ("text", "code"),
+    [
+        ("de", "DE"),
+        ("DEU", "DE"),
+        ("GERMANY", "DE"),
+        ("Deutschland", "DE"),
+        ("日本", "JP"),
+        ("UK", "GB"),
+        ("U.S.A.", "US"),
+        ("ST", "ST"),
+        ("The Netherlands", "NL"),
+        ("Cote d'Ivoire", "CI"),
+        ("Saint Kitts and Nevis", "KN"),
+        ("Korea, Republic of", "KR"),
+        ("Niger", "NE"),
+        *((text, None) for text in ("EU", "Europe", "SU", "XX", "233", "Foreign", "Dubai", "")),
+    ],
 )
-def test_holidays_that_schema_3_adds_are_closed_in_quantlib(code, reference):
-    old, new = (set(bank_days(f"country:{code}", schema=it)[0]) for it in (2, 3))
-    assert old < new
-    assert [it for it in new - old if reference.isBusinessDay(ql.Date.from_date(it))] == []
+def test_a_country_is_found_by_its_code_or_name_and_a_region_is_not(text, code):
+    assert country_code(text) == code
 
 
-def test_optional_holiday_of_unknown_effect_stays_open_with_a_warning():
-    days, read = bank_days("country:IE")
-    assert date(2026, 4, 3) not in days
-    assert "banks may also close" in read
-    assert "2026-04-03 (Good Friday)" in read
+def test_every_code_and_english_name_finds_its_own_country():
+    assert len(english_names()) == 250  # those of ISO 3166, and Kosovo
+    for code, name in english_names().items():
+        assert (country_code(code), country_code(name)) == (code, code)
 
 
-@pytest.mark.parametrize("name", ["country:SA", "market:XSAU", "country:CI", "country:MN"])
-def test_estimated_dates_are_reported_where_the_package_hides_the_label(name):
-    assert "dates are estimated" in bank_days(name, "2028-02-01", schema=2)[1]
+@BOTH_KINDS
+@pytest.mark.parametrize("header", ["Country", "Country of Residence", "COUNTRY_CODE"])
+def test_each_holder_gets_the_country_of_its_row(table, header):
+    assert countries(table.format("Pakistan", "ae").replace("Country", header)) == ["PK", "AE"]
+
+
+def test_a_register_that_is_half_foreign_shows_half_abroad():
+    rows = [("Oak", "PK", 3), ("Elm", "United Arab Emirates", 2), ("Elm", "", 1)]
+    text = "".join(f"{name},bank-a,{BOND},{size}00000,{place}\n" for name, place, size in rows)
+    genesis, report = load(f"Holder,Custodian,Security,Amount,Country\n{text}")
+    held = [row for row in genesis.balances if row.account in ("oak/bonds", "elm/bonds")]
+    state = LedgerState.of(Ledger(replace(genesis, balances=tuple(held))))
+    tokens = {token.id: token for token in programme_of(state).tokens}
+    assert tokens[BOND].abroad_percent == Decimal(50)
+    assert "holders by country: PK (1), AE (1)" in report
+
+
+@BOTH_KINDS
+def test_a_holder_without_a_country_is_not_taken_to_be_domestic(table):
+    text = table.format("", "N/A") + table.splitlines()[1].replace("Oak", "Ash").format("DE")
+    assert countries(text) == ["ZZ", "ZZ"]
+    assert countries(text, "genesis.country=KE") == ["KE", "ZZ"]
+    assert countries(text, defaults={"country": "Kenya"}) == ["KE", "KE"]
+    _, report = load(text)
+    assert "country is unknown: oak (line 2), elm (line 3)" in report
+    assert "ISO 3166" not in report
+
+
+def test_the_code_of_namibia_is_read_with_a_warning_until_it_is_confirmed():
+    text = REGISTER.format("NA", "ZA")
+    assert countries(text) == ["NA", "ZA"]
+    assert '"NA" is read as Namibia' in load(text)[1]
+    assert "warning" not in load(text, names={"NA": "Namibia"})[1]
+    assert countries(text, names={"NA": "unknown"}) == ["ZZ", "ZA"]
+
+
+@BOTH_KINDS
+def test_unknown_countries_are_refused_with_their_rows_until_names_translates_them(table):
+    text = table.format("Germny", "Dubai")
+    message = refusal(text)
+    assert "t.csv, line 2, column" in message
+    assert 'unknown country "Germny"; did you mean "Germany"?' in message
+    assert '"Dubai" (line 3)' in message
+    assert countries(text, names={"Germny": "DE", "Dubai": "UAE"}) == ["DE", "AE"]
+
+
+def test_a_holder_with_two_countries_is_refused_with_both_rows():
+    text = REGISTER.format("DE", "AE") + "Oak,bank-a,1,Germany\nOak,bank-a,2,France\n"
+    assert 't.csv, line 5, column 4: "oak" has the country FR, but DE on line 2' in refusal(text)
+
+
+def test_a_row_that_contradicts_the_scenario_is_refused():
+    text = "Account,Amount,Country\nexchange-a/cash,5,{}\n"
+    assert "but AE elsewhere in the scenario" in refusal(text.format("PK"))
+    assert "holders by country: AE (1)" in load(text.format("UAE"))[1]
+
+
+def test_the_country_of_an_investor_in_a_crowd_must_be_that_of_the_crowd():
+    crowd = 'genesis.crowds=[{ id = "s", count = 2, investors = true, custodian = "bank-a"%s }]'
+    text = "Account,Amount,Country\ns/00001,5,DE\n"
+    assert "state the country in genesis.crowds" in refusal(text, crowd % "")
+    assert "holders by country: DE (1)" in load(text, crowd % ', country = "DE"')[1]
+
+
+@BOTH_KINDS
+@pytest.mark.parametrize(
+    ("options", "advice"),
+    [
+        ({"ignore": ["Country"]}, {"meanings": {"Country": "country"}}),
+        ({"meanings": {"Country": "ignore"}}, {"meanings": {"Country": "country"}}),
+        ({"meanings": {"*": "ignore"}}, {"meanings": {"*": "ignore", "Country": "country"}}),
+        ({"where": {"Country": "AE"}}, {"columns": {"country": "Country"}}),
+        ({"meanings": {"Country": "only AE"}}, {"columns": {"country": "Country"}}),
+    ],
+)
+def test_an_unread_column_changes_no_country_and_the_advice_reads_it(table, options, advice):
+    text = table.format("AE", "AE")
+    assert countries(text, **options) == ["PK", "PK"]
+    _, report = load(text, **options)
+    assert '"Country" is not read' in report
+    assert inline(advice)[2:-2] in report
+    assert countries(text, **options | advice) == ["AE", "AE"]
+
+
+def test_a_register_under_schema_1_reads_the_column_only_if_an_option_maps_it():
+    text = REGISTER.format("AE", "DE")
+    assert countries(text, schema=1) == ["PK", "PK"]
+    assert 'meanings = { Country = "country" }' in load(text, schema=1)[1]
+    assert countries(text, schema=1, meanings={"Country": "country"}) == ["AE", "DE"]
+
+
+@BOTH_KINDS
+def test_a_column_without_cells_changes_no_country(table):
+    assert countries(table.format("", "")) == ["PK", "PK"]
+
+
+def test_countries_that_are_the_only_names_of_a_list_stay_its_names():
+    genesis, _ = load("Country,Role,Cash\nKenya,bank,5\nGhana,bank,7\n")
+    assert {"kenya", "ghana"} <= genesis.roles.keys()
+
+
+def test_a_city_state_beside_a_column_of_cities_is_a_country():
+    text = "Bank,Role,City,Country\nOak,bank,Singapore,Singapore\nElm,bank,Dubai,UAE\n"
+    assert countries(text, 'cities=["singapore", "dubai"]') == ["SG", "AE"]
