@@ -20,6 +20,7 @@ from chainsim.support.stopping import POLL_S, Abandoned, checkpoint, is_interrup
 from chainsim.support.text.quantities import long_duration, per_second, seconds
 from scenarios.schema import Scenario
 from scenarios.support import shell
+from scenarios.syntax.overrides import parse_setting
 from scenarios.tables.metrics import METRICS, shown
 
 
@@ -177,7 +178,7 @@ class Capacity(Variation):
             return
         if (row := self.lowest.overload) is not None and row.backlog is not None:
             growth = f"the backlog grew by {per_second(row.backlog.growth_per_hour)}"
-            run = f"at {row.point[0].partition('=')[2]} for {long_duration(row.load_us or 0)}"
+            run = f"at {parse_setting(row.point[0]).value} for {long_duration(row.load_us or 0)}"
             caution = f"as a precaution the search counts only rates up to {self.lowest.overloaded}"
             why = "higher ones passed, but may not catch up once behind"
             yield "overload", f"{run}, {growth}, so {caution}; {why}"

@@ -44,6 +44,7 @@ from scenarios.faults.process import Crash
 from scenarios.places.sites import stated_standbys
 from scenarios.plan.selectors import group_selectors
 from scenarios.schema import Scenario, configured_bound, seats
+from scenarios.syntax.overrides import parse_setting
 from scenarios.values.units import MINUTE_US
 
 
@@ -142,7 +143,7 @@ class Analysis:
     def _fault(self, row: RunRow) -> Fault | None:
         """The first fault that the test varies, or else the scenario's first."""
         faults = self.scenarios[row.point].faults
-        tables = {setting.partition(".")[0] for setting in row.point}
+        tables = {parse_setting(setting).field.partition(".")[0] for setting in row.point}
         varied = [fault for index, fault in enumerate(faults) if f"faults[{index}]" in tables]
         return next(iter(varied or faults), None)
 

@@ -21,6 +21,7 @@ from chainsim.support.text.prose import first_few, listed, sentences
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios.places.cities import node_cities
 from scenarios.schema import Scenario, seats
+from scenarios.syntax.overrides import parse_setting
 from scenarios.validation.placement import city_warnings
 from scenarios.workload import Workload
 from scenarios.workload.auction import Auction
@@ -145,7 +146,7 @@ def trial(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> str:
 
 
 def _varied_faults(scenario: Scenario, point: Point) -> Iterator[str]:
-    tables = {setting.partition(".")[0] for setting in point}
+    tables = {parse_setting(setting).field.partition(".")[0] for setting in point}
     for index, fault in enumerate(scenario.faults):
         if f"faults[{index}]" in tables:
             words = fault.PHRASE.format(who="the target", was="was", kind=fault.kind)
