@@ -9,9 +9,9 @@ import msgspec
 from msgspec import inspect
 
 from consensus.protocol import PROTOCOLS, declaration_of
+from scenarios.converting.stage import FAMILIES
 from scenarios.errors import join
 from scenarios.files.options import FileTable
-from scenarios.loader import FAMILIES
 from scenarios.reading.extension import BY_ID
 from scenarios.schema import Consensus, Scenario
 from scenarios.syntax.conversion import struct_type
