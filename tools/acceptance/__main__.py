@@ -20,6 +20,7 @@ from rich.table import Table
 
 import chainsim
 from tools.acceptance import (
+    absences,
     attacks,
     bugs,
     capacity,
@@ -68,6 +69,7 @@ AREAS: dict[str, Area] = {
     "market": (market.steps, market.verdicts),
     "money": (money.steps, money.verdicts),
     "credit": (credit.steps, credit.verdicts),
+    "absences": (absences.steps, absences.verdicts),
     "outages": (outages.steps, outages.verdicts),
     "explore": (explore.steps, explore.verdicts),
     "pbft": (pbft.steps, pbft.verdicts),
