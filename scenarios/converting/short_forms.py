@@ -34,6 +34,7 @@ from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.raw import Raw, named_tables, placed_tables, tables
 from scenarios.syntax.shorthands import NAMED_BY_PARTY
 from scenarios.tables.table import ROLES
+from scenarios.values.derived_ids import account_id
 from scenarios.values.money import Amount, plain_words, show_amount
 from scenarios.verbs.spec import VERB_NAMES
 from scenarios.workload import Workload
@@ -186,7 +187,7 @@ class ShortForms:
             unprovided = older_schemas.holders_without_account(market)
         accounts, parties = list(own.accounts), []
         for path, stated in entries("genesis.parties", own.parties, PartySpec):
-            party, id_ = known[stated.id], f"{stated.id}/cash"
+            party, id_ = known[stated.id], account_id(stated.id, "cash")
             role = PARTY_ROLES.get(party.role or "")
             parties.append(replace(stated, balance=None))
             if stated.balance == "none":
@@ -225,7 +226,7 @@ class ShortForms:
         workloads: list[Workload] = []
         for workload, table in zip(scenario.workload, written, strict=True):
             if isinstance(workload, Auction | Dvp) and "securities" not in table:
-                usual = (f"{party}/bonds" for party in _traders(workload, scenario))
+                usual = (account_id(party, "bonds") for party in _traders(workload, scenario))
                 if accounts.isdisjoint(usual):
                     workloads.append(replace(workload, securities="cash"))
                     continue

@@ -31,6 +31,7 @@ from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.support.short_lists import listed
 from scenarios.syntax.raw import Raw
+from scenarios.values.derived_ids import account_id
 from scenarios.values.money import Amount, parse_amount, places_of, show_amount
 from scenarios.values.units import LOWEST_YIELD_FRACTION, UnitError
 
@@ -285,14 +286,14 @@ def _add_bidders(
             dealer = row.setdefault("dealer", str(in_turn[index % len(in_turn)]) if in_turn else "")
             name = f"Client of {dealer}, bid {row['number']}"
             clients.append(client := directory.add_party(name, "investor", custodian=dealer))
-            row["account"] = f"{client}/main"
+            row["account"] = account_id(client, "main")
             cash = show_amount(Amount(2 * amount.minor, amount.asset), options.decimals)
             directory.add_account(row["account"], owner=client, custodian=dealer, balance=[cash])
         elif row.get("dealer") in directory.created:
             needed[row["dealer"]][amount.asset] += 2 * amount.minor
     funded = []
     for dealer in directory.with_role("dealer") if directory.created else ():
-        cash_account = f"{dealer}/{auction.get('cash', 'cash')}"
+        cash_account = account_id(dealer, str(auction.get("cash", "cash")))
         if dealer not in directory.created:
             continue
         if not directory.has_account(cash_account):
@@ -300,7 +301,8 @@ def _add_bidders(
             balance = [show_amount(it, options.decimals) for it in sums]
             directory.add_account(cash_account, owner=dealer, balance=balance)
             funded += [dealer] if sums else []
-        if not directory.has_account(account := f"{dealer}/{auction.get('securities', 'bonds')}"):
+        account = account_id(dealer, str(auction.get("securities", "bonds")))
+        if not directory.has_account(account):
             directory.add_account(account, owner=dealer)
     names.note_created("new dealers, with cash of twice their bids", funded, options)
     if clients:

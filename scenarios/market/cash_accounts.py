@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from scenarios.market.genesis_spec import AccountSpec
+from scenarios.values.derived_ids import account_id
 from scenarios.workload import Workload
 from scenarios.workload.auction import Auction
 from scenarios.workload.dvp import Dvp
@@ -48,8 +49,10 @@ def _pairs(accounts: Mapping[str, AccountSpec], workload: Workload) -> Iterator[
 def _named(
     accounts: Mapping[str, AccountSpec], securities: str, cash: str
 ) -> Iterator[tuple[str, str]]:
-    for id_ in accounts:
-        if id_.endswith(f"/{securities}"):
+    for id_, account in accounts.items():
+        if account.owner and id_ == account_id(account.owner, securities):
+            yield id_, account_id(account.owner, cash)  # A long id is shortened in its own way.
+        elif id_.endswith(f"/{securities}"):
             yield id_, id_.removesuffix(securities) + cash
 
 

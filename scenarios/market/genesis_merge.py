@@ -26,6 +26,7 @@ from scenarios.market.genesis_spec import (
 from scenarios.schema import Scenario
 from scenarios.support.data_files import data_names, data_text
 from scenarios.syntax.conversion import FAILED, Converter, whole
+from scenarios.values.derived_ids import account_id
 
 NOTHING: Final = "none"
 """``include = "none"``: start from an empty ledger."""
@@ -162,7 +163,7 @@ def unlisted(crowd: CrowdSpec, spec: GenesisSpec) -> Iterator[AccountSpec]:
 
 def _member(crowd: CrowdSpec, number: int) -> AccountSpec:
     return AccountSpec(
-        id=f"{crowd.id}/{number:05d}",
+        id=account_id(crowd.id, f"{number:05d}"),
         owner=_investor(crowd, number) if crowd.investors else crowd.owner,
         custodian=crowd.custodian,
         balance=crowd.balance,

@@ -31,6 +31,7 @@ from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
 from scenarios.support.short_lists import listed
 from scenarios.validation.planned_issues import issues, outline
+from scenarios.values.derived_ids import account_id
 from scenarios.workload.base import Context
 from scenarios.workload.dvp import Dvp
 from scenarios.workload.script import Script
@@ -148,7 +149,7 @@ def _earners(context: Context) -> set[str]:
     """The accounts that hold a series, or plan to acquire it, before it pays in the run."""
     held = {(it.account, it.asset) for it in context.genesis.balances}
     for load in (it for it in context.workloads if isinstance(it, Dvp)):
-        held.update((f"{party}/{load.securities}", load.series) for party in load.between)
+        held.update((account_id(party, load.securities), load.series) for party in load.between)
     earners, sold = set[str](), dict[str, str]()
     acquiring = ("AUCTION_OPEN", "BID", "OFFER_OPEN", "SUBSCRIBE", "DVP_PROPOSE", *tx.TRANSFERS)
     for _, body in outline(context, (*acquiring, "COUPON_PAY", "REDEEM")):

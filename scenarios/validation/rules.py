@@ -291,7 +291,7 @@ def _emptied_accounts(scenario: Scenario, genesis: Genesis, keys: Keys) -> Itera
     ``trades`` follow the move, and a script names its accounts itself."""
     left: set[str] = set()
     for step in submissions(scenario, genesis, keys):
-        if step.lane:
+        if step.lane and step.type == "ACCOUNT_OPEN":
             left.update(step.lane.accounts[:-1])
         if step.workload is None or isinstance(scenario.workload[step.workload], Verbs | Script):
             continue

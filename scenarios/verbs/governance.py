@@ -19,8 +19,10 @@ from nodes.ledger.values.records import Role
 from scenarios.errors import did_you_mean, quoted
 from scenarios.syntax.shorthands import city_key
 from scenarios.tables.table import SELECTOR_WORDS
-from scenarios.verbs.names import Move, Names
-from scenarios.verbs.parts import Part, first_account
+from scenarios.values.derived_ids import opening_ids
+from scenarios.verbs.custody import Move
+from scenarios.verbs.names import Names
+from scenarios.verbs.parts import Part
 from scenarios.verbs.register import PlannedChange, Register
 from scenarios.verbs.spec import ANY_CODE, Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
@@ -130,7 +132,7 @@ class Governance:
 
     def move(self, verb: Verb, at_us: int) -> Move:
         subject, to = self.party(verb.subject, "move"), self.party(str(verb.to), "to")
-        return Move(at_us, subject, to, bool(verb.typed))
+        return Move(at_us, self._names.move_count, subject, to, bool(verb.typed))
 
     # Licences
 
@@ -176,6 +178,7 @@ def is_needless(register: Register, body: tx.Body, *, is_last: bool, is_begun: b
         case tx.LicenceSet(state="REVOKED"):
             return register.licence(body.party) == "LAPSED"
         case tx.LicenceSet(state="LICENSED"):
-            lacks_account = not register.has_passed(first_account(body.party))
+            account = next(opening_ids(body.party, body.party, "cash"), "")
+            lacks_account = account not in register.new_accounts
             return register.licence(body.party) == "LICENSED" and lacks_account
     return register.has_passed(body)

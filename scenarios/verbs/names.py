@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
 from collections.abc import Iterable
-from itertools import count
 from operator import attrgetter
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, TypeVar
 
 from nodes.ledger.conventions.currencies import CURRENCIES, commodity_unit
 from nodes.ledger.genesis import Genesis
@@ -17,11 +17,14 @@ from nodes.ledger.values.records import MAX_AMOUNT, Account, Role, Series
 from scenarios.errors import did_you_mean, quoted
 from scenarios.market.genesis_spec import plain_role
 from scenarios.market.party_names import name_key
+from scenarios.values.derived_ids import account_id, opening_ids
 from scenarios.values.money import resolve_amount
 from scenarios.values.units import UnitError
+from scenarios.verbs.custody import Custody, Move
 from scenarios.verbs.spec import Verb, VerbError
 
 Payment = TypeVar("Payment", bound=OneLeg)
+_TIME: Final = attrgetter("at_us")
 
 
 class UnknownName(VerbError):
@@ -30,15 +33,6 @@ class UnknownName(VerbError):
     def __init__(self, field: str, name: str, hint: str) -> None:
         super().__init__(field, f"there is no party or account {quoted(name)}{hint}")
         self.name: Final = name
-
-
-class Move(NamedTuple):
-    """A planned ``move`` of an investor, or of all customers of a firm."""
-
-    at_us: int
-    subject: str
-    to: str
-    is_typed: bool
 
 
 class Names:
@@ -77,7 +71,10 @@ class Names:
         for account in genesis.accounts:
             self._all_accounts[account.owner].append(account.id)
         self._moves: Final[dict[str, list[Move]]] = defaultdict(list)
-        """By investor: its own moves. Those of firms have the empty key."""
+        """By investor: its own moves, in order of time. Those of firms have the empty key."""
+        self.move_count = 0
+        self._custodies: Final[dict[str, Custody]] = {}
+        """By investor: the last answer of ``custody``."""
         self.at_us = 0
         """The time for which an investor's name is resolved."""
 
@@ -121,42 +118,38 @@ class Names:
             self._all_accounts[owner].append(id_)
 
     def add_move(self, move: Move) -> None:
-        self._moves[move.subject if self.roles[move.subject] == "investor" else ""].append(move)
+        subject = move.subject if self.roles[move.subject] == "investor" else ""
+        insort(self._moves[subject], move)
+        self.move_count += 1
 
     def moves(self, party: str, at_us: int) -> list[Move]:
         """The moves up to a time that may concern a party, in their order."""
-        planned = (*self._moves.get("", ()), *self._moves.get(party, ()))
         joins_us = self.joins_us.get(party, 0)
-        due = (move for move in planned if joins_us <= move.at_us <= at_us)
-        return sorted(due, key=attrgetter("at_us"))
+        due: list[Move] = []
+        for planned in (self._moves.get("", []), self._moves.get(party, [])):
+            first = bisect_left(planned, joins_us, key=_TIME)
+            due += planned[first : bisect_right(planned, at_us, key=_TIME)]
+        return sorted(due)
 
     def home(self, party: str, at_us: int) -> str:
         """The account that moves have made an investor's name mean by a time; else empty."""
-        return self.custody(party, self.moves(party, at_us))[1] if self._moves else ""
+        return self.custody(party, self.moves(party, at_us)).home if self._moves else ""
 
-    def custody(self, party: str, moves: Iterable[Move]) -> tuple[dict[str, str], str]:
-        """The custodian of each of an investor's accounts, and its ``home``, after some moves.
-        Workloads may plan moves out of order, so they are replayed for each question."""
+    def custody(self, party: str, moves: list[Move]) -> Custody:
+        """An investor's accounts after some moves. The next question may change the result."""
         if self.roles.get(party) != "investor":
-            return {}, ""
-        kept = {id_: min(self.custodians_of(id_)) for id_ in self._all_accounts[party]}
-        home, current, opened = "", set(kept.values()), set[str]()
-        for move in moves:
-            # A former custodian has only leftovers, which don't take the investor's name along.
-            is_new_home = move.subject in (party, *current) and not current <= {move.to}
-            is_first = move.subject in kept.values() and move.to not in opened
-            if not (is_new_home or is_first):
-                continue
-            # Only the opening of an account changes the custodian, so a return needs another id.
-            ids = (f"{party}/{move.to}" + (f"-{n}" if n > 1 else "") for n in count(1))
-            new = next(id_ for id_ in ids if id_ not in kept)
-            kept[new] = move.to
-            opened.add(move.to)
-            self.account_ids.add(new)
-            self._accounts.setdefault(new, Account(id=new, owner=party, custodian=move.to))
-            if is_new_home:
-                home, current = new, {move.to}
-        return kept, home
+            return Custody(party, {})
+        own = {id_: min(self.custodians_of(id_)) for id_ in self._all_accounts[party]}
+        custody = self._custodies.get(party)
+        # Most questions only add moves to the last one. But workloads may plan moves out of order,
+        # and then they are replayed.
+        if custody is None or custody.own != own or custody.moves != moves[: len(custody.moves)]:
+            custody = self._custodies[party] = Custody(party, own)
+        for move in moves[len(custody.moves) :]:
+            if id_ := custody.apply(move):
+                self.account_ids.add(id_)
+                self._accounts.setdefault(id_, Account(id=id_, owner=party, custodian=move.to))
+        return custody
 
     def keepers(self, account: Account) -> tuple[str, ...]:
         """An account's custodian, or else its owner. There are several if several parties try to
@@ -166,7 +159,7 @@ class Names:
 
     def may_lack_account(self, party: str) -> bool:
         """Whether a party has no account, or only an ``ID/cash`` whose opening may have failed."""
-        usual = f"{party}/cash"
+        usual = next(opening_ids(party, party, "cash"), "")
         return all(id_ == usual and id_ in self._new_accounts for id_ in self._owned[party])
 
     def money(self, text: str, field: str) -> Money:
@@ -221,10 +214,10 @@ class Names:
             raise VerbError(field, f'"{name}" has no account; give the party `balance = []`')
         funded = [id_ for id_ in owned if (id_, asset) in self._funded]
         # An exchange may hold its clients' assets in its own name, so a usual name goes first.
-        candidates = [f"{name}/bonds"] if asset in self.series else []
+        candidates = [account_id(name, "bonds")] if asset in self.series else []
         if len(funded) == 1:
             candidates += funded
-        for id_ in (*candidates, f"{name}/cash"):
+        for id_ in (*candidates, account_id(name, "cash")):
             if id_ in owned:
                 return self._accounts[id_]
         if len(owned) > 1:

@@ -8,8 +8,9 @@ from typing import Final
 import msgspec
 
 from nodes.ledger import transactions as tx
+from scenarios.values.derived_ids import MAX_ID_LENGTH, opening_ids
 from scenarios.verbs.names import Names
-from scenarios.verbs.spec import Lane, Need, Verb
+from scenarios.verbs.spec import Lane, Need, Verb, VerbError
 
 FREEZE_ORDER: Final = "freeze"
 """The order reference of every freeze, by which ``unfreeze`` finds it."""
@@ -50,6 +51,16 @@ def authority(names: Names, verb: Verb, role: str = "sbp") -> str:
     return names.with_role(role) if verb.by is None else names.owner(verb.by, "by")
 
 
-def first_account(owner: str) -> tx.AccountOpen:
-    """Opens the account that a new party's name will mean."""
-    return tx.AccountOpen(id=f"{owner}/cash", owner=owner)
+def first_account(owner: str, opener: str) -> tx.AccountOpen:
+    """The opening of a new party's ``ID/cash``. Raises ``VerbError`` if no id is possible."""
+    id_ = next(opening_ids(owner, opener, "cash"), "")
+    if not id_:
+        raise no_account_id("", owner, opener)
+    return tx.AccountOpen(id=id_, owner=owner)
+
+
+def no_account_id(field: str, owner: str, opener: str) -> VerbError:
+    """The error for parties whose ids are too long for the id of a new account."""
+    parties = owner if owner == opener else f"{owner} or {opener}"
+    problem = f"the id of a new account has at most {MAX_ID_LENGTH} characters, and must begin with"
+    return VerbError(field, f"{problem} {parties} and a slash; give the party a shorter id")

@@ -175,6 +175,8 @@ class Lane(NamedTuple):
     customer: str
     accounts: tuple[str, ...]
     """The accounts that it empties, and last the one that it fills."""
+    sources: tuple[str, ...]
+    """The old accounts for which transfers are planned; after many moves, only some."""
     assets: tuple[str, ...]
     recorded: tuple[tuple[str, int], ...]
     """The series and number of each coupon that is between its record date and payment date."""
@@ -183,7 +185,12 @@ class Lane(NamedTuple):
 
     @property
     def holdings(self) -> list[tuple[str, str]]:
-        """The account and asset of each of its transfers."""
+        """The account and asset of each of its planned transfers."""
+        return [(account, asset) for account in self.sources for asset in self.assets]
+
+    @property
+    def old_holdings(self) -> list[tuple[str, str]]:
+        """Each asset in each of the accounts that it empties."""
         return [(account, asset) for account in self.accounts[:-1] for asset in self.assets]
 
 

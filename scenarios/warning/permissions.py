@@ -13,6 +13,7 @@ from scenarios.plan.context import cheap_context
 from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
 from scenarios.validation.planned_issues import outline
+from scenarios.values.derived_ids import account_id
 from scenarios.workload.auction import Auction, no_bidder
 from scenarios.workload.base import Context
 from scenarios.workload.dvp import Dvp
@@ -82,7 +83,7 @@ def _used_accounts(context: Context) -> Iterator[tuple[int, str, bool]]:
     for index, workload in enumerate(context.workloads):
         if isinstance(workload, Dvp):
             for party in workload.between:
-                yield index, f"{party}/{workload.securities}", False
+                yield index, account_id(party, workload.securities), False
         elif isinstance(workload, Log):
             sample = replace(workload, rows=_first_rows(workload))
             bodies += [(index, body) for _, body in sample.transactions(context)]

@@ -26,6 +26,7 @@ from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import AccountId, PartyId
 from scenarios.support.data_files import data_names, data_text
 from scenarios.syntax.conversion import entries, whole
+from scenarios.values.derived_ids import MAX_ID_LENGTH, account_id
 from scenarios.values.money import Decimals, parse_amount
 from scenarios.values.units import (
     Duration,
@@ -48,7 +49,7 @@ from scenarios.workload.base import (
 )
 from scenarios.workload.days import Days
 
-MAX_ID: Final = 64
+MAX_ID: Final = MAX_ID_LENGTH
 """The maximum length of an id on the ledger."""
 MAX_REPEATS: Final = 520
 """The maximum number of auctions in a programme: ten years of weekly ones."""
@@ -239,8 +240,8 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
                 auction=self.id,
                 reference=bid.reference,
                 amount=bid.amount,
-                cash_account=bid.account or f"{dealer}/{self.cash}",
-                securities_account=bid.account or f"{dealer}/{self.securities}",
+                cash_account=bid.account or account_id(dealer, self.cash),
+                securities_account=bid.account or account_id(dealer, self.securities),
                 price_e4=None if by_rate or bid.account else bid.price_e4,
                 rate_e4=-bid.price_e4 if by_rate and not bid.account else None,
             )

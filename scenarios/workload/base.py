@@ -25,6 +25,7 @@ from scenarios.market.genesis_spec import PartySpec, plain_role
 from scenarios.support.keys import Keys
 from scenarios.support.rng import Stream
 from scenarios.tables.meanings import KeptRelease, Meanings
+from scenarios.values.derived_ids import account_id
 from scenarios.values.units import HOUR_US, show_duration
 from scenarios.verbs.register import PlannedChange
 from scenarios.verbs.spec import Lane, Need, PlannedVerb
@@ -157,7 +158,7 @@ class Context(msgspec.Struct, frozen=True):
     def account_problems(self, path: str, party: str, **suffixes: str) -> Iterator[ScenarioError]:
         """Report the missing accounts ``PARTY/SUFFIX``; each keyword is the field of a suffix."""
         for field, suffix in suffixes.items():
-            name = f"{party}/{suffix}"
+            name = account_id(party, suffix)
             if any(account.id == name for account in self.genesis.accounts):
                 continue
             missing = f'"{party}" has no account "{name}"'

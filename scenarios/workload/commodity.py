@@ -14,6 +14,7 @@ from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import AccountId
 from scenarios.syntax.conversion import whole
+from scenarios.values.derived_ids import fitted_id
 from scenarios.values.units import Quantity, Time, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload, size_problems
 
@@ -96,7 +97,8 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         whole, rest = divmod(max(left, 0), self.bar)
         weights = [self.bar] * whole + ([rest] if rest else [])
         bars = tuple(
-            tx.Bar(f"{self.series}-{number}", weight) for number, weight in enumerate(weights, 1)
+            tx.Bar(fitted_id(self.series, f"-{number}"), weight)
+            for number, weight in enumerate(weights, 1)
         )
         return tx.VaultAttest(series=self.series, bars=bars)
 

@@ -11,6 +11,7 @@ from nodes.ledger.values.records import Series
 from scenarios.errors import ScenarioError
 from scenarios.market.genesis_spec import PartyId
 from scenarios.support.rng import Stream
+from scenarios.values.derived_ids import account_id, fitted_id
 from scenarios.values.units import Duration, Price, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.steady import Steady
@@ -68,7 +69,7 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
             first = stream.below(len(self.between))
             second = (first + 1 + stream.below(len(self.between) - 1)) % len(self.between)
             seller, buyer = self.between[first], self.between[second]
-            name = f"{self.series}/{context.index}/{count}"
+            name = fitted_id(self.series, f"/{context.index}/{count}")
             yield Submission.of(
                 at_us, seller, self._proposal(name, seller, buyer, series, at_us, stream)
             )
@@ -91,13 +92,13 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
             id=name,
             counterparty=buyer,
             delivery=tx.Leg(
-                f"{seller}/{self.securities}",
-                f"{buyer}/{self.securities}",
+                account_id(seller, self.securities),
+                account_id(buyer, self.securities),
                 tx.Money(self.series, face),
             ),
             payment=tx.Leg(
-                f"{buyer}/{self.cash}",
-                f"{seller}/{self.cash}",
+                account_id(buyer, self.cash),
+                account_id(seller, self.cash),
                 tx.Money(series.currency, max(paid, 1)),
             ),
             deadline_us=at_us + self.deadline,

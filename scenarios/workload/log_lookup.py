@@ -16,6 +16,7 @@ from nodes.ledger.transactions import Money
 from nodes.ledger.values.records import MAX_AMOUNT, Account
 from scenarios.errors import ScenarioError, WithRemedy, did_you_mean, nearest, option_advice, quoted
 from scenarios.market.party_names import NameIndex
+from scenarios.values.derived_ids import account_id
 from scenarios.values.money import parse_amount
 from scenarios.values.units import CLOCK_DAY_US, show_duration
 from scenarios.workload.base import Context
@@ -191,7 +192,7 @@ class Directory:
         only other currencies; else the only one that holds the asset; else the party's only one."""
         option = "securities" if asset in self._series else "cash"
         owned = self._owned[party]
-        usual = [it for it in owned if it.id == f"{party}/{self._suffixes[option]}"]
+        usual = [it for it in owned if it.id == account_id(party, self._suffixes[option])]
         funded = [it for it in owned if (it.id, asset) in self._held]
         if usual and (option == "securities" or usual[0].id not in self._holders):
             return usual[0]

@@ -11,6 +11,7 @@ from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import PartyId
 from scenarios.syntax.conversion import whole
+from scenarios.values.derived_ids import MAX_ID_LENGTH, fitted_id
 from scenarios.values.units import Duration, Time
 from scenarios.verbs.register import PlannedChange, licensing
 from scenarios.workload.base import Context, Submission, Workload
@@ -77,7 +78,12 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
                 for name, (role, body) in zip(names, stage, strict=True)
                 if number > 0 or licences[name] == "NONE"
             ]
-        clients = [(name, f"{name}-client-{k + 1}") for name in names for k in range(self.clients)]
+        room = MAX_ID_LENGTH - len("/main")  # An account's id begins with its owner's.
+        clients = [
+            (name, fitted_id(name, f"-client-{k + 1}", room))
+            for name in names
+            for k in range(self.clients)
+        ]
 
         def registration(id_: str) -> tx.PartyRegister:
             key = context.keys.party(id_).public_key

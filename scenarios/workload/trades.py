@@ -19,6 +19,7 @@ from nodes.ledger.values.records import Series
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.support.rng import Stream
 from scenarios.syntax.conversion import whole
+from scenarios.values.derived_ids import fitted_id
 from scenarios.values.units import Duration, ten_thousandths
 from scenarios.verbs.names import Names
 from scenarios.verbs.prices import PAR, cost
@@ -86,7 +87,7 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
                 continue
             delivery, payment = (market.after_moves(leg, at_us) for leg in deal)
             seller, buyer = market.owner(delivery.source), market.owner(payment.source)
-            id_ = f"{delivery.amount.asset}/{context.index}/{count}"
+            id_ = fitted_id(delivery.amount.asset, f"/{context.index}/{count}")
             proposal = tx.DvpPropose(
                 id=id_,
                 counterparty=buyer,
@@ -192,8 +193,8 @@ class _Market:
         """Whether a party moves during a trade, or just before. A typed move comes unforeseen."""
         names = self._planned
         moves = names.moves(party, settles_us)
-        known = (move for move in moves if move.at_us <= at_us or not move.is_typed)
-        return names.custody(party, known)[1] != names.home(party, at_us - MOVE_US)
+        known = [move for move in moves if move.at_us <= at_us or not move.is_typed]
+        return names.home(party, at_us - MOVE_US) != names.custody(party, known).home
 
     def _is_alive(self, series: Series, day: datetime.date) -> bool:
         if series.metal:

@@ -28,6 +28,7 @@ from scenarios.market.party_names import obscured_names
 from scenarios.places.cities import own_matrix
 from scenarios.plan.context import cheap_context
 from scenarios.schema import MatrixLatency, Scenario
+from scenarios.values.derived_ids import account_id
 from scenarios.workload.auction import Auction
 from scenarios.workload.log import Log
 from scenarios.workload.script import Script
@@ -174,7 +175,7 @@ class Preview:
     def _holder(self, account: str) -> str:
         """The owner of a party's usual account for cash or securities; else the account itself."""
         owner = self._owners.get(account, account)
-        is_usual = account in (f"{owner}/cash", f"{owner}/bonds")
+        is_usual = account in (account_id(owner, "cash"), account_id(owner, "bonds"))
         return labelled(owner if is_usual else account, self._names)
 
     def _figure(self, minor: int, asset: str) -> str:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
-from itertools import zip_longest
 from typing import Final
 
 from msgspec.structs import replace
@@ -41,6 +40,8 @@ class Sweeps:
         """The series and number of each coupon whose payment has begun."""
         self._unbooked: set[tuple[str, str]] = set()
         """The holdings for which a move has sent a transfer that no block has debited yet."""
+        self._substitutes: Final[dict[Lane, dict[tuple[str, str], str]]] = defaultdict(dict)
+        """By lane and planned holding: the older account that its transfer empties instead."""
 
     def on_block(self, block: Block) -> None:
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
@@ -59,7 +60,7 @@ class Sweeps:
 
     def can_move(self, lane: Lane) -> bool:
         """Whether a lane's old accounts have anything that is free, and under no freeze."""
-        held = (account for account, asset in lane.holdings if self._funds.free(account, asset))
+        held = (account for account, asset in lane.old_holdings if self._funds.free(account, asset))
         return any(not self._is_frozen(lane, account) for account in held)
 
     def is_barred(self, step: DispatchStep, register: Register) -> bool:
@@ -72,7 +73,7 @@ class Sweeps:
             return False
         return self._lacks(lane.accounts[:-1], register) or any(
             self._is_frozen(lane, account) or self._funds.bound[account, asset, "frozen"]
-            for account, asset in lane.holdings
+            for account, asset in lane.old_holdings
         )
 
     def _lacks(self, names: Iterable[str], register: Register) -> bool:
@@ -83,22 +84,47 @@ class Sweeps:
         body, lane = body_of(step.plan), step.plan.lane
         if lane is None or not isinstance(body, tx.Transfer | tx.ForcedTransfer):
             return step.plan.operation
+        body = replace(body, source=self._choose_source(lane, body))
         free = self._funds.free(body.source, body.amount.asset)
         if not free or (self._is_frozen(lane, body.source) and isinstance(body, tx.ForcedTransfer)):
             return b""
         return tx.Transaction(replace(body, amount=tx.Money(body.amount.asset, free))).encode()
+
+    def _choose_source(self, lane: Lane, body: tx.Transfer | tx.ForcedTransfer) -> str:
+        """The account that a transfer which is due empties. If the planned one has none of the
+        asset, it is an old account that has some, but no planned transfers of its own."""
+        asset, substitutes = body.amount.asset, self._substitutes[lane]
+        if (body.source, asset) in substitutes or self._funds.free(body.source, asset):
+            return self._source(lane, body.source, asset)
+        taken = {account for holding, account in substitutes.items() if holding[1] == asset}
+        for account in lane.accounts[:-1]:
+            if account in lane.sources or account in taken or not self._funds.free(account, asset):
+                continue
+            if not (self._is_frozen(lane, account) and isinstance(body, tx.ForcedTransfer)):
+                substitutes[body.source, asset] = account
+                return account
+        return body.source
+
+    def _source(self, lane: Lane, planned: str, asset: str) -> str:
+        """The account that a lane's transfer of a planned holding empties."""
+        return self._substitutes[lane].get((planned, asset), planned)
 
     def on_ended(self, lane: Lane, run: VerbRun) -> None:
         """Note the end of a lane, and give it its ``leftovers``."""
         if run.failure == E_FROZEN:
             self._withheld.add(lane.accounts[-1])
         run.leftovers = tuple(self._leftovers(lane, run))
+        self._substitutes.pop(lane, None)  # A repetition of the move may have an equal lane.
 
     def _leftovers(self, lane: Lane, run: VerbRun) -> Iterator[Leftover]:
         unpaid = {series for series, _ in set(lane.recorded) - self._paid}
         # A lane may end before its transfers are due.
-        for (account, asset), step in zip_longest(lane.holdings, run.steps[1:]):
-            code = step.code if step else ""
+        codes = {
+            (self._source(lane, account, asset), asset): step.code
+            for (account, asset), step in zip(lane.holdings, run.steps[1:], strict=False)
+        }
+        for account, asset in lane.old_holdings:
+            code = codes.get((account, asset), "")
             # A real client may report a success before its block has changed the balance.
             is_under_way = code == OK and (account, asset) in self._unbooked
             if (free := self._funds.free(account, asset)) and not is_under_way:
@@ -116,23 +142,25 @@ class Sweeps:
         if step.plan.lane and isinstance(
             body := body_of(step.plan), tx.Transfer | tx.ForcedTransfer
         ):
-            self._unbooked.add((body.source, body.amount.asset))
-        if account := _ordered_account(step):
+            asset = body.amount.asset
+            self._unbooked.add((self._source(step.plan.lane, body.source, asset), asset))
+        if account := self._ordered_account(step):
             self._orders[account].append(step)
 
     def rival(self, step: DispatchStep) -> DispatchStep | None:
         """For a forced transfer, a freeze of its account that is under way, and vice versa."""
-        for other in self._orders.get(_ordered_account(step), ()):
+        for other in self._orders.get(self._ordered_account(step), ()):
             if other.state == "sent" and other.plan.type != step.plan.type:
                 return other
         return None
 
-
-def _ordered_account(step: DispatchStep) -> str:
-    """The account that a step freezes, or that a move empties by order; else empty."""
-    if step.plan.type != "FREEZE" and not step.plan.is_move:
+    def _ordered_account(self, step: DispatchStep) -> str:
+        """The account that a step freezes, or that a move empties by order; else empty."""
+        if step.plan.type != "FREEZE" and not step.plan.is_move:
+            return ""
+        match body_of(step.plan):
+            case tx.FreezeOrder(account=account):
+                return account
+            case tx.ForcedTransfer() as body if step.plan.lane:
+                return self._choose_source(step.plan.lane, body)
         return ""
-    match body_of(step.plan):
-        case tx.FreezeOrder(account=account) | tx.ForcedTransfer(source=account):
-            return account
-    return ""

@@ -17,6 +17,7 @@ from nodes.ledger.store.state import latest_fx_key
 from nodes.ledger.values.codes import E_FROZEN
 from nodes.ledger.values.records import MAX_AMOUNT, MAX_RATE_E4, Series
 from scenarios.market.genesis_spec import foreign
+from scenarios.values.derived_ids import opening_ids
 
 BILL: Final = "TRIAL-BILL"
 SALE: Final = "trial-sale"
@@ -57,7 +58,8 @@ def _bill(trial: Trial, days: int = 2) -> Series | None:
 
 def _sell(trial: Trial, bill: Series, face: int, price_e4: int, bank: str) -> bool:
     """Auction ``face`` to a bank, which pays with money that the group creates for it."""
-    account, share = f"{bank}/trial", tx.Allotment(bank, 1, face)
+    account = next(opening_ids(bank, bank, "trial"), "")
+    share = tx.Allotment(bank, 1, face)
     if trial.ledger.genesis.policies.has_cap:
         currency = foreign(bill.currency, trial.ledger.genesis.currency)
         trial.do(tx.FxFixing(date=trial.today, rate_e4=MAX_RATE_E4, currency=currency))

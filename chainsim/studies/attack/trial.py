@@ -17,6 +17,7 @@ from nodes.ledger.request_checks.access import row_for
 from nodes.ledger.store import kinds
 from nodes.ledger.values.codes import E_FREE_BAL, OK
 from nodes.ledger.values.records import Party, Role
+from scenarios.values.derived_ids import opening_ids
 from scenarios.verbs.register import licensing
 
 ORDER: Final = "an invented order"
@@ -197,8 +198,9 @@ class Trial(Sandbox):
     def open_account(self, owners: Iterable[str]) -> str:
         """Open an account for the first of ``owners`` that can get one; empty if none can."""
         for owner in owners:
-            if self.do(tx.AccountOpen(id=f"{owner}/new", owner=owner)):
-                return f"{owner}/new"
+            id_ = next(opening_ids(owner, owner, "new"), "")
+            if id_ and self.do(tx.AccountOpen(id=id_, owner=owner)):
+                return id_
         return ""
 
     def license(self, firm: str) -> None:

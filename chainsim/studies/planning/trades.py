@@ -11,6 +11,7 @@ from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.tables.expect_spec import Expect
+from scenarios.values.derived_ids import account_id
 from scenarios.values.units import HOUR_US
 from scenarios.workload.base import Context
 from scenarios.workload.dvp import Dvp
@@ -69,10 +70,12 @@ def _dvp(genesis: Genesis) -> Dvp:
         party.id
         for party in genesis.parties
         if (party.role == "dealer" or (party.role == "vasp" and party.licence == "LICENSED"))
-        and (f"{party.id}/cash", genesis.currency) in held
+        and (account_id(party.id, "cash"), genesis.currency) in held
     ]
     holders = {
-        series.id: tuple(party for party in traders if (f"{party}/bonds", series.id) in held)
+        series.id: tuple(
+            party for party in traders if (account_id(party, "bonds"), series.id) in held
+        )
         for series in genesis.series
     }
     series = max(holders, key=lambda id_: len(holders[id_]), default="")

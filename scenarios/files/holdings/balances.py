@@ -27,6 +27,7 @@ from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.support.short_lists import listed
 from scenarios.syntax.raw import Raw
+from scenarios.values.derived_ids import account_id
 from scenarios.values.money import CURRENCIES, parse_amount, places_of
 from scenarios.values.units import UnitError
 
@@ -186,7 +187,7 @@ class _Holders:
         elif "custodian" in party and (custodian or row["owner"] in directory.created):
             row["custodian"] = party["custodian"]
         if "account" not in row:
-            row["account"] = f"{row['owner']}/{kind}"
+            row["account"] = account_id(row["owner"], kind)
             self._options.summary.note("default: the accounts are HOLDER/cash and HOLDER/bonds")
         directory.accounts.setdefault(row["account"], {})
         if firm:

@@ -37,6 +37,7 @@ from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.support.short_lists import listed
 from scenarios.syntax.raw import Raw
 from scenarios.syntax.toml_writer import inline
+from scenarios.values.derived_ids import account_id
 
 _ROLES: Final = (
     'a role is "bank", "central-bank", "ministry", "exchange", "licensor", "registrar", "vault" '
@@ -161,7 +162,7 @@ def _balances(
 
     def balance(record: Record) -> Raw:
         amount = money(holdings, record, options, "amount", asset)
-        return {"account": f"{owners[record.line]}/{kind}", "amount": amount}
+        return {"account": account_id(owners[record.line], kind), "amount": amount}
 
     filled = [row for row in holdings.records if row.line in owners and "amount" in row.cells]
     if blank := sorted(owners.keys() - {row.line for row in filled}):
@@ -202,8 +203,9 @@ def _declare(listing: Table, options: Reading) -> dict[int, str]:
         is_needed = role in ("central-bank", "ministry") and directory.is_only_node(node)
         if is_needed and not directory.with_role(PARTY_ROLES[role]):
             directory.declare(node, role=role)
-            if role == "ministry" and not directory.has_account(f"{node}/cash"):
-                directory.add_account(f"{node}/cash", owner=node)  # for a series' issuer_account
+            cash = account_id(node, "cash")
+            if role == "ministry" and not directory.has_account(cash):
+                directory.add_account(cash, owner=node)  # for a series' issuer_account
             options.summary.note(f"the validator {node} is also the party with the role {role}")
     return {line: party for party, line in lines.items()}
 
@@ -271,6 +273,6 @@ def _open_accounts(party: str, record: Record, created: list[str], options: Read
             custodian = names.firm(record.required("custodian"), options, created)
             directory.declare(party, custodian=custodian)
         fields["custodian"] = directory.parties[party]["custodian"]
-    for account in (f"{party}/cash", f"{party}/bonds"):
+    for account in (account_id(party, "cash"), account_id(party, "bonds")):
         if not directory.has_account(account):
             directory.add_account(account, **fields)

@@ -14,6 +14,7 @@ from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading
 from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.support.short_lists import MAX_LISTED
+from scenarios.values.derived_ids import account_id
 
 _MOVES: Final = {"deli": True, "deliver": True, "rece": False, "receive": False}
 _OF_TRADES: Final = _MOVES | {"s": True, "sell": True, "sale": True, "b": False, "buy": False}
@@ -41,7 +42,8 @@ def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
             ids[name] = id_ = directory.add_party(name, role)
             created.append(id_)
             for option, usual in (("cash", "cash"), ("securities", "bonds")):
-                directory.add_account(f"{id_}/{options.parent.get(option, usual)}", owner=id_)
+                account = account_id(id_, str(options.parent.get(option, usual)))
+                directory.add_account(account, owner=id_)
         elif not directory.is_complete:
             continue  # the refused file may declare this party
         elif not before.alike(name) and (options.is_trial or before.nearest(name)):

@@ -29,7 +29,7 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
         if not governance.at_start.has_passed(body):
             parts.append(Part(licensor if role == "pvara" else _registrar(names), body))
     if names.may_lack_account(firm):
-        parts.append(Part(firm, first_account(firm)))
+        parts.append(Part(firm, first_account(firm, firm)))
     return parts
 
 

@@ -12,9 +12,14 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.parties import CUSTODIANS
 from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.outcomes.custody import MOVE_ORDER, move_hash
+from scenarios.verbs.custody import Custody
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
-from scenarios.verbs.parts import Part
+from scenarios.verbs.parts import Part, no_account_id
 from scenarios.verbs.spec import Lane, VerbError
+
+RECENT_ACCOUNTS: Final = 8
+"""The maximum number of accounts from earlier moves for which a lane plans transfers. Without a
+limit, the plan would grow with the square of the number of moves."""
 
 
 def _parts(planning: Planning, request: Request) -> list[Part]:
@@ -35,14 +40,19 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
     for investor in names.roles if names.roles[move.subject] in CUSTODIANS else [move.subject]:
         if investor != move.subject and names.joins_us.get(investor, 0) > move.at_us:
             continue
-        kept, home = names.custody(investor, (*names.moves(investor, move.at_us), move))
+        custody = names.custody(investor, [*names.moves(investor, move.at_us), move])
+        if custody.lacks_id:
+            raise no_account_id("move", investor, move.to)
+        kept, home = custody.custodians, custody.home
         target = next((id_ for id_ in reversed(kept) if kept[id_] == move.to), "")
         sources = [
             id_ for id_, at in kept.items() if id_ != target and move.subject in (investor, at)
         ]
         if not (home and sources):
             continue
-        lane = Lane(investor, (*sources, target), assets, tuple(recorded), target == home)
+        accounts = (*sources, target)
+        planned = _planned_sources(sources, custody)
+        lane = Lane(investor, accounts, planned, assets, tuple(recorded), target == home)
         # A repetition has this step too, since the ledger may have refused it the first time.
         opening = tx.AccountOpen(id=target, owner=investor)
         parts.append(Part(move.to, opening, (investor,), lane=lane))
@@ -56,6 +66,13 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
         expected = "an investor at another custodian, or a bank or exchange with customers"
         raise VerbError("move", f"{move.subject} has no accounts to move; expected {expected}")
     return parts
+
+
+def _planned_sources(sources: list[str], custody: Custody) -> tuple[str, ...]:
+    """The old accounts that get transfers of their own. Most are empty when the lane runs, and the
+    dispatcher uses their transfers for whatever is left in the other old accounts."""
+    own = [id_ for id_ in sources[: len(custody.own)] if id_ in custody.own]
+    return (*own, *sources[len(own) :][-RECENT_ACCOUNTS:])
 
 
 MOVE: Final = VerbKind(

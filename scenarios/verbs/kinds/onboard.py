@@ -27,9 +27,9 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
         raise VerbError("by", f"{problem}; for another kind of party, give its role with `as`")
     parts = [governance.registration(verb, role, verb.by)]
     if role == "investor":
-        parts.append(Part(parts[0].sender, first_account(id_)))
+        parts.append(Part(parts[0].sender, first_account(id_, parts[0].sender)))
     elif role == "dealer":  # An exchange needs its licence to open an account.
-        parts.append(Part(id_, first_account(id_)))
+        parts.append(Part(id_, first_account(id_, id_)))
     return parts
 
 

@@ -16,6 +16,7 @@ from nodes.ledger.conventions.calendar import next_business_day
 from nodes.ledger.rules import Rule
 from nodes.ledger.transactions import AnyBody, Transaction
 from scenarios.support.rng import PPM
+from scenarios.values.derived_ids import opening_ids
 from scenarios.workload.base import Context, Submission
 from scenarios.workload.envelope import Approving, approved
 from scenarios.workload.market.participants import Participants, Trader
@@ -110,7 +111,11 @@ class Plan:
     def account_name(self, party: str, prefix: str) -> str:
         """A new id for an account that ``party`` owns or keeps."""
         # Markets under earlier rules keep their names, and so their digests.
-        return self.name(f"{party}/{prefix}" if self.genesis.rules.protected_names else prefix)
+        name = self.name(prefix)
+        if not self.genesis.rules.protected_names:
+            return name
+        # Without a valid id, the ledger refuses the opening, as it does many of a market's steps.
+        return next(opening_ids(party, party, name), name)
 
     def key_of(self, party: str) -> bytes:
         """The public key with which a party's client signs."""

@@ -9,6 +9,11 @@ import pytest
 import chainsim
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import cluster
+from scenarios.loader import load_text
+from scenarios.market.genesis import cheap_genesis, cheap_keys
+from scenarios.plan.submissions import submissions
+from scenarios.syntax.toml_writer import inline
+from scenarios.verbs.kinds.move import RECENT_ACCOUNTS
 from tests.simulation.steps.verb_market import codes, outcomes
 
 MARKET = """
@@ -365,3 +370,36 @@ def test_the_test_kit_moves_customers_and_its_saved_run_is_the_same(tmp_path):
     run = chainsim.run(chainsim.load(tmp_path / "moved.toml"))
     assert codes(run) == ["OK", "E_FROZEN", "OK", "OK", "OK", "OK"]
     assert held(run) == MOVED | {("joe/new", "USD"): 499}
+
+
+def test_a_name_follows_a_move_of_its_custodian_directly_after_the_investors_own_move():
+    run = ran({"move": "ida", "to": "north"}, {"move": "north", "to": "south"}, PAYMENT)
+    assert held(run)["ida/south", "USD"] == 999
+
+
+def back_and_forth(count, subject="ida", **fields):
+    """Moves of one investor between two banks; ``subject = ""`` moves all customers of each."""
+    banks = ("north", "south")
+    return [
+        {"move": subject or banks[(number + 1) % 2], "to": banks[number % 2]} | fields
+        for number in range(count)
+    ]
+
+
+@pytest.mark.parametrize("subject", ["ida", ""])
+def test_the_plan_grows_linearly_with_the_number_of_moves(subject):
+    def planned(count):
+        steps = (*back_and_forth(1), *back_and_forth(count, subject)[1:])
+        scenario = load_text(MARKET, overrides=[f"steps={inline(list(steps))}", "duration=1h"])
+        return len(list(submissions(scenario, cheap_genesis(scenario), cheap_keys(scenario))))
+
+    assert planned(60) - planned(40) == planned(40) - planned(20) > 0
+
+
+@pytest.mark.parametrize("fields", [{}, {"by": "regulator"}])
+def test_a_move_empties_accounts_that_are_too_old_for_planned_transfers(fields):
+    *earlier, last = back_and_forth(RECENT_ACCOUNTS + 5, **fields)
+    late = [{"pay": "2 USD", "from": "south", "to": to} for to in ("ida/north", "ida/south")]
+    run = ran(*earlier, *late, last)
+    home = f"ida/north-{(RECENT_ACCOUNTS + 6) // 2}"
+    assert held(run) == {(home, "USD"): 1004, (home, "BOND"): 2000, ("joe/cash", "USD"): 500}

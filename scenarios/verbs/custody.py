@@ -1,0 +1,64 @@
+"""Works out which accounts the planned moves open for an investor, and which one its name means."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from scenarios.values.derived_ids import opening_ids
+
+
+class Move(NamedTuple):
+    """A planned ``move`` of an investor, or of all customers of a firm. Moves sort in the order
+    in which they take effect."""
+
+    at_us: int
+    number: int
+    """The number of moves that were planned before it. Steps without `at` share one time."""
+    subject: str
+    to: str
+    is_typed: bool
+
+
+class Custody:
+    """The accounts of one investor after a sequence of moves."""
+
+    def __init__(self, investor: str, own: dict[str, str]) -> None:
+        self._investor: Final = investor
+        self.own: Final = own
+        """The custodian of each account that no move has opened."""
+        self.custodians: Final = dict(own)
+        """The custodian of each account: first those in ``own``, then in the order of opening."""
+        self.moves: Final[list[Move]] = []
+        self.home = ""
+        """The account that the moves have made the investor's name mean; empty if there is none."""
+        self.lacks_id = False
+        """Whether the last move found no valid id for its new account, and so changed nothing."""
+        self._all_custodians: Final = set(own.values())
+        self._current = set(own.values())
+        self._unused_ids: Final[dict[str, Iterator[str]]] = {}
+        """By custodian, for those to which the investor has moved."""
+
+    def apply(self, move: Move) -> str:
+        """Follow the next move. Return the account that it opens; empty if it opens none."""
+        self.moves.append(move)
+        self.lacks_id = False
+        # A former custodian has only leftovers, which don't take the investor's name along.
+        is_moved = move.subject == self._investor or move.subject in self._current
+        is_new_home = is_moved and not self._current <= {move.to}
+        is_first = move.subject in self._all_custodians and move.to not in self._unused_ids
+        if not (is_new_home or is_first):
+            return ""
+        # Only the opening of an account changes the custodian, so a return needs another id.
+        ids = self._unused_ids.get(move.to) or opening_ids(self._investor, move.to, move.to)
+        account = next((id_ for id_ in ids if id_ not in self.custodians), "")
+        if not account:
+            self.lacks_id = True
+            return ""
+        self._unused_ids[move.to] = ids
+        self.custodians[account] = move.to
+        self._all_custodians.add(move.to)
+        if is_new_home:
+            self.home = account
+            self._current = {move.to}
+        return account
