@@ -23,11 +23,13 @@ the step until then, and ``attempts`` follows it to its result.
 ``resending`` finds the refused steps that get another attempt.
 One that lacked funds is held until no earlier step is under way, and is sent again if ``timeline``
 shows that the steps planned before it have brought them.
-``verbs`` executes verbs: ``verb_run`` sends a step only after the previous one has succeeded, or
-else cleans up, and ``verb_order`` keeps verbs in order while a party is absent.
+``verbs`` executes verbs. ``verb_waits`` makes a step wait for what its verb needs, ``verb_holds``
+keeps it meanwhile, and ``verb_deadlines`` ends the wait. ``verb_progress`` takes each ``verb_run``
+to its outcome, and ``verb_order`` keeps verbs in order while a party is absent.
+``moves`` gives the transfers of a ``move`` their amounts.
 ``permissions`` follows the ledger's parties, licences and seats. ``governance_order`` makes verbs
 wait for changes of those, and ``seat_changes`` ends a verb once its change of seats is in force.
-``candidates`` holds the vote on a seat until its node follows the chain.
+``admissions`` holds the vote on a seat until ``candidates`` shows that its node follows the chain.
 ``censored`` finds the clients whose requests a coalition keeps out.
 ``newcomers`` keeps the steps whose signer is not registered yet.
 ``closing`` decides when an auction or offer closes, and ``auctions`` on what terms an auction does.

@@ -12,9 +12,9 @@ from chainsim.simulation.dispatch.arrears import Arrears
 from chainsim.simulation.dispatch.auctions import BIDS, Auctions
 from chainsim.simulation.dispatch.funds import Funds
 from chainsim.simulation.dispatch.interface import Alarm, Effect, Netted
+from chainsim.simulation.dispatch.moves import Moves
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Queues, Sender
-from chainsim.simulation.dispatch.sweeps import Sweeps
 from chainsim.simulation.dispatch.waiting import Waiting
 from consensus.types import Digest, NodeId
 from nodes.block import Block
@@ -32,7 +32,7 @@ class Attempts:
         waiting: Waiting,
         resending: Resending,
         funds: Funds,
-        sweeps: Sweeps,
+        moves: Moves,
         auctions: Auctions | None,
         arrears: Arrears | None,
         answer_us: int,
@@ -46,7 +46,7 @@ class Attempts:
         self._waiting: Final = waiting
         self._resending: Final = resending
         self._funds: Final = funds
-        self._sweeps: Final = sweeps
+        self._moves: Final = moves
         self._auctions: Final = auctions
         self._arrears: Final = arrears
         self._answer_us: Final = answer_us
@@ -73,7 +73,7 @@ class Attempts:
 
     def _operation(self, step: DispatchStep) -> bytes:
         if step.plan.is_move:
-            return self._sweeps.operation(step)
+            return self._moves.operation(step)
         if step.plan.verb:  # Its close follows its bid, so there is nothing to fit.
             return step.plan.operation
         if self._arrears and (operation := self._arrears.operation(step)):

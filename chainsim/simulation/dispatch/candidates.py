@@ -51,13 +51,13 @@ class Candidates:
         self.failed: Final[set[NodeId]] = set()
         """The nodes that got no seat, and have been neither expelled nor proposed again since."""
 
-    def awaited(self, now_us: int, run: VerbRun) -> DispatchStep | None:
-        """The wait before the vote of an ``admit``; None if there is none. The first call gives
-        the node access."""
+    def update(self, now_us: int, run: VerbRun) -> None:
+        """Set the ``candidacy`` of an ``admit`` whose vote is next. The first call gives the node
+        access."""
         node, vote = run.verb.spec.subject, run.steps[-1]
         if run.verb.spec.at_once or not self._permissions.needs_candidacy(node, vote.plan.party):
             run.candidacy = None
-            return None
+            return
         if run not in self._candidacies:
             self.failed.discard(node)
             if not self._has_access(node):
@@ -67,7 +67,6 @@ class Candidates:
         candidacy = self._candidacies[run]
         run.is_candidate_late = candidacy.has_lasted(now_us, self._settings.patience_us)
         run.candidacy = None if candidacy.is_current else candidacy.wait
-        return run.candidacy
 
     def is_out_of_time(self, now_us: int, run: VerbRun) -> bool:
         return self._candidacies[run].has_lasted(now_us, CATCH_UP_US)

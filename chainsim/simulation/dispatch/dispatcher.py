@@ -27,12 +27,12 @@ from chainsim.simulation.dispatch.interface import (
     Submit,
     Withheld,
 )
+from chainsim.simulation.dispatch.moves import Moves
 from chainsim.simulation.dispatch.newcomers import Newcomers
 from chainsim.simulation.dispatch.patience import Patience
 from chainsim.simulation.dispatch.permissions import Permissions
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Probe, Queues, Sender
-from chainsim.simulation.dispatch.sweeps import Sweeps
 from chainsim.simulation.dispatch.verbs import Verbs
 from chainsim.simulation.dispatch.waiting import Waiting
 from chainsim.simulation.settings import WorldSettings
@@ -72,7 +72,7 @@ class Dispatcher:
         self._tickets: Final[Counter[NodeId]] = Counter()
         self._queues: Final = Queues()
         self._funds: Final = Funds(genesis.balances if genesis else ())
-        self._sweeps: Final = Sweeps(self._funds)
+        self._moves: Final = Moves(self._funds)
         self._day_end: Final = DayEnd()
         self._permissions: Final = permissions or Permissions(Register((), genesis))
         self._newcomers: Final = Newcomers(self._permissions.register)
@@ -87,7 +87,7 @@ class Dispatcher:
         self._congested_until_us = 0
         """The time by which clients have sent again what the last full block left waiting."""
         self._withheld: Final[list[DispatchStep]] = []
-        """The steps that may not overtake a deferred step yet; see ``_waits_for_return``."""
+        """The steps that may not overtake a deferred step yet; see ``_wait_for_return``."""
         self._will_examine = self._will_look = False
         """Whether an alarm is already set for ``_examine_next`` and for ``_look``."""
         self._effects: Final[list[Effect]] = []
@@ -100,7 +100,7 @@ class Dispatcher:
             resending,
             self._funds,
             self._effects,
-            sweeps=self._sweeps,
+            moves=self._moves,
             permissions=self._permissions,
             settings=settings,
         )
@@ -109,7 +109,7 @@ class Dispatcher:
             waiting=self._waiting,
             resending=resending,
             funds=self._funds,
-            sweeps=self._sweeps,
+            moves=self._moves,
             auctions=self._auctions,
             arrears=self._arrears,
             answer_us=settings.answer_us,
@@ -175,7 +175,7 @@ class Dispatcher:
             self._attempts.on_netted(now_us, event)
             return
         self._funds.on_block(event.block)
-        self._sweeps.on_block(event.block)
+        self._moves.on_block(event.block)
         if self._senders:
             self._attempts.on_block(now_us, event.block)
         self._verbs.candidates.on_block(now_us, event.block.header.height)
@@ -206,7 +206,7 @@ class Dispatcher:
         elif alarm.timer == "verb" and alarm.step is not None:
             self._review_unordered(now_us, alarm.step)
         elif alarm.timer == "deadline":
-            self._verbs.on_deadline(now_us)
+            self._verbs.deadlines.on_alarm(now_us)
         elif alarm.timer == "probe" and alarm.step is not None:
             self._send(now_us, Probe(now_us, alarm.step))
         elif alarm.timer == "catch-up":
@@ -244,12 +244,15 @@ class Dispatcher:
 
     def _review_unordered(self, now_us: int, step: DispatchStep) -> None:
         """Send or drop a verb's step that has no order, unless it must still wait."""
-        if step not in self._verbs.held or self._verbs.awaited(now_us, step):
+        if step not in self._verbs.held:
             return
-        if self._verbs.rival(step):
+        if self._verbs.wait(now_us, step):
+            return
+        if self._moves.wait_for_rival(step):
             return
         self._verbs.held.remove(step)
-        if self._verbs.drops(now_us, step):
+        if self._verbs.is_unwanted(step):
+            self._verbs.drop(now_us, step)
             self._day_end.unordered.pop(step, None)
             self._verbs.on_done(now_us, step)
         else:
@@ -261,7 +264,9 @@ class Dispatcher:
         while self._waiting.unexamined and sendable is None:
             step = self._waiting.unexamined.popleft()
             sender = self._senders[step.client]
-            if step.state == "held" and (sendable := self._sendable(now_us, step, sender)):
+            if step.state == "held":
+                sendable = self._examine(now_us, step, sender)
+            if sendable:
                 if sendable is step:  # a close stays held while its probe is sent
                     self._waiting.release(step)
                 self._send(now_us, sendable)
@@ -269,22 +274,23 @@ class Dispatcher:
             if sender.backlog:
                 self._waiting.unexamined.extend(sender.next_of_backlog())
 
-    def _sendable(self, now_us: int, step: DispatchStep, sender: Sender) -> DispatchStep | None:
-        """Return a held step if it may be sent now, or the probe that must precede it. A step that
-        must wait is queued behind whatever blocks it."""
+    def _examine(self, now_us: int, step: DispatchStep, sender: Sender) -> DispatchStep | None:
+        """Queue a held step behind whatever blocks it, or drop it. If it may be sent now, return
+        it, or the probe that must precede it."""
         absent = step.client if sender.is_absent else self._newcomers.awaited.get(step, "")
         if absent in self._patience.censored and opens_day(step.plan):
             absent = (
                 ""  # The market can't go on without this step, and the censors may let it pass.
             )
-        if rival := self._verbs.rival(step):
+        if rival := self._moves.wait_for_rival(step):
             self._waiting.defer(now_us, step, rival.absent or absent)
             return None
         if step.plan.verb:
-            if awaited := self._verbs.awaited(now_us, step):
+            if awaited := self._verbs.wait(now_us, step):
                 self._waiting.defer(now_us, step, awaited.absent or absent)
                 return None
-            if self._verbs.drops(now_us, step):
+            if self._verbs.is_unwanted(step):
+                self._verbs.drop(now_us, step)
                 self._finish_unsent(now_us, step)
                 return None
         elif code := step.refusal_of_proposal():
@@ -299,7 +305,7 @@ class Dispatcher:
         if is_free and (newcomer := self._newcomers.wait(step)):
             self._waiting.defer(now_us, step, newcomer)
             return None
-        if is_free and (provider := self._verbs.provider(step)):
+        if is_free and (provider := self._verbs.waits.wait_for_provider(step)):
             self._waiting.defer(now_us, step, provider.absent)
             return None
         if step in self._attempts.unfunded:
@@ -311,10 +317,10 @@ class Dispatcher:
                 self._effects.append(Alarm(step.plan.cut_off_us, "cut-off"))
             self._day_end.waiting[step] = None
             return None
-        if is_free and self._waits_for_return(now_us, step):
+        if is_free and self._wait_for_return(now_us, step):
             return None
         if closing := self._waiting.closings.get(step):
-            if self._waits_for_queue(now_us, closing):
+            if self._wait_for_full_blocks(now_us, closing):
                 return None
             move = closing.next_move(now_us, is_free=is_free)
             if move == "probe" and not sender.wait_for_room(step):
@@ -334,10 +340,13 @@ class Dispatcher:
             return False
         return not (step.place and step.place.needs_funds) or self._funds.covers(step)
 
-    def _waits_for_return(self, now_us: int, step: DispatchStep) -> bool:
-        """Whether a step must not overtake deferred steps yet. A client that is offline would send
-        it on its return, in a race with those that return too; and one that has just come back
-        gives them time. A step waits for only one such period, however often its client returns."""
+    def _wait_for_return(self, now_us: int, step: DispatchStep) -> bool:
+        """Withhold a step that must not overtake deferred steps yet; return whether it waits.
+
+        A client that is offline would send it on its return, in a race with those that return too;
+        and one that has just come back gives them time. A step waits for only one such period,
+        however often its client returns.
+        """
         client, patience = step.client, self._patience
         is_offline, until_us = client in patience.offline, patience.grace_until_us(client)
         if not (is_offline or now_us < (step.resumes_us or until_us)) or not step.would_overtake():
@@ -355,8 +364,8 @@ class Dispatcher:
         self._waiting.unexamined.extend(self._withheld)
         self._withheld.clear()
 
-    def _waits_for_queue(self, now_us: int, closing: Closing) -> bool:
-        """Whether bids may be queued behind full blocks; if so, set an alarm to look again."""
+    def _wait_for_full_blocks(self, now_us: int, closing: Closing) -> bool:
+        """Make a close wait while full blocks may keep bids out; return whether it waits."""
         if now_us >= self._congested_until_us or not closing.has_queued(self._patience.impaired):
             return False
         if closing.review_us <= now_us:
@@ -369,7 +378,7 @@ class Dispatcher:
         ticket = self._tickets[client] = self._tickets[client] + 1
         self._attempts.begin(now_us, step)
         self._verbs.on_offered(ticket, step)
-        self._sweeps.on_offered(step)
+        self._moves.on_offered(step)
         if sender := self._senders.get(client):
             sender.offered(ticket, step)
             for closing in self._waiting.closings.values():
@@ -422,7 +431,7 @@ class Dispatcher:
         closing = next((closing for closing in closings if closing.probe is probe), None)
         if closing is None:  # all bids arrived first
             return
-        if self._waits_for_queue(now_us, closing):
+        if self._wait_for_full_blocks(now_us, closing):
             closing.probe = None
         elif code and self._patience.has_served(probe.sent_us, now_us):
             for client in closing.on_served(now_us, self._link_us):

@@ -72,11 +72,11 @@ class SeatChanges:
             self._probes.add(probe)
             self._effects.append(Alarm(now_us, "probe", step))
 
-    def hasten(self, now_us: int, expulsion: VerbRun) -> bool:
+    def hasten(self, now_us: int, expulsion: VerbRun) -> None:
         """Keep admissions that are stuck from holding up an expulsion.
 
-        An absent newcomer that is to be expelled is no longer awaited. Returns whether the
-        expulsion has waited long enough, and leaves enough validators, to pass other admissions.
+        An absent newcomer that is to be expelled is no longer awaited, and the expulsion is
+        examined again when it may pass other admissions.
         """
         for run in list(self.pending):
             if run.taking_effect and run.taking_effect.absent == expulsion.verb.spec.expel:
@@ -87,7 +87,12 @@ class SeatChanges:
             self.queued[step] = None
             if now_us < until_us:
                 self._effects.append(Alarm(until_us, "catch-up"))
-        return now_us >= until_us and len(self._permissions.register.members) > FEWEST
+
+    def may_pass_admissions(self, now_us: int, run: VerbRun) -> bool:
+        """Whether a verb is an expulsion that has waited long enough, and leaves enough seats."""
+        if not run.verb.spec.expel or now_us < run.steps[0].plan.at_us + self._patience_us:
+            return False
+        return len(self._permissions.register.members) > FEWEST
 
     def _decide(self, now_us: int, run: VerbRun, seat: Seat) -> None:
         del self.pending[run]

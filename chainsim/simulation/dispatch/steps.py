@@ -102,10 +102,20 @@ class DispatchStep:
             return self.proposal.code
         return ""
 
+    def follow(self, earlier: DispatchStep) -> None:
+        """Have this step examined again when ``earlier`` ends, is deferred or comes back."""
+        if earlier.followers is None:
+            earlier.followers = {}
+        earlier.followers[self] = None
+
+    def is_behind_others(self) -> bool:
+        """Whether an earlier round, or an earlier step on its accounts, is still to go first."""
+        return any(queue.first_below(rank) for queue, rank, _ in self.queues)
+
     def wait_in_deal(self) -> DispatchStep | None:
         """Wait for an earlier step of the same trade, payment or bid; return that step, if any."""
         if self.proposal and self.proposal.state == "parked":  # It may be sent again.
-            self.proposal.followers = (self.proposal.followers or {}) | {self: None}
+            self.follow(self.proposal)
             return self.proposal
         return self.deal and self.deal[0].wait(self, self.deal[1])
 
@@ -208,7 +218,7 @@ class Queue:
 
     def wait(self, step: DispatchStep, limit: int) -> DispatchStep | None:
         """If a step ranks below ``limit``, make ``step`` wait here and return the blocking step."""
-        earlier = self._first_below(limit)
+        earlier = self.first_below(limit)
         if earlier is not None and step.waits_in is not self:
             step.waits_in, step.waited_for = self, earlier.index
             heappush(self.waiting, (limit, step.index, step))
@@ -218,14 +228,14 @@ class Queue:
         """Remove and return the steps that no longer have to wait in this queue. The queue of a
         trade, payment or bid returns all its waiting steps, so that each is examined again."""
         waiting, found = self.waiting, []
-        while waiting and (self._is_deal or self._first_below(waiting[0][0]) is None):
+        while waiting and (self._is_deal or self.first_below(waiting[0][0]) is None):
             step = heappop(waiting)[2]
             if step.waits_in is self:
                 step.waits_in = None
                 found.append(step)
         return found
 
-    def _first_below(self, limit: int) -> DispatchStep | None:
+    def first_below(self, limit: int) -> DispatchStep | None:
         return self._members[0][2] if self.first() and self._members[0][0] < limit else None
 
     def first(self) -> DispatchStep | None:

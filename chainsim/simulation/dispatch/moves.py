@@ -25,7 +25,7 @@ from scenarios.verbs.register import Register
 from scenarios.verbs.spec import Lane, Leftover
 
 
-class Sweeps:
+class Moves:
     """The freezes that the blocks show, and the orders of authorities that are under way."""
 
     def __init__(self, funds: Funds) -> None:
@@ -147,10 +147,12 @@ class Sweeps:
         if account := self._ordered_account(step):
             self._orders[account].append(step)
 
-    def rival(self, step: DispatchStep) -> DispatchStep | None:
-        """For a forced transfer, a freeze of its account that is under way, and vice versa."""
+    def wait_for_rival(self, step: DispatchStep) -> DispatchStep | None:
+        """Make a forced transfer wait for a freeze of its account that is under way, and vice
+        versa. Returns that other order, if there is one."""
         for other in self._orders.get(self._ordered_account(step), ()):
             if other.state == "sent" and other.plan.type != step.plan.type:
+                step.follow(other)
                 return other
         return None
 

@@ -1,0 +1,69 @@
+"""Holds the vote of an ``admit`` until its candidate is current, and orders other verbs around it.
+
+``candidates`` tells how far a node is. This module decides what that means for the verbs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from chainsim.simulation.dispatch.steps import DispatchStep, Sender
+from chainsim.simulation.dispatch.verb_holds import VerbHolds
+from chainsim.simulation.dispatch.verb_progress import VerbProgress
+from chainsim.simulation.dispatch.verb_run import VerbRun
+from consensus.types import NodeId
+from nodes.ledger.values.codes import E_DEADLINE
+
+
+class Admissions:
+    """The ``admit`` verbs before their vote."""
+
+    def __init__(
+        self, senders: Mapping[NodeId, Sender], progress: VerbProgress, holds: VerbHolds
+    ) -> None:
+        self._senders: Final = senders
+        self._progress: Final = progress
+        self._holds: Final = holds
+        self._candidates: Final = progress.candidates
+
+    def imminent_votes(self, now_us: int) -> dict[NodeId, DispatchStep]:
+        """By candidate: the ordered vote, unless the node is late or the proposer is absent."""
+        votes = self._candidates.not_late(now_us).items()
+        return {node: vote for node, vote in votes if not self._senders[vote.client].is_absent}
+
+    def votes_before(self, now_us: int, run: VerbRun) -> Iterator[DispatchStep]:
+        """Yield the votes on candidates that ``run`` must not pass, as the market does."""
+        step = run.steps[0]
+        for node, vote in self.imminent_votes(now_us).items():
+            is_related = node in run.verb.parties or run.verb.spec.revoke  # which counts the seats
+            if is_related and step.place and vote.index < step.index:
+                yield vote
+        for admission in self._candidates.waiting_for(run.verb.spec.expel or ""):
+            yield admission.steps[-1]
+
+    def wait_for_candidate(self, now_us: int, run: VerbRun) -> DispatchStep | None:
+        """Hold the vote on a seat until its node is current, and give up if that takes too long.
+        Returns the step that stands for the wait, if the vote must wait."""
+        vote = run.steps[-1]
+        self._candidates.update(now_us, run)
+        if vote.absent or run.awaits_absent_node:
+            self._holds.review(now_us, vote.followers or ())
+        if run.candidacy is None:
+            return None
+        if self._candidates.is_out_of_time(now_us, run):
+            self._fail(now_us, run)
+            return None
+        self._progress.seats.queued[vote] = None
+        return run.candidacy
+
+    def fail_late_candidate(self, now_us: int, node: NodeId) -> None:
+        """End the admissions of a node that is to be expelled, if it is late."""
+        for admission in self._candidates.waiting_for(node):
+            if admission.awaits_absent_node:
+                self._fail(now_us, admission)
+
+    def _fail(self, now_us: int, run: VerbRun) -> None:
+        self._candidates.failed.add(run.verb.spec.subject)
+        self._progress.note_seat(now_us, run, "none")
+        self._progress.give_up(now_us, run, E_DEADLINE)

@@ -1,0 +1,72 @@
+"""Ends the waits of a verb 24 hours after its planned time.
+
+The verb is then *overdue*, and stops waiting for other verbs. If it still lacks a step of an absent
+party, and is not binding yet, it is given up with E_DEADLINE.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Mapping
+from typing import Final
+
+from chainsim.simulation.dispatch.interface import Alarm, Effect
+from chainsim.simulation.dispatch.steps import Sender
+from chainsim.simulation.dispatch.verb_holds import VerbHolds
+from chainsim.simulation.dispatch.verb_progress import VerbProgress
+from chainsim.simulation.dispatch.verb_run import VerbRun
+from consensus.types import NodeId
+from nodes.ledger.values.codes import E_DEADLINE
+from scenarios.verbs.spec import DEADLINE_US
+
+
+class VerbDeadlines:
+    """The deadlines of the verbs that have begun. Alarms are appended to ``effects``."""
+
+    def __init__(
+        self,
+        senders: Mapping[NodeId, Sender],
+        progress: VerbProgress,
+        holds: VerbHolds,
+        effects: list[Effect],
+    ) -> None:
+        self._senders: Final = senders
+        self._progress: Final = progress
+        self._holds: Final = holds
+        self._effects: Final = effects
+        self._deadlines: Final[deque[tuple[int, str]]] = deque()
+        """The deadline and the id of each verb, in order of time. The first has an alarm."""
+
+    def begin(self, now_us: int, run: VerbRun) -> None:
+        """Start the time of a verb."""
+        if not self._deadlines:
+            self._effects.append(Alarm(now_us + DEADLINE_US, "deadline"))
+        self._deadlines.append((now_us + DEADLINE_US, run.verb.id))
+
+    def on_alarm(self, now_us: int) -> None:
+        """Let the verbs whose deadline has come stop waiting."""
+        while self._deadlines:
+            deadline_us, id_ = self._deadlines[0]
+            if (run := self._progress.runs.get(id_)) is not None:
+                if deadline_us > now_us:
+                    self._effects.append(Alarm(deadline_us, "deadline"))
+                    return
+                run.is_overdue = True
+                self.enforce(now_us, run)
+                self._holds.review(now_us, run.steps)
+            self._deadlines.popleft()
+
+    def enforce(self, now_us: int, run: VerbRun) -> None:
+        """Give a verb up if it is overdue, and lacks an absent party."""
+        if run.is_overdue and self._lacks_absent_party(run):
+            self._progress.give_up(now_us, run, E_DEADLINE)
+
+    def _lacks_absent_party(self, run: VerbRun) -> bool:
+        step = run.current
+        if run.failure or step is None or run.succeeded >= run.verb.binding:
+            return False
+        if step.place is None:  # Nothing tells an absence from an outage here.
+            return True
+        if step.plan.type == "DVP_SETTLE":  # The trade expires now, whatever has delayed it.
+            return True
+        return step.state == "parked" or self._senders[step.client].is_absent
