@@ -6,22 +6,23 @@ from tests.cases import sized
 
 STORED = Path(__file__).parent
 RULES_VERSIONS = {
-    "6f8ddc4": 1,
-    "f4a4dff": 1,
-    "8c7a066": 2,
-    "835668c": 3,
-    "560c052": 4,
-    "4401baa": 5,
-    "54a7b17": 6,
-    "dfea528": 7,
-    "e9ebb4c": 7,
-    "d26e56b": 7,
-    "c971011": 7,
-    "54e9525": 8,
-    "696ca9d": 9,
-    "a97a702": 9,
+    "6f8ddc4": 1,  # 0.1.0
+    "f4a4dff": 1,  # 0.2.0
+    "8c7a066": 2,  # 0.3.0
+    "835668c": 3,  # 0.4.0
+    "560c052": 4,  # 0.5.0
+    "4401baa": 5,  # 0.6.0
+    "54a7b17": 6,  # 0.7.0
+    "dfea528": 7,  # 0.8.0
+    "e9ebb4c": 7,  # 0.9.0
+    "d26e56b": 7,  # 0.10.0
+    "c971011": 7,  # 0.11.0
+    "54e9525": 8,  # 0.12.0
+    "696ca9d": 9,  # 0.13.0
+    "a97a702": 9,  # 0.14.0
 }
-"""The latest version of the ledger's rules in each release, which its deployments use."""
+"""The latest version of the ledger's rules in each release, which its deployments use. A key is
+the release's commit, and the name of its folder."""
 RELEASES = tuple(RULES_VERSIONS)
 
 
@@ -33,7 +34,7 @@ def releases_with(pattern: str) -> list[str]:
 def releases_with_deployment(sample: str) -> list[str]:
     """The releases whose deployment ``sample`` is operated.
 
-    dfea528, e9ebb4c and d26e56b have the ledger rules and the file formats of c971011, so they are
+    Releases 0.8.0 to 0.10.0 have the ledger rules and the file formats of 0.11.0, so they are
     added only at full size.
     """
     releases = releases_with(f"deployment-{sample}.tar.xz")
