@@ -193,8 +193,8 @@ class Cluster(MessageRules):
         """A running validator's ``Node`` or replica; for an external protocol, a proxy
         with ``view``, ``executed`` and ``elected_leader``. Raises ``WrongUse``.
 
-        Don't keep it: restarts replace it, and so do operations that replay the run, such as
-        ``byzantine``. On a new cluster, this call uses the first microsecond to start the nodes.
+        Don't keep it: restarts replace it, and so does any operation that has to replay the run.
+        On a new cluster, this call uses the first microsecond to start the nodes.
         """
         self._boot()
         validator = self._validator(node)

@@ -140,7 +140,8 @@ class FaultOperations(TimeOperations):
         self.fault("change-view", **fields)
 
     def byzantine(self, node: str, behaviour: str | type[Attack], **fields: Any) -> Injected:
-        """Make a validator Byzantine; the checks exclude it for the entire run."""
+        """Make a validator Byzantine. The checks judge it until the fault begins, but not at all
+        under an external protocol."""
         return self.fault("byzantine", node=node, behaviour=behaviour, **fields)
 
     def heal(self, *injected: Injected | Sequence[Injected]) -> None:

@@ -1,7 +1,7 @@
 """Runs a cluster's simulation in steps that a saved scenario can reproduce.
 
 A step ends only after the last event of a microsecond, as a scenario does. A change that a running
-simulation can't take, such as a new Byzantine validator, is made by replaying the run.
+simulation can't take is made by replaying the run.
 """
 
 from __future__ import annotations

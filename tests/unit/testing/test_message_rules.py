@@ -170,7 +170,7 @@ async def test_a_payment_of_an_async_test_waits_for_the_end_of_a_hold(network) -
 
 def test_the_summary_says_that_messages_were_held_back(capsys, tmp_path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)
-    with pytest.raises(SystemExit, match="0"):
+    with pytest.raises(SystemExit, match=r"^0$"):
         main(["run", "--fault", "mangle type=commit to=v3 hold=true at=1s for=4s"])
     output = capsys.readouterr().out
     assert "all COMMIT messages to Exchange B were held back" in " ".join(output.split())
