@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from scenarios.files.summary import FileSummary
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from scenarios.schema import Scenario
 from scenarios.syntax.toml_writer import inline
@@ -162,3 +163,13 @@ def test_a_register_gives_its_role_to_a_holder_that_runs_a_validator(text, optio
 def test_the_ministry_of_a_validator_gets_the_account_that_issues_bonds():
     scenario = market(LIST, "genesis.accounts=[]", defaults=BANKS, meanings=BONDS)
     assert {account.id: account.owner for account in scenario.genesis.accounts}["mof/cash"] == "mof"
+
+
+def test_a_warning_about_several_files_is_reported_after_them_and_before_the_next_file() -> None:
+    parties = inline({"file": "list.csv", "text": LIST, "meanings": BONDS, "defaults": BANKS})
+    settings = ['genesis.calendar=["country:KE", "country:SA"]', f"genesis.parties={parties}"]
+    reported: list[FileSummary | str] = []
+    load_text(MARKET, overrides=settings, report=reported.append)
+    first, second, warning, last = reported[:4]
+    assert [first.file, second.file, last.file] == ["country:KE", "country:SA", "list.csv"]
+    assert "the calendars have different weekends" in warning
