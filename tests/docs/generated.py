@@ -21,7 +21,7 @@ from nodes.byzantine import BEHAVIOURS
 from scenarios import loader
 from scenarios.faults import FAULTS
 from scenarios.tables.metrics import METRICS
-from scenarios.workload.market.features import _SKIPPED_WITHOUT, FEATURES
+from scenarios.workload.market.features import FEATURES
 from tests.docs import (
     byzantine,
     consensus,
@@ -73,16 +73,8 @@ def summary(kind: type) -> str:
 
 
 def market_features() -> str:
-    """Tabulates the features of the ``market`` workload with what they need in genesis."""
-    rows = []
-    for name, feature in FEATURES.items():
-        needs = list(feature.needs)
-        if name in _SKIPPED_WITHOUT:
-            part, need = _SKIPPED_WITHOUT[name]
-            needs.append(need if part == name else f"{need} (only for {part})")
-        kinds = ", ".join(f"`{kind}`" for kind in feature.kinds.split())
-        rows.append((f"`{name}`", ", ".join(needs) or "nothing", kinds))
-    return table(("feature", "needs in genesis", "main transactions"), rows)
+    """Lists the names of the features of the ``market`` workload."""
+    return ", ".join(f"`{name}`" for name in FEATURES) + ".\n"
 
 
 def shipped_scenarios() -> str:
