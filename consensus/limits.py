@@ -1,6 +1,6 @@
 """Limits on single messages (rule 32).
 
-The table of everything that a peer can make a replica store is in ``consensus/pbft/README.md``.
+The table of everything that a peer can make a replica store is in ``tests/unit/pbft/tables.py``.
 These limits are the same for all replicas: a proposal that one refuses, every one refuses.
 """
 
