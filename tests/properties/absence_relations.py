@@ -81,8 +81,8 @@ class Ending:
         minor = int(number) * (1000 if asset == "GOLD" else 100)
         if "sell" in verb:
             # A sale of matured debt may settle in cash alone, and so without a posting of the debt.
-            settled = (it.delivery for _, it in self.entries("dvp") if it.status == "SETTLED")
-            return any((lot.asset, lot.amount) == (asset, minor) for lot in settled)
+            settled = (it for _, it in self.entries("dvp") if it.status == "SETTLED")
+            return any((it.series, it.delivery.amount) == (asset, minor) for it in settled)
         owner, change = (verb["from"], -minor) if "redeem" in verb else (verb["to"], minor)
         for receipt in self.receipts:
             postings = [it for it in receipt.postings if it.asset == asset]
