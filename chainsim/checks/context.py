@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime
 from collections import abc
 from collections.abc import Callable, Collection, Mapping
 from typing import Any
@@ -21,6 +22,7 @@ from consensus.protocol import DEFAULT, Parameters, TransferStatus, declaration_
 from consensus.types import Committee, NodeId, Sequence, View
 from nodes.chain_spec import Clients
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.transactions import DvpPropose
 from nodes.ledger.values.records import BalanceKey
 from nodes.mempool import limit_reached
 from scenarios.faults import Fault
@@ -101,6 +103,8 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
     """The steps that the scenario plans; empty if the run follows no plan."""
     places: abc.Sequence[Place | None] = ()
     """The place of each step in the order of the plan; None if it is unordered."""
+    price_days: Mapping[DvpPropose, datetime.date] = {}
+    """The business day for which each planned or typed trade was priced, where that is known."""
     node_of: Callable[[NodeId], object] = lambda _id: None
     """Returns a running node, to be read only; None if it is down or in another process."""
     statuses: Callable[[], Mapping[NodeId, NodeStatus]] = dict

@@ -106,6 +106,7 @@ def check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
         clock_error_us=total_clock_error_us(scenario),
         plan=setup.plan if setup.FOLLOWS_PLAN else (),
         places=setup.places if setup.FOLLOWS_PLAN else (),
+        price_days=setup.price_days if setup.FOLLOWS_PLAN else {},
         own_settings=_own_settings(scenario),
         sometimes=scenario.expect.sometimes,
         advisory=scenario.expect.advisory or ExpectAdvisory(),

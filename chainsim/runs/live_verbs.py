@@ -19,7 +19,7 @@ from chainsim.trace import records
 from nodes.ledger.values.receipts import Receipt
 from scenarios.market.implied import with_workloads
 from scenarios.plan.opposition import as_signed
-from scenarios.plan.submissions import context_of
+from scenarios.plan.submissions import context_of, price_days
 from scenarios.verbs.outcome import MAY_LAPSE, VerbOutcome, judge, with_seat
 from scenarios.verbs.spec import PlannedVerb, Verb, VerbError
 from scenarios.verbs.typed import amounts_of, plain_verb, price_warning
@@ -105,6 +105,7 @@ class LiveVerbs:
         for submission in submissions:
             nodes.supply_keys(submission)
             world.dispatch.add(DispatchStep(nodes.client_of(submission.party), submission))
+        self._simulation.price_days.update(price_days(submissions))
         (sent,) = self._follow(submissions)
         sent.on_done = on_done
         return sent

@@ -47,7 +47,7 @@ from scenarios.market.genesis import make_genesis
 from scenarios.plan.attackers import purse_of
 from scenarios.plan.newcomers import newcomers
 from scenarios.plan.order import Place, places
-from scenarios.plan.submissions import submissions
+from scenarios.plan.submissions import price_days, submissions
 from scenarios.schema import Scenario, configured_bound
 from scenarios.support.keys import Keys
 from scenarios.user_code.users_classes import find_attack
@@ -107,6 +107,8 @@ class Setup:
         require_memory(scenario)
         self.plan: Final = list(plan or submissions(scenario, self.genesis, self.keys))
         """Every submission of the workloads and faults, by planned time; see ``extend_plan``."""
+        self.price_days: Final = price_days(self.plan)
+        """The day for which each trade was priced; it grows as verbs are typed."""
         settings = replace(world_settings(scenario), unsteady_faults=legacy.unsteady_faults)
         if legacy.skips_less:
             settings = replace(settings, estimates_from_us=None)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import datetime
 import heapq
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from operator import attrgetter
 from sys import intern
@@ -12,7 +13,7 @@ from typing import Final
 import msgspec
 
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.transactions import LicenceSet
+from nodes.ledger.transactions import DvpPropose, LicenceSet
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.faults.membership import RevokeLicence
 from scenarios.market.genesis import cheap_keys, make_genesis
@@ -22,7 +23,7 @@ from scenarios.plan.context import fault_changes
 from scenarios.plan.membership import membership_changes
 from scenarios.plan.newcomers import newcomers
 from scenarios.plan.opposition import as_signed
-from scenarios.plan.order import phase_of
+from scenarios.plan.order import body_of, phase_of
 from scenarios.plan.unordered import earlier_ordering
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
@@ -52,6 +53,15 @@ def plan_of(scenario: Scenario) -> list[Submission]:
     """A scenario's planned submissions, for a caller that reads them and runs nothing."""
     keys = cheap_keys(scenario)
     return list(submissions(scenario, make_genesis(scenario, keys), keys))
+
+
+def price_days(steps: Iterable[Submission]) -> dict[DvpPropose, datetime.date]:
+    """The ``priced_on`` of the steps that have one, by their proposal."""
+    days = {}
+    for step in steps:
+        if step.priced_on and isinstance(proposal := body_of(step), DvpPropose):
+            days[proposal] = step.priced_on
+    return days
 
 
 def of_workload(

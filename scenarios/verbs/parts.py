@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime
 from hashlib import sha256
 from typing import Final
 
@@ -30,6 +31,8 @@ class Part(msgspec.Struct, frozen=True):
     """The funds that the transaction takes, where its body doesn't state them as a debit."""
     reference: str = ""
     lane: Lane | None = None
+    priced_on: datetime.date | None = None
+    """For the proposal of a trade: the business day whose coupons its cash pays for, if known."""
 
 
 def travel_hash(travel_data: str) -> bytes:

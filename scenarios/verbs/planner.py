@@ -28,6 +28,7 @@ from scenarios.verbs.governance import Governance
 from scenarios.verbs.issues import Issues
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import Part
+from scenarios.verbs.price_day import with_price_day
 from scenarios.verbs.register import REGISTERED_TYPES, PlannedChange
 from scenarios.verbs.spec import PlannedVerb, Purchase, Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
@@ -151,6 +152,12 @@ class Planner:
             lanes=tuple(dict.fromkeys(part.lane for part in untimed if part.lane)),
         )
         timed = self._timed(planned, untimed, at_us)
+        if isinstance(proposal := timed[0].body, tx.DvpPropose):
+            # A stated price holds for the day to which the plan has postponed the sale, if it has.
+            priced_us = at_us if verb.for_ is None else timed[0].at_us
+            surroundings, is_ordered = self._planning.surroundings, planned.wait is not False
+            proposal, day = with_price_day(surroundings, proposal, priced_us, is_ordered=is_ordered)
+            timed[0] = replace(timed[0], body=proposal, priced_on=day)
         if self.names.joins_us:
             planned = replace(planned, newcomers=self._newcomers(verb, timed))
         if planned.is_governance:

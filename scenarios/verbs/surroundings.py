@@ -46,6 +46,8 @@ class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
     """The ids of the series for which a workload states what the vault attests."""
     open_days: int
     """The number of business days that workloads open."""
+    stray_opening_us: int | None
+    """When a script first opens a business day at another time than ``days`` says, if it does."""
     fixes_price: Callable[[str, int], bool]
     """Tells whether a workload fixes the price of a commodity on a business day."""
     prices: Mapping[str, Decimal]
@@ -73,6 +75,12 @@ class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
     def date_at(self, at_us: int) -> datetime.date:
         """The date of ``today``; the first day's if no day is open."""
         return self.days.date_of(max(0, self.today(at_us)))
+
+    def knows_date(self, at_us: int) -> bool:
+        """Whether ``date_at`` is the ledger's date at a time, in a run without faults."""
+        if self.stray_opening_us is not None and at_us >= self.stray_opening_us:
+            return False
+        return self.days.has_days and at_us >= self.days.openings_us[0]
 
     def opens(self, day: int) -> bool:
         """Whether a workload opens a business day."""

@@ -263,6 +263,8 @@ class Submission(msgspec.Struct, frozen=True):
     """The funds that a verb's step takes, where its body doesn't state them as a debit."""
     lane: Lane | None = None
     """For a step of a ``move``: the customer and the accounts."""
+    priced_on: datetime.date | None = None
+    """For the proposal of a trade: the business day whose coupons its cash pays for, if known."""
 
     @classmethod
     def of(

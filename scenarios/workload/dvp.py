@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from decimal import Decimal
 
+from msgspec.structs import replace
+
 from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.pricing import PER_100_E4
 from nodes.ledger.values.records import Series
@@ -13,8 +15,10 @@ from scenarios.market.genesis_spec import PartyId
 from scenarios.support.rng import Stream
 from scenarios.values.derived_ids import account_id, fitted_id
 from scenarios.values.units import Duration, Price, UnitError, ten_thousandths
+from scenarios.verbs.price_day import with_price_day
 from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.steady import Steady
+from scenarios.workload.verbs import surroundings_of
 
 
 class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
@@ -65,14 +69,15 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
     def _steps(self, context: Context) -> Iterator[Submission]:
         stream = context.stream("dvp")
         series = context.definitions()[self.series].series
+        surroundings = surroundings_of(context)
         for count, at_us in enumerate(self.arrival_times(context), 1):
             first = stream.below(len(self.between))
             second = (first + 1 + stream.below(len(self.between) - 1)) % len(self.between)
             seller, buyer = self.between[first], self.between[second]
             name = fitted_id(self.series, f"/{context.index}/{count}")
-            yield Submission.of(
-                at_us, seller, self._proposal(name, seller, buyer, series, at_us, stream)
-            )
+            proposal = self._proposal(name, seller, buyer, series, at_us, stream)
+            proposal, day = with_price_day(surroundings, proposal, at_us + self.step)
+            yield replace(Submission.of(at_us, seller, proposal), priced_on=day)
             cancelled = self.cancel_one_in and count % self.cancel_one_in == 0
             if self.queue:
                 answer = tx.DvpCancel(id=name) if cancelled else tx.DvpMatch(id=name)

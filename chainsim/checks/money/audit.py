@@ -93,6 +93,7 @@ class Audit:
         their receipts, and not netted again. The other rules still derive what is owed."""
         self._trusts_queue: Final = trusts_queue
         self.books: Final = Books(genesis, context.opening)
+        self.books.price_days = context.price_days
         if genesis.predecessor:
             inherit(self.books, context.inherited)
         self._chain: Final = context.chain

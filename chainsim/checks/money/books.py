@@ -35,6 +35,7 @@ from chainsim.support.text import amounts
 from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.conventions.currencies import CURRENCIES
 from nodes.ledger.genesis import OPENING_ORDER, Genesis
+from nodes.ledger.transactions import DvpPropose
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import Account, BalanceKey, Claim, Party, Series
 
@@ -58,6 +59,8 @@ class Books:
         self.closed = ClosedDays(frozenset(genesis.holidays), genesis.weekend)
         self.counts: Final = Counter[str]()
         """Counts of audited events, for the detail lines of passed checks."""
+        self.price_days: Mapping[DvpPropose, date] = {}
+        """``CheckContext.price_days``, if the books follow a run with a plan."""
 
         self.parties: Final = {party.id: party for party in genesis.parties}
         self.keys: Final = {party.public_key for party in genesis.parties}

@@ -169,6 +169,19 @@ def claimed(books: Books, trade: Trade) -> list[DueCoupon]:
     ]
 
 
+def _delivery(books: Books, security: Security, trade: Trade) -> Delivery:
+    """A trade as its sides meant it: with the coupons of the day for which it was priced."""
+    price_day = trade.priced_on or trade.due
+    due = price_day or trade.accepted_on or books.genesis.first_business_day
+    cum = books.cum(security.terms, due)
+    if trade.cum and due == trade.due:  # A holiday that was added since the proposal doesn't count.
+        cum = trade.cum
+    seller, buyer = trade.delivery.source, trade.delivery.target
+    return Delivery(
+        security.terms, seller, buyer, trade.face, due, cum, is_price_day_known=bool(price_day)
+    )
+
+
 def pass_on(step: AuditStep, trade: Trade) -> Objections:
     """Expect a settling trade's coupons to pass to the buyer: as an entitlement, or in cash if
     either side was paid already or the seller's unfrozen entitlement is too small."""
@@ -177,9 +190,7 @@ def pass_on(step: AuditStep, trade: Trade) -> Objections:
     if trade.series in books.genesis.currencies:
         return
     security = books.security(trade.series)
-    due = trade.due or trade.accepted_on or books.genesis.first_business_day
-    cum = trade.cum or books.cum(security.terms, due)
-    step.deliveries.append(Delivery(security.terms, seller, buyer, trade.face, due, cum))
+    step.deliveries.append(_delivery(books, security, trade))
     for coupon in claimed(books, trade):
         books.counts["claims"] += step.succeeded
         if coupon.number in trade.claims:

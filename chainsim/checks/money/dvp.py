@@ -120,6 +120,7 @@ def _propose(step: AuditStep, body: DvpPropose) -> Objections:
         deadline_us=books.clock_us(body.deadline_us),
         due=body.settlement_date or None,
         face=sold.amount,
+        priced_on=books.price_days.get(body),
     )
     if trade.due and sold.asset in books.securities:
         trade.cum = books.cum(books.securities[sold.asset].terms, trade.due)

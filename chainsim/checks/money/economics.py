@@ -3,13 +3,18 @@
 This check compares outcomes, so it can find flaws in the ledger's own rules. Each account must
 receive the coupon on its holding at the record date, plus coupons that it bought, less those that
 it sold. In an auction or offer, the accrued interest in the price shows which coupons the buyer
-paid for. In a trade, the proposal date decides. Accounts in a forced transfer of coupons are not
-judged. Versions 1 and 2 of the ledger's rules allow unfair outcomes, so under them a finding is
-only a note.
+paid for. A trade states only its cash, so the day for which it was priced decides: the plan's day,
+or else its settlement date. The chain's own dates can't, because a fault delays the proposal and
+the acceptance, but not the price.
+
+A delivery counts as compared once the coupon of its period is paid. A trade without a known day
+doesn't count, and neither does an account in a forced transfer of coupons. Versions 1 and 2 of the
+ledger's rules allow unfair outcomes, so under them a finding is only a note.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from fractions import Fraction
@@ -24,6 +29,7 @@ from chainsim.checks.context import CheckContext
 from chainsim.checks.money import coupon_books, terms
 from chainsim.checks.money.entries import DueCoupon, Security
 from chainsim.checks.money.step import AuditStep, Delivery, MoneyProperty
+from chainsim.support.text.quantities import plural
 from nodes.ledger.transactions import CouponPay, ForcedTransfer, OfferSettle
 from nodes.ledger.versions import RULES_V3
 
@@ -39,6 +45,8 @@ class _Accounts(msgspec.Struct):
     deals: Counter[str] = msgspec.field(default_factory=Counter)
     received: Counter[str] = msgspec.field(default_factory=Counter)
     """The gross coupon cash that each account received, minus what it passed on."""
+    sides: Counter[tuple[str, str]] = msgspec.field(default_factory=Counter)
+    """By seller and buyer: the deliveries that were priced for a day in this coupon's period."""
     seized: set[str] = msgspec.field(default_factory=set)
     is_paid: bool = False
     has_old_deals: bool = False
@@ -58,6 +66,8 @@ class Economics(MoneyProperty):
         self._note = ""
         """The first finding that earlier rules versions allowed; it is reported only as a note."""
         self._deals = 0
+        self._offers = 0
+        """The number of settled offers that had orders of different sizes."""
 
     def on_postings(self, step: AuditStep) -> Iterator[Words]:
         touched = defaultdict[tuple[str, int], set[str]](set)
@@ -85,6 +95,9 @@ class Economics(MoneyProperty):
         security = self.books.securities[deal.terms.id]
         first = _first_paid_for(deal)
         self._deals += 1
+        if deal.is_price_day_known:
+            period = bisect_right(terms.periods(deal.terms), deal.due)
+            self._coupons[deal.terms.id, period].sides[deal.seller, deal.buyer] += 1
         for number in {*security.coupons, *range(max(1, first - MAX_FORGONE), first)}:
             is_recorded = number in security.coupons
             if is_recorded == (number >= first):
@@ -124,6 +137,8 @@ class Economics(MoneyProperty):
         offer = self.books.offers[id_]
         self._allotted[id_].update(step.allotted)
         pairs = sorted(self._allotted.pop(id_)) if offer.status == "SETTLED" else []
+        if len({ordered for ordered, _ in pairs}) > 1:
+            self._offers += 1
         show = partial(self.books.shown, asset=offer.security.terms.id)
         wrong = (
             f"in offer {id_}, an order of {show(large)} gets {show(less)}, "
@@ -141,12 +156,32 @@ class Economics(MoneyProperty):
             elif not self._note:
                 self._note = f"{what}, as ledger rules before version {RULES_V3} allow"
 
+    def _compared(self) -> int:
+        """The number of deliveries whose coupon was compared with their price."""
+        count = 0
+        for accounts in self._coupons.values():
+            for sides, deliveries in accounts.sides.items():
+                if accounts.is_paid and accounts.seized.isdisjoint(sides):
+                    count += deliveries
+        return count
+
     def empty(self) -> str:
-        return "" if self._deals else "no security was sold"
+        if not self._deals:
+            return "no security was sold"
+        if self._compared() or self._offers or self._note:
+            return ""
+        return "no coupon was paid on a deal with a known date"
 
     def held(self) -> str:
-        verdict = self._note or "the coupons went to the side that paid for them"
-        return f"{self._deals:,} deliveries: {verdict}"
+        if self._note:
+            return self._note
+        claims = []
+        if compared := self._compared():
+            share = f"{compared:,} of {plural(self._deals, 'sale')} compared"
+            claims.append(f"{share}: the coupons went to the side that paid for them")
+        if self._offers:
+            claims.append(f"{plural(self._offers, 'offer')} gave no larger order less")
+        return "; ".join(claims)
 
     def result(self) -> CheckResult:
         return msgspec.structs.replace(super().result(), notes=(self._note,) if self._note else ())

@@ -96,6 +96,8 @@ class Trade(msgspec.Struct):
     """The quantity sold, also after a redemption has replaced it by its proceeds."""
     cum: Cum | None = None
     accepted_on: date | None = None
+    priced_on: date | None = None
+    """The business day for which the plan has set the cash; None if that is unknown."""
     place: int = 0
     """The trade's position in the order of matching."""
 

@@ -58,6 +58,8 @@ class Delivery(NamedTuple):
     cash: int = 0
     clean: Fraction | None = None
     """The price of a minor unit without interest; None if the sides set the cash themselves."""
+    is_price_day_known: bool = True
+    """False if ``due`` is only the day on which a trade happened to be accepted."""
 
 
 class AuditStep:

@@ -17,11 +17,13 @@ from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep
 from chainsim.simulation.dispatch.verb_progress import VerbProgress
 from chainsim.simulation.dispatch.verb_run import VerbRun
+from nodes.ledger.transactions import DvpPropose
 from nodes.ledger.values.codes import E_FROZEN, E_UNVERIFIED
+from scenarios.plan.order import body_of
 from scenarios.plan.remedies import has_reference
 
 _OPENING: Final = ("DAY_OPEN", "FX_FIX", "PRICE_FIX")
-"""The steps of other workloads without which an issue may be refused."""
+"""The steps of other workloads without which an issue or a dated sale may be refused."""
 
 
 class VerbWaits:
@@ -78,8 +80,7 @@ class VerbWaits:
     def _unfinished_before(self, run: VerbRun, step: DispatchStep) -> Iterator[DispatchStep]:
         if step is not run.current:
             yield run.steps[run.steps.index(step) - 1]
-        if step.place is None and run.verb.spec.issue and step.plan.type != "CASH_MINT":
-            # An issue outside the plan's order still needs its business day.
+        if step.place is None and _needs_its_day(run, step):
             yield from (other for other in self._opening if other.plan.at_us <= step.plan.at_us)
         if not run.is_overdue:
             for other, earlier in run.earlier[step]:
@@ -140,3 +141,12 @@ class VerbWaits:
             step.follow(provider)
             step.waited_for = provider.index
         return provider
+
+
+def _needs_its_day(run: VerbRun, step: DispatchStep) -> bool:
+    """Whether a step waits for its business day even outside the plan's order."""
+    if run.verb.spec.issue:
+        return step.plan.type != "CASH_MINT"
+    # A dated sale would reserve both legs, and then be refused for settling too early.
+    proposal = body_of(step.plan) if step.plan.priced_on else None
+    return isinstance(proposal, DvpPropose) and bool(proposal.settlement_date)

@@ -26,7 +26,9 @@ def trade(books: Books, deal: Trade, agreed_us: int | None) -> Movement:
     security, cash = books.securities.get(deal.series), deal.payment
     _, agreed_on = books.matched.get(deal.id, (0, deal.accepted_on))
     unit = unit_of(security.terms) if security else deal.series
-    day = deal.due or (agreed_on if books.today else None)
+    # The date that the plan gives a trade only fixes its coupons. It sets no earlier deadline.
+    stated = None if deal.priced_on else deal.due
+    day = stated or (agreed_on if books.today else None)
     return Movement(
         kind="trade",
         series=deal.series,
@@ -35,13 +37,14 @@ def trade(books: Books, deal: Trade, agreed_us: int | None) -> Movement:
         amounts={cash.target: cash.amount.amount},
         currency=cash.amount.asset,
         goods=Goods({cash.target: deal.face}, unit, {cash.target: leg_of(deal.delivery)}),
-        due=Due(day, deal.deadline_us, agreed_us=None if deal.due else agreed_us),
+        due=Due(day, deal.deadline_us, agreed_us=None if stated else agreed_us),
     )
 
 
 def proposal(books: Books, body: tx.DvpPropose, due_us: int, proposed_us: int) -> Movement:
     """The row of a trade that is not agreed yet, and so is no obligation."""
-    sold, day = body.delivery.amount, body.settlement_date or None
+    sold = body.delivery.amount
+    day = None if body in books.price_days else body.settlement_date or None
     deal = Trade(
         body.id, sold.asset, "", "", body.delivery, body.payment, due_us, day, face=sold.amount
     )
