@@ -20,7 +20,7 @@ from nodes.ledger.values.receipts import Receipt
 from scenarios.market.implied import with_workloads
 from scenarios.plan.opposition import as_signed
 from scenarios.plan.submissions import context_of, price_days
-from scenarios.verbs.outcome import MAY_LAPSE, VerbOutcome, judge, with_seat
+from scenarios.verbs.outcome import MAY_LAPSE, VerbOutcome, judge, with_changes, with_seat
 from scenarios.verbs.spec import PlannedVerb, Verb, VerbError
 from scenarios.verbs.typed import amounts_of, plain_verb, price_warning
 from scenarios.workload.base import Submission
@@ -183,7 +183,9 @@ class LiveVerbs:
         receipts += [None] * (run.verb.length - len(receipts))
         clean_up = list(filter(None, map(self._receipt, run.clean_up)))
         outcome = judge(receipts, clean_up, run.stop, run.skipped, run.verb.purchase)
-        return with_seat(outcome, run.verb.spec, run.seat)
+        outcome = with_seat(outcome, run.verb.spec, run.seat)
+        operations = [step.plan.operation for step in run.steps]
+        return with_changes(outcome, run.verb.spec, receipts, operations)
 
     def _receipt(self, step: DispatchStep) -> Receipt | None:
         answer, party = step.answer, step.plan.party

@@ -194,7 +194,7 @@ class Dropped(Record, frozen=True, tag="dropped"):
     """The step's position in the plan; unset for a verb that a test has added."""
     code: str
     """Why the verb ended: a refusal's code, a client's reason for giving up, or REPEAT. With
-    NEEDLESS, the verb goes on."""
+    NEEDLESS, the verb goes on; the vote of a withdrawn admission has that code too."""
     is_cause: bool = False
     """Whether the verb ended here: by its deadline, a taken reference or a failed onboarding."""
 

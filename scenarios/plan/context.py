@@ -15,6 +15,7 @@ from scenarios.faults.membership import CommitteeChange, MembershipFault, Revoke
 from scenarios.market.genesis import cheap_keys, make_genesis, registration_country
 from scenarios.market.genesis_spec import SeriesSpec
 from scenarios.places.cities import latency_cities
+from scenarios.places.sites import entry_nodes
 from scenarios.plan.openings import hours_of, planned_timetable, real_weeks_of
 from scenarios.schema import Scenario, declared, ledger_nodes, light_observers
 from scenarios.support.keys import Keys
@@ -98,4 +99,5 @@ def _topology(scenario: Scenario) -> Topology:
         nodes=[node.id for node in (*ledger_nodes(scenario), *light_observers(scenario))],
         cities=latency_cities(scenario),
         has_fixed_validators=declared(scenario).opaque or is_external(scenario.consensus.protocol),
+        entry_nodes=entry_nodes(scenario),
     )

@@ -12,8 +12,10 @@ from msgspec.structs import replace
 from nodes.ledger.issuance.offer_settlement import lapse_codes
 from nodes.ledger.outcomes.deals import ENDINGS, step_of, types_of
 from nodes.ledger.request_checks.references import first_result
+from nodes.ledger.transactions import Body, ValidatorUpdate, decode_body
 from nodes.ledger.values.codes import E_AMOUNT, E_DEADLINE, E_DUP, E_PAUSED, E_STATE, OK
 from nodes.ledger.values.receipts import Receipt
+from scenarios.verbs.register import REGISTERED_TYPES
 from scenarios.verbs.spec import Leftover, Purchase, Seat, Verb
 
 MAY_LAPSE: Final = types_of("auction", "offer", effect="settles")
@@ -66,6 +68,8 @@ class VerbOutcome(msgspec.Struct, frozen=True):
     delivered: int | None = None
     """The minor units that the buyer got, if other orders took a share of an issue."""
     leftovers: tuple[Leftover, ...] = ()
+    changes: tuple[Body, ...] = ()
+    """The changes of parties and licences that a failed verb has made. Nothing can undo them."""
 
     @property
     def ok(self) -> bool:
@@ -126,6 +130,26 @@ def with_seat(outcome: VerbOutcome, verb: Verb, seat: Seat | None) -> VerbOutcom
     if seat is None and (verb.admit or verb.expel):
         return replace(outcome, code="")
     return replace(outcome, seat=seat)
+
+
+def with_changes(
+    outcome: VerbOutcome,
+    verb: Verb,
+    receipts: Sequence[Receipt | None],
+    operations: Sequence[bytes],
+) -> VerbOutcome:
+    """Complete the outcome of a failed verb, given the receipt and the bytes of its transactions.
+    A move has its ``leftovers`` instead."""
+    if outcome.code in ("", OK) or verb.move:
+        return outcome
+    changes = []
+    for receipt, operation in zip(receipts, operations, strict=False):
+        if receipt is None or receipt.code != OK or receipt.type not in REGISTERED_TYPES:
+            continue
+        body = decode_body(operation)
+        if body is not None and not isinstance(body, ValidatorUpdate):  # which ``seat`` tells
+            changes.append(body)
+    return replace(outcome, changes=tuple(changes))
 
 
 def is_harmless(type_: str, code: str) -> bool:

@@ -33,10 +33,11 @@ CATCH_UP_US: Final = 60_000_000
 """The time that ``admit`` waits for a node to catch up: before the vote on its seat, and again
 once that seat is in force."""
 
-Seat = Literal["taken", "unused", "lost", "kept", "untouched", "none"]
+Seat = Literal["taken", "unused", "lost", "kept", "untouched", "none", "withdrawn"]
 """What a verb has done to its subject's seat. A seat is ``unused`` if it is in force, but its node
 has not caught up; it is ``kept`` against the verb's aim, and ``untouched`` by the lapse of a
-no-objection certificate."""
+no-objection certificate. It is ``withdrawn``, for both verbs, if an ``expel`` has ended an
+``admit`` before the vote."""
 
 Country = Annotated[
     str, msgspec.Meta(pattern="^[A-Z]{2}$", description='two capital letters, like "AE"')
@@ -182,6 +183,8 @@ class Lane(NamedTuple):
     """The series and number of each coupon that is between its record date and payment date."""
     is_home: bool
     """Whether the customer's name means the account that it fills; else it fetches leftovers."""
+    old_entry_nodes: tuple[str, ...] = ()
+    """The customer's entry nodes, if they all belong to the custodians that it leaves."""
 
     @property
     def holdings(self) -> list[tuple[str, str]]:

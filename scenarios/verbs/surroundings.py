@@ -10,6 +10,7 @@ from typing import Final
 
 import msgspec
 
+from nodes.chain_spec import EntryNodes
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import Money
 from nodes.ledger.values.records import Series
@@ -32,6 +33,7 @@ class Topology(msgspec.Struct, frozen=True, kw_only=True):
     cities: Sequence[str] = ()
     """The cities of the latency matrix; empty if latency doesn't depend on cities."""
     has_fixed_validators: bool = False
+    entry_nodes: EntryNodes = EntryNodes()
 
 
 class Surroundings(msgspec.Struct, frozen=True, kw_only=True):

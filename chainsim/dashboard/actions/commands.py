@@ -176,6 +176,8 @@ def _result(run: LiveRun, sent: SentVerb, *, is_paused: bool) -> tuple[str, str]
 def _ending(run: LiveRun, sent: SentVerb, outcome: VerbOutcome) -> str:
     assert sent.original.run is not None
     step = sent.original.run.steps[outcome.position]
+    if outcome.seat == "withdrawn":  # An admission's receipt is only that of the registration.
+        return "✓ no vote was taken"
     if outcome.receipt is None:
         if outcome.ok:
             return "✓ no transaction was needed"

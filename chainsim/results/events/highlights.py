@@ -110,6 +110,7 @@ def highlights_of(result: RunResult) -> Highlights:
         failed_issues=failed_issues(requests, Receipts(result.chain)) or UNSET,
         custody=tuple(_left_behind(licence_changes, table)) or UNSET,
         taken_over=tuple(_taken_over(table)) or UNSET,
+        withdrawn_admissions=tuple(_withdrawn_admissions(requests)) or UNSET,
     )
 
 
@@ -245,6 +246,15 @@ def _left_behind(
     if firms:
         balances = ((account, asset, minor) for (account, asset, _), minor in table.closing.items())
         yield from (firm for firm in _custody(balances, table) if firm.custodian in firms)
+
+
+def _withdrawn_admissions(requests: Requests) -> Iterator[tuple[str, int]]:
+    for step, seat in requests.seats.items():
+        if seat != "withdrawn":
+            continue
+        vote = requests.planned[step]
+        if vote.plan and vote.plan.verb and (node := vote.plan.verb.spec.admit):
+            yield node, requests.ended_us(vote)
 
 
 def _taken_over(table: SettlementTable) -> Iterator[Custody[AssetTotal]]:

@@ -23,7 +23,7 @@ from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Receipt
 from scenarios.schema import Scenario, is_cut
 from scenarios.values.client_ids import party_of
-from scenarios.verbs.outcome import Stop, VerbOutcome, judge, with_seat
+from scenarios.verbs.outcome import Stop, VerbOutcome, judge, with_changes, with_seat
 from scenarios.verbs.spec import ANY_CODE, NEEDLESS, Leftover, PlannedVerb
 from scenarios.workload import Submission
 
@@ -59,9 +59,12 @@ class _Verbs:
             if stop is None and row.step is not None and row.step in self._stops:
                 stop = Stop(position, self._stops[row.step])
         skipped = {position for position, row in enumerate(rows) if row.reason == NEEDLESS}
-        outcome = judge([receipt_of(row) for row in rows], clean_up, stop, skipped, verb.purchase)
+        own_receipts = [receipt_of(row) for row in rows]
+        outcome = judge(own_receipts, clean_up, stop, skipped, verb.purchase)
         outcome, last = replace(outcome, leftovers=tuple(leftovers)), rows[-1].step
-        return with_seat(outcome, verb.spec, None if last is None else self._seats.get(last))
+        outcome = with_seat(outcome, verb.spec, None if last is None else self._seats.get(last))
+        operations = [plan.operation for plan in _plans(rows)]
+        return with_changes(outcome, verb.spec, own_receipts, operations)
 
     def other_ending(
         self, verb: PlannedVerb, receipts: dict[tuple[str, int], Receipt], code: str

@@ -54,8 +54,17 @@ def seats_clause(change: Reconfiguration, name: Callable[[Iterable[str]], str]) 
 def permissions(summary: RunSummary, names: Names) -> list[str]:
     """The clauses on licences, and on the seats that verbs changed, in the order of their times."""
     seats = list(membership(summary, names)) if are_seats_business(summary) else []
+    seats += _withdrawals(summary, names)
     events = [*_licences(summary, names, sorted(at_us for at_us, _ in seats)), *seats]
     return [clause for _, clause in sorted(events, key=lambda event: event[0])]
+
+
+def _withdrawals(summary: RunSummary, names: Names) -> Iterator[tuple[int, str]]:
+    """Yield a clause on each of the first withdrawn admissions, with its time."""
+    withdrawals = (summary.highlights or Highlights()).withdrawn_admissions or ()
+    for node, at_us in withdrawals[:MAX_SENTENCES]:
+        admission = f"the admission of {names.of([node])}"
+        yield at_us, f"at {moment(summary, at_us)}, {admission} was withdrawn before the vote"
 
 
 def custody(summary: RunSummary, names: Names) -> tuple[list[str], list[str]]:

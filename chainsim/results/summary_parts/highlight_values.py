@@ -236,3 +236,6 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     ended. Unset if there is none, and up to release 0.13.0."""
     taken_over: tuple[Custody[AssetTotal], ...] | msgspec.UnsetType = msgspec.UNSET
     """By new custodian: what the verb ``move`` brought to it. Unset if that is nothing."""
+    withdrawn_admissions: tuple[tuple[str, int], ...] | msgspec.UnsetType = msgspec.UNSET
+    """Each candidate that was expelled before the vote on its seat, and the time in microseconds
+    at which its admission ended. Unset if there is none."""

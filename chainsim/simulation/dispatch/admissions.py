@@ -1,6 +1,9 @@
 """Holds the vote of an ``admit`` until its candidate is current, and orders other verbs around it.
 
 ``candidates`` tells how far a node is. This module decides what that means for the verbs.
+
+An ``expel`` that becomes due before the vote *withdraws* the admission. That ends when its node is
+current, without a vote. If the node is late, it fails, as it would have without the expulsion.
 """
 
 from __future__ import annotations
@@ -8,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from chainsim.simulation.dispatch.permissions import Permissions
 from chainsim.simulation.dispatch.steps import DispatchStep, Sender
 from chainsim.simulation.dispatch.verb_holds import VerbHolds
 from chainsim.simulation.dispatch.verb_progress import VerbProgress
@@ -20,12 +24,33 @@ class Admissions:
     """The ``admit`` verbs before their vote."""
 
     def __init__(
-        self, senders: Mapping[NodeId, Sender], progress: VerbProgress, holds: VerbHolds
+        self,
+        senders: Mapping[NodeId, Sender],
+        progress: VerbProgress,
+        holds: VerbHolds,
+        permissions: Permissions,
     ) -> None:
         self._senders: Final = senders
         self._progress: Final = progress
         self._holds: Final = holds
         self._candidates: Final = progress.candidates
+        self._permissions: Final = permissions
+
+    def withdraw(self, now_us: int, expulsion: VerbRun) -> None:
+        """Keep the node that a verb expels from getting a seat that has not been voted yet."""
+        if expulsion.verb.wait:  # It is meant for the time after the admission.
+            return
+        if expulsion.steps[0].plan.party not in self._permissions.seated:
+            return  # Only a validator can expel.
+        for run in self._progress.runs.values():
+            spec = run.verb.spec
+            if spec.admit == expulsion.verb.spec.expel and run.is_before_vote and not spec.at_once:
+                run.is_withdrawn = True
+                expulsion.withdrawn.append(run)
+                last = run.steps[-1]
+                if last.place is None:  # Nothing would defer the expulsion, which holds up a round.
+                    last.absent = last.client
+                self._holds.review(now_us, [last])  # Its node may be current already.
 
     def imminent_votes(self, now_us: int) -> dict[NodeId, DispatchStep]:
         """By candidate: the ordered vote, unless the node is late or the proposer is absent."""
@@ -64,6 +89,6 @@ class Admissions:
                 self._fail(now_us, admission)
 
     def _fail(self, now_us: int, run: VerbRun) -> None:
-        self._candidates.failed.add(run.verb.spec.subject)
+        self._candidates.unseated.add(run.verb.spec.subject)
         self._progress.note_seat(now_us, run, "none")
         self._progress.give_up(now_us, run, E_DEADLINE)

@@ -48,7 +48,7 @@ class Candidates:
         self._settings: Final = settings
         self._effects: Final = effects
         self._candidacies: Final[dict[VerbRun, Candidacy]] = {}
-        self.failed: Final[set[NodeId]] = set()
+        self.unseated: Final[set[NodeId]] = set()
         """The nodes that got no seat, and have been neither expelled nor proposed again since."""
 
     def update(self, now_us: int, run: VerbRun) -> None:
@@ -59,7 +59,7 @@ class Candidates:
             run.candidacy = None
             return
         if run not in self._candidacies:
-            self.failed.discard(node)
+            self.unseated.discard(node)
             if not self._has_access(node):
                 self._effects.append(AccessChanged(now_us, node, granted=True))
             self._candidacies[run] = Candidacy(vote, node)
@@ -67,6 +67,10 @@ class Candidates:
         candidacy = self._candidacies[run]
         run.is_candidate_late = candidacy.has_lasted(now_us, self._settings.patience_us)
         run.candidacy = None if candidacy.is_current else candidacy.wait
+
+    def is_current(self, run: VerbRun) -> bool:
+        """Whether the node of an ``admit`` is a candidate that has caught up."""
+        return run in self._candidacies and self._candidacies[run].is_current
 
     def is_out_of_time(self, now_us: int, run: VerbRun) -> bool:
         return self._candidacies[run].has_lasted(now_us, CATCH_UP_US)

@@ -72,9 +72,9 @@ class Dispatcher:
         self._tickets: Final[Counter[NodeId]] = Counter()
         self._queues: Final = Queues()
         self._funds: Final = Funds(genesis.balances if genesis else ())
-        self._moves: Final = Moves(self._funds)
         self._day_end: Final = DayEnd()
         self._permissions: Final = permissions or Permissions(Register((), genesis))
+        self._moves: Final = Moves(self._funds, self._permissions.register)
         self._newcomers: Final = Newcomers(self._permissions.register)
         self._auctions: Final = (
             Auctions(genesis, settings.answer_us) if genesis and self._senders else None
@@ -250,12 +250,13 @@ class Dispatcher:
             return
         if self._moves.wait_for_rival(step):
             return
-        self._verbs.held.remove(step)
         if self._verbs.is_unwanted(step):
+            self._verbs.held.remove(step)
             self._verbs.drop(now_us, step)
             self._day_end.unordered.pop(step, None)
             self._verbs.on_done(now_us, step)
-        else:
+        elif not self._moves.wait_for_move(step):
+            self._verbs.held.remove(step)
             self._send(now_us, step)
 
     def _examine_next(self, now_us: int) -> None:
@@ -297,7 +298,7 @@ class Dispatcher:
             self._effects.append(records.Dropped(now_us, step.client, step.index, code))
             self._finish_unsent(now_us, step)
             return None
-        earlier = step.wait_in_deal()
+        earlier = self._moves.wait_for_move(step) or step.wait_in_deal()
         self._waiting.defer(now_us, step, (earlier and earlier.absent) or absent)
         if earlier or absent:
             return None

@@ -3,6 +3,9 @@
 The ledger lets a forced transfer take what is frozen. So none is sent out of a frozen account, and
 none is under way together with a freeze of its account. Nor does a customer of whom a freeze lets
 nothing move get a new account, which would be a way round the freeze.
+
+The plan's queues go on past a move that waits for an absent party. A step that needs the move's new
+account must not, since the ledger would refuse it.
 """
 
 from __future__ import annotations
@@ -28,8 +31,11 @@ from scenarios.verbs.spec import Lane, Leftover
 class Moves:
     """The freezes that the blocks show, and the orders of authorities that are under way."""
 
-    def __init__(self, funds: Funds) -> None:
+    def __init__(self, funds: Funds, register: Register) -> None:
         self._funds: Final = funds
+        self._register: Final = register
+        self._lanes: Final[dict[str, list[VerbRun]]] = {}
+        """By the account that they fill: the lanes that have begun and not ended."""
         self._freezes: Final[Counter[str]] = Counter()
         """By account or party: the number of orders that freeze it as a whole."""
         self._orders: Final[dict[str, list[DispatchStep]]] = defaultdict(list)
@@ -63,21 +69,57 @@ class Moves:
         held = (account for account, asset in lane.old_holdings if self._funds.free(account, asset))
         return any(not self._is_frozen(lane, account) for account in held)
 
-    def is_barred(self, step: DispatchStep, register: Register) -> bool:
+    def is_barred(self, step: DispatchStep) -> bool:
         """Whether a step begins a lane in which a freeze lets nothing move, or else names the
         account that such a lane has not opened."""
         lane = step.plan.lane
         if lane is None:
-            return bool(self._withheld) and self._lacks(names_of(step.plan, step.place), register)
+            return bool(self._withheld) and self._lacks(names_of(step.plan, step.place))
         if step.plan.type != "ACCOUNT_OPEN" or self.can_move(lane):
             return False
-        return self._lacks(lane.accounts[:-1], register) or any(
+        return self._lacks(lane.accounts[:-1]) or any(
             self._is_frozen(lane, account) or self._funds.bound[account, asset, "frozen"]
             for account, asset in lane.old_holdings
         )
 
-    def _lacks(self, names: Iterable[str], register: Register) -> bool:
-        return not self._withheld.intersection(names) <= register.new_accounts
+    def _lacks(self, names: Iterable[str]) -> bool:
+        return not self._withheld.intersection(names) <= self._register.new_accounts
+
+    def on_begun(self, lane: Lane, run: VerbRun) -> None:
+        self._lanes.setdefault(lane.accounts[-1], []).append(run)
+
+    def delayed_move_before(self, step: DispatchStep) -> DispatchStep | None:
+        """The step of an earlier move that ``step`` needs, but that no queue makes it wait for."""
+        if not self._lanes:
+            return None
+        for account in names_of(step.plan, step.place):
+            for run in self._lanes.get(account, ()):
+                delayed = run.current
+                if run.failure or delayed is None or delayed.plan.at_us >= step.plan.at_us:
+                    continue
+                is_passed = delayed.absent or step.place is None
+                if is_passed and self._needs_lane(step, delayed.plan.lane):
+                    return delayed
+        return None
+
+    def _needs_lane(self, step: DispatchStep, earlier: Lane | None) -> bool:
+        """Whether a step that names the new account of an unfinished lane must wait for that."""
+        assert earlier is not None
+        if lane := step.plan.lane:
+            # A move that empties the same old accounts does without, and so gets its customer
+            # past an absent custodian. Any other would miss what is still to arrive.
+            takes_from_it = earlier.accounts[-1] in lane.accounts[:-1]
+            return takes_from_it and not set(earlier.accounts) <= set(lane.accounts)
+        # Once the account is open, a step that lacks its money is sent again, like any other.
+        return earlier.accounts[-1] not in self._register.new_accounts
+
+    def wait_for_move(self, step: DispatchStep) -> DispatchStep | None:
+        """Make a step wait for a delayed move that it needs; return that move's current step."""
+        if delayed := self.delayed_move_before(step):
+            step.follow(delayed)
+            if 0 <= delayed.index < step.index:
+                step.waited_for = delayed.index
+        return delayed
 
     def operation(self, step: DispatchStep) -> bytes:
         """The transaction of a move's step as it would be sent now; empty if nothing can move."""
@@ -93,7 +135,7 @@ class Moves:
     def _choose_source(self, lane: Lane, body: tx.Transfer | tx.ForcedTransfer) -> str:
         """The account that a transfer which is due empties. If the planned one has none of the
         asset, it is an old account that has some, but no planned transfers of its own."""
-        asset, substitutes = body.amount.asset, self._substitutes[lane]
+        asset, substitutes = body.amount.asset, self._substitutes.get(lane, {})
         if (body.source, asset) in substitutes or self._funds.free(body.source, asset):
             return self._source(lane, body.source, asset)
         taken = {account for holding, account in substitutes.items() if holding[1] == asset}
@@ -101,18 +143,20 @@ class Moves:
             if account in lane.sources or account in taken or not self._funds.free(account, asset):
                 continue
             if not (self._is_frozen(lane, account) and isinstance(body, tx.ForcedTransfer)):
-                substitutes[body.source, asset] = account
                 return account
         return body.source
 
     def _source(self, lane: Lane, planned: str, asset: str) -> str:
         """The account that a lane's transfer of a planned holding empties."""
-        return self._substitutes[lane].get((planned, asset), planned)
+        return self._substitutes.get(lane, {}).get((planned, asset), planned)
 
     def on_ended(self, lane: Lane, run: VerbRun) -> None:
         """Note the end of a lane, and give it its ``leftovers``."""
+        account = lane.accounts[-1]
+        if others := [other for other in self._lanes.pop(account, ()) if other is not run]:
+            self._lanes[account] = others
         if run.failure == E_FROZEN:
-            self._withheld.add(lane.accounts[-1])
+            self._withheld.add(account)
         run.leftovers = tuple(self._leftovers(lane, run))
         self._substitutes.pop(lane, None)  # A repetition of the move may have an equal lane.
 
@@ -143,7 +187,10 @@ class Moves:
             body := body_of(step.plan), tx.Transfer | tx.ForcedTransfer
         ):
             asset = body.amount.asset
-            self._unbooked.add((self._source(step.plan.lane, body.source, asset), asset))
+            source = self._choose_source(step.plan.lane, body)
+            if source != body.source:
+                self._substitutes[step.plan.lane][body.source, asset] = source
+            self._unbooked.add((source, asset))
         if account := self._ordered_account(step):
             self._orders[account].append(step)
 

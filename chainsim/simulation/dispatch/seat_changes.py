@@ -105,7 +105,8 @@ class SeatChanges:
             has_lapsed = run.verb.spec.revoke and register.licence(node) == "LAPSED"
             return "untouched" if has_lapsed else "kept"
         if not run.had_seat:
-            return "none"
+            has_withdrawn = any(admission.seat == "withdrawn" for admission in run.withdrawn)
+            return "withdrawn" if has_withdrawn else "none"
         return "lost" if node not in self._permissions.seated and self._has_taken_over() else None
 
     def _has_taken_over(self) -> bool:

@@ -89,6 +89,8 @@ class VerbProgress:
         if run.skipped and run.steps[-1].state == "done":
             # The verb has passed over its steps so far, and others have begun to wait for it since.
             step.followers = run.steps[-1].followers
+        if step.plan.lane and not run.steps:
+            self._moves.on_begun(step.plan.lane, run)
         run.steps.append(step)
         run.earlier[step] = self._order.enter(run, step)
         if run.verb.first and self.awaits_original(run.verb):
@@ -110,13 +112,20 @@ class VerbProgress:
         step.state = "done"
 
     def _skip(self, now_us: int, run: VerbRun, step: DispatchStep) -> None:
-        if run.verb.spec.expel:
-            self.candidates.failed.discard(run.verb.spec.expel)  # A second expulsion is refused.
         self._note_dropped(now_us, step, NEEDLESS)
         run.skipped.append(run.succeeded)
         run.succeeded += 1
-        if run.succeeded == run.verb.length:
-            self._on_succeeded(now_us, run)
+        if run.succeeded < run.verb.length:
+            return
+        spec = run.verb.spec
+        if spec.admit:  # Only a withdrawn admission passes over its vote.
+            self.candidates.unseated.add(spec.admit)
+            self.note_seat(now_us, run, "withdrawn")
+            self._conclude(now_us, run)
+            return
+        if spec.expel:
+            self.candidates.unseated.discard(spec.expel)  # A second expulsion is refused.
+        self._on_succeeded(now_us, run)
 
     def give_up(self, now_us: int, run: VerbRun, code: str) -> None:
         """Fail a verb at its current step, which the ledger has not refused."""

@@ -55,6 +55,10 @@ class VerbRun:
         """Stands for the wait of an ``admit`` until its node is current; it is never sent."""
         self.is_candidate_late = False
         """Whether that wait has lasted for ``clients.patience``."""
+        self.is_withdrawn = False
+        """Whether an ``expel`` of its node became due before the vote, which is then never sent."""
+        self.withdrawn: Final[list[VerbRun]] = []
+        """For an ``expel``: those admissions."""
         self.taking_effect: DispatchStep | None = None
         """Stands for the wait until its change of seats is in force; it is never sent."""
         self.seat: Seat | None = None
@@ -79,6 +83,13 @@ class VerbRun:
         if self.candidacy:
             return self.is_candidate_late
         return bool(self.taking_effect and self.taking_effect.absent)
+
+    @property
+    def is_before_vote(self) -> bool:
+        """Whether an ``admit`` is under way, and has not sent its last transaction."""
+        if self.failure or self.succeeded == self.verb.length:
+            return False
+        return len(self.steps) < self.verb.length or self.steps[-1].state != "sent"
 
     def _may_have_settled(self) -> bool:
         """Whether a sale was given up at its last step, but the ledger had closed the trade. That

@@ -61,11 +61,12 @@ class VerbWaits:
 
     def wait(self, now_us: int, run: VerbRun, step: DispatchStep) -> DispatchStep | None:
         """Make a step wait for earlier steps, and then for its turn to change the seats."""
+        if run.verb.spec.expel and not run.is_overdue:
+            # An absent node must not put off its own expulsion.
+            self._admissions.fail_late_candidate(now_us, run.verb.spec.expel)
+            self._progress.seats.hasten(now_us, run)
         awaited = list(self._unfinished_before(run, step))
         if step is run.steps[0] and not run.is_overdue:
-            if run.verb.spec.expel:  # An absent node must not put off its own expulsion.
-                self._admissions.fail_late_candidate(now_us, run.verb.spec.expel)
-                self._progress.seats.hasten(now_us, run)
             awaited += self._governance_before(now_us, run)
         if awaited:
             return self._wait_for_steps(now_us, run, step, awaited)
@@ -82,6 +83,8 @@ class VerbWaits:
             yield run.steps[run.steps.index(step) - 1]
         if step.place is None and _needs_its_day(run, step):
             yield from (other for other in self._opening if other.plan.at_us <= step.plan.at_us)
+        # Even an overdue expulsion waits for these, since the ledger would refuse it.
+        yield from (other.steps[-1] for other in run.withdrawn if other.is_before_vote)
         if not run.is_overdue:
             for other, earlier in run.earlier[step]:
                 if other.cleaning:
@@ -118,7 +121,7 @@ class VerbWaits:
         register = self._permissions.register
         if not all(map(register.has_party, run.verb.newcomers)):
             self._progress.give_up(now_us, run, E_UNVERIFIED)
-        elif self._moves.is_barred(step, register):
+        elif self._moves.is_barred(step):
             if step.is_behind_others():  # which may lift the freeze
                 step.wait_in_queues(may_overlap=False)
             else:

@@ -59,7 +59,7 @@ class Verbs:
         self._progress: Final = VerbProgress(
             senders, self._holds, effects, moves=moves, permissions=permissions, settings=settings
         )
-        self._admissions: Final = Admissions(senders, self._progress, self._holds)
+        self._admissions: Final = Admissions(senders, self._progress, self._holds, permissions)
         self.waits: Final = VerbWaits(
             self._progress,
             self._admissions,
@@ -68,7 +68,7 @@ class Verbs:
             moves=moves,
             permissions=permissions,
         )
-        self.deadlines: Final = VerbDeadlines(senders, self._progress, self._holds, effects)
+        self.deadlines: Final = VerbDeadlines(senders, self._progress, self._holds, moves, effects)
         self.seats: Final = self._progress.seats
         self.candidates: Final = self._progress.candidates
         self.held: Final = self._holds.unordered
@@ -85,6 +85,8 @@ class Verbs:
             run = self._progress.begin(lane_verb(verb, step.plan) if step.plan.is_move else verb)
             self.deadlines.begin(now_us, run)
         self._progress.add_step(run, step)
+        if verb.spec.expel:
+            self._admissions.withdraw(now_us, run)
         if step.place is None:
             self.held.add(step)
             if step.plan.is_move:  # Nothing tells an absence here, so its followers hold no round.
@@ -103,11 +105,15 @@ class Verbs:
             return step if self._progress.awaits_original(run.verb) else None
         if awaited := self.waits.wait(now_us, run, step):
             return awaited
+        self._prepare_need_check(run, step)
+        return None
+
+    def _prepare_need_check(self, run: VerbRun, step: DispatchStep) -> None:
+        """Queue a step that may be needless behind the earlier ones, which may still decide that,
+        and note whether its subject has a seat."""
         if not run.failure and _may_be_needless(step):
-            # Earlier steps may still change the register or the balances, which decide that.
             step.wait_in_queues(may_overlap=False)
             run.had_seat = run.verb.spec.subject in self._permissions.register.members
-        return None
 
     def is_unwanted(self, step: DispatchStep) -> bool:
         """Whether a verb's step that need not ``wait`` must end unsent."""
@@ -123,13 +129,17 @@ class Verbs:
         self._progress.drop(now_us, step)
 
     def _is_needless(self, run: VerbRun, step: DispatchStep) -> bool:
-        if not _may_be_needless(step) or step.is_behind_others():
+        if not _may_be_needless(step):
             return False
+        if step.is_behind_others() or self._moves.delayed_move_before(step):
+            return False  # It is examined again after those steps.
         if step.plan.type not in REGISTERED_TYPES:
             return not self._moves.operation(step)
         if (lane := step.plan.lane) and not (lane.is_home or self._moves.can_move(lane)):
             return True  # Without leftovers, nothing needs this account.
-        if self._expels_failed_candidate(run, step):
+        if run.is_withdrawn and changes_seats(step) and self.candidates.is_current(run):
+            return True
+        if self._expels_unseated_candidate(run, step):
             return True
         if (body := body_of(step.plan)) is None:
             return False
@@ -137,10 +147,10 @@ class Verbs:
         is_begun = run.succeeded > len(run.skipped)
         return is_needless(self._permissions.register, body, is_last=is_last, is_begun=is_begun)
 
-    def _expels_failed_candidate(self, run: VerbRun, step: DispatchStep) -> bool:
+    def _expels_unseated_candidate(self, run: VerbRun, step: DispatchStep) -> bool:
         """Whether a validator expels a node that never got its seat, which leaves nothing to do."""
-        is_failed = run.verb.spec.expel in self.candidates.failed and not run.had_seat
-        return is_failed and step.plan.party in self._permissions.seated
+        is_unseated = run.verb.spec.expel in self.candidates.unseated and not run.had_seat
+        return is_unseated and step.plan.party in self._permissions.seated
 
     def review_seats(self, now_us: int) -> None:
         """Go on after a change of the register, a candidate's progress, or a wait for a node."""

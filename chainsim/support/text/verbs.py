@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.support.text.refusals import refusal
+from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PLAIN_UNITS, Units
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.values.codes import E_DUP, E_FROZEN, E_UNVERIFIED, OK
@@ -26,6 +27,8 @@ _REMAINDERS: Final = {
 _SEATS: Final = {
     ("admit", "taken"): "{} has caught up, and votes",
     ("admit", "unused"): "such a validator counts as failed until it catches up or is expelled",
+    ("admit", "withdrawn"): "withdrawn, since {} was expelled before the vote on its seat",
+    ("expel", "withdrawn"): "the admission of {} is withdrawn, so it got no seat",
     ("expel", "lost"): "{} no longer votes",
     ("expel", "none"): "{} had no seat",
     ("expel", "kept"): "{} has been admitted again",
@@ -38,6 +41,15 @@ _SEATS: Final = {
     ("revoke", "none"): "{} had no seat",
 }
 """By verb and its effect on a seat: the clause that says so, with a place for the subject."""
+_LICENCE_CHANGES: Final = {
+    "NOC_GRANTED": "no-objection certificate",
+    "APPLIED": "application",
+    "LICENSED": "licence",
+    "SUSPENDED": "suspension",
+    "REVOKED": "revocation",
+    "LAPSED": "lapsed certificate",
+}
+"""By state of a licence: the noun for the change to it."""
 
 
 def with_unit(verb: Verb, units: Units) -> str:
@@ -98,8 +110,42 @@ def _leftover(left: Leftover, units: Units) -> str:
     return f"{text} ({'it came later' if left.code in ('', OK) else refusal(left.code)})"
 
 
+def _change(body: tx.Body) -> str:
+    match body:
+        case tx.PartyRegister():
+            return f"the registration of {body.id}"
+        case tx.AccountOpen():
+            return f"the account {body.id}"
+        case tx.LicenceSet():
+            return f"the {_LICENCE_CHANGES[body.state]} of {body.party}"
+        case tx.GoamlAttest():
+            return f"the goAML attestation of {body.party}"
+        case tx.SecpIncorporate():
+            return f"the incorporation of {body.party}"
+    assert isinstance(body, tx.RegulationsCommence)
+    return "the commencement of the regulations"
+
+
+def _old_entry_nodes(verb: PlannedVerb) -> str:
+    """A clause on the customers of a move who can still send only through their old custodian."""
+    lanes = [lane for lane in verb.lanes if lane.old_entry_nodes]
+    if not lanes:
+        return ""
+    routes = (f"{lane.customer} (via {', '.join(lane.old_entry_nodes)})" for lane in lanes)
+    return f"still dependent on the old custodian's entry node: {listed(routes)}"
+
+
 def remark(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:
-    """A clause on what a move or a failed verb leaves, on a seat, or on an unpaid `price`."""
+    """Clauses on what a move or a failed verb leaves, on a seat, or on an unpaid `price`."""
+    clauses = [_main_remark(outcome, verb, units)]
+    if outcome.changes:
+        clauses.append(f"not undone: {', '.join(map(_change, outcome.changes))}")
+    if outcome.code:
+        clauses.append(_old_entry_nodes(verb))
+    return "; ".join(filter(None, clauses))
+
+
+def _main_remark(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:
     if outcome.leftovers:
         return f"left behind: {listed(_leftover(left, units) for left in outcome.leftovers)}"
     if outcome.seat:

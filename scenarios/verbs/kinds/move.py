@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from nodes.chain_spec import EntryNodes
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.parties import CUSTODIANS
 from nodes.ledger.instruments.schedule import schedule
@@ -52,7 +53,9 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
             continue
         accounts = (*sources, target)
         planned = _planned_sources(sources, custody)
-        lane = Lane(investor, accounts, planned, assets, tuple(recorded), target == home)
+        left = {kept[id_] for id_ in sources} - {move.to}
+        nodes = _old_entry_nodes(surroundings.topology.entry_nodes, investor, left, move.to)
+        lane = Lane(investor, accounts, planned, assets, tuple(recorded), target == home, nodes)
         # A repetition has this step too, since the ledger may have refused it the first time.
         opening = tx.AccountOpen(id=target, owner=investor)
         parts.append(Part(move.to, opening, (investor,), lane=lane))
@@ -66,6 +69,15 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
         expected = "an investor at another custodian, or a bank or exchange with customers"
         raise VerbError("move", f"{move.subject} has no accounts to move; expected {expected}")
     return parts
+
+
+def _old_entry_nodes(routes: EntryNodes, investor: str, left: set[str], to: str) -> tuple[str, ...]:
+    """An investor's entry nodes, if each is the node of a custodian that it has ``left``, or one
+    that such a custodian names and the new one doesn't use. Otherwise it has another way in."""
+    named = {node for custodian in left for node in routes.own.get(custodian, ())}
+    theirs = left | (named - {to, *routes.of(to)})
+    route = routes.of(investor)
+    return route if theirs.issuperset(route) else ()
 
 
 def _planned_sources(sources: list[str], custody: Custody) -> tuple[str, ...]:

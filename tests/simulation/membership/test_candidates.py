@@ -13,7 +13,10 @@ from tests.simulation.steps.verb_market import codes, executed, outcomes
 from tests.stored.releases import STORED
 
 PROTOCOLS = ["pbft", "qbft"]
-NO_SEAT = "E_DEADLINE (east had not caught up when its admission ended)"
+NO_SEAT = (
+    "E_DEADLINE (east had not caught up when its admission ended; "
+    "not undone: the registration of east)"
+)
 
 
 def market(steps, faults=(), protocol="pbft", **fields):

@@ -194,8 +194,10 @@ def test_an_absent_customer_delays_no_other_and_no_unrelated_step(wait):
 
 def test_the_first_refusal_decides_although_a_later_customer_stays_away_for_a_day():
     move = MOVE | {"expect_code": "E_FROZEN"}
-    run = ran({"freeze": "ida"}, move, faults=[away("joe", "30h")], duration="26h")
-    assert "500.00 USD free in joe/cash" in outcomes(run)[1]
+    # This payment shows that joe is absent, so his client doesn't get the move's transfer.
+    unsent = PAYMENT | {"at": "6s", "from": "joe", "expect_code": "any"}
+    run = ran({"freeze": "ida"}, unsent, move, faults=[away("joe", "30h")], duration="26h")
+    assert "500.00 USD free in joe/cash" in outcomes(run)[2]
 
 
 def test_an_issue_to_a_moved_investor_goes_through_its_new_custodian():
@@ -269,9 +271,9 @@ def test_a_second_move_opens_no_account_for_a_frozen_customer_either():
     assert len(final_s(run, "south", "ACCOUNT_OPEN")) == 1
 
 
-def test_a_move_that_ends_at_its_deadline_lists_what_arrived_meanwhile():
+def test_a_move_that_outlasts_its_deadline_lists_what_arrived_meanwhile():
     run = ran(
-        {"at": "10s", "move": "ida", "to": "new", "expect_code": "E_DEADLINE"},
+        {"at": "10s", "move": "ida", "to": "new"},
         {"at": "1h", "pay": "9 USD", "from": "north", "to": "ida/cash", "wait": False},
         faults=[away("old", "25h")],
         duration="26h",
@@ -279,8 +281,9 @@ def test_a_move_that_ends_at_its_deadline_lists_what_arrived_meanwhile():
         validators=["ministry", "cb", "regulator", "old"],
     )
     assert held(run)["ida/cash", "USD"] == 9
-    assert "9.00 USD free in ida/cash (it came later)" in outcomes(run)[0]
-    assert "of BOND free in ida/cash (the deadline had passed)" in outcomes(run)[0]
+    assert held(run)["ida/new", "BOND"] == 2000
+    remark = next(line.covered for line in run.summary.expectations if line.subject == "verb")
+    assert remark.startswith("left behind: 9.00 USD free in ida/cash (it came later); ")
 
 
 @pytest.mark.parametrize("frozen", [{}, {"amount": "200 USD"}])

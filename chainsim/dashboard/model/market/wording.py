@@ -95,6 +95,11 @@ def _step(market: Market, step: RequestRow) -> str:
     return transaction_line(sender, body, market.subjects, is_accepted=step.succeeded, name=name)
 
 
+def _is_vote_of_admission(step: RequestRow) -> bool:
+    plan = step.plan
+    return bool(plan and plan.verb and plan.verb.spec.admit and plan.type == "VALIDATOR_UPDATE")
+
+
 def result(market: Market, item: Item) -> tuple[str, str]:
     """The (text, style) that tells how an item ended."""
     if not item.rows:
@@ -102,7 +107,7 @@ def result(market: Market, item: Item) -> tuple[str, str]:
         if item.step.code == OK and not item.step.succeeded:
             return "not in the chain", "warn"
         if item.step.reason == NEEDLESS:
-            return "not needed", "dim"
+            return ("withdrawn" if _is_vote_of_admission(item.step) else "not needed"), "dim"
         refusal = f"refused ({item.step.code or item.step.reason})"
         return ("accepted", "ok") if item.step.succeeded else (refusal, "bad")
     row = item.rows[0]
