@@ -18,8 +18,8 @@ from consensus.pbft.evidence import KINDS
 from consensus.records import HaltedRecord
 from nodes import durable, wal
 from nodes.byzantine import BEHAVIOURS
-from scenarios import loader
 from scenarios.faults import FAULTS
+from scenarios.support import data_files
 from scenarios.tables.metrics import METRICS
 from scenarios.workload.market.features import FEATURES
 from tests.docs import (
@@ -79,7 +79,7 @@ def market_features() -> str:
 
 def shipped_scenarios() -> str:
     """Lists the names of the shipped scenarios under the headings of ``chainsim list``."""
-    scenarios = [loader.load(name) for name in sorted(loader.shipped())]
+    scenarios = sorted(data_files.headings())
     lines = []
     for heading, group in _grouped(scenarios).items():
         names = ", ".join(f"`{name}`" for name in group)
