@@ -16,6 +16,12 @@ from chainsim.runs.build import build
 from tests.properties.absent_markets import HOLDERS, VALIDATORS, Market
 
 DEALS = ("issue", "pay", "sell", "redeem")
+STAGES = {
+    "NOC_GRANTED": "no-objection certificate",
+    "APPLIED": "application",
+    "SUSPENDED": "suspension",
+}
+"""The states in which a failed verb may leave a licence, and how its outcome must name each."""
 COUNTED = ("owners", "owners_with_late_sales", "failed_verbs")
 """The comparisons of holdings, those after a delay overnight, and the verbs that a fault failed."""
 
@@ -125,10 +131,9 @@ def _unlisted_reservations(end: Ending) -> Iterator[str]:
             yield f"{asset} stays reserved in {account}"
 
 
-def _is_listed(end: Ending, subject: str, kinds: tuple[str, ...], words: tuple[str, ...]) -> bool:
-    """Whether the outcome of a failed verb on ``subject`` has one of the ``words``."""
-    failed = [it for it in end.outcomes if not it.ok and subject in map(it.verb.get, kinds)]
-    return any(word in outcome.text for outcome in failed for word in words)
+def _is_listed(end: Ending, words: str) -> bool:
+    """Whether the outcome of a failed verb has these words."""
+    return any(words in outcome.text for outcome in end.outcomes if not outcome.ok)
 
 
 def _unexplained_governance(end: Ending) -> Iterator[str]:
@@ -152,16 +157,18 @@ def _unexplained_governance(end: Ending) -> Iterator[str]:
 
     parties = {id_: party for (id_,), party in end.entries("party")}
     for id_ in ("firm", "saver", "stranger"):
-        is_listed = _is_listed(end, id_, ("onboard", "admit"), ("registered",))
-        if (id_ in parties) != (id_ in newcomers) and not is_listed:
+        if id_ in parties and _is_listed(end, f"the registration of {id_}"):
+            continue
+        if (id_ in parties) != (id_ in newcomers):
             yield f"the outcomes contradict the registration of {id_}"
-    for id_, licence in licences.items():
-        is_listed = _is_listed(end, id_, ("license", "suspend", "revoke"), ("stays",))
-        if id_ in parties and parties[id_].licence != licence and not is_listed:
-            yield f"the licence of {id_} is {parties[id_].licence}, but the outcomes give {licence}"
+    for id_, expected in licences.items():
+        if id_ not in parties or (licence := parties[id_].licence) == expected:
+            continue
+        if licence not in STAGES or not _is_listed(end, f"the {STAGES[licence]} of {id_}"):
+            yield f"the licence of {id_} is {licence}, but the outcomes give {expected}"
     members = {member.id for member in end.state["configuration",].members}
     for id_ in sorted(members ^ seats):
-        if not _is_listed(end, id_, ("admit", "expel"), ("got a seat", "seat is granted")):
+        if id_ not in members or not _is_listed(end, f"{id_} got a seat"):
             yield f"the outcomes contradict the seat of {id_}"
 
 
