@@ -40,6 +40,7 @@ def overview(summary: RunSummary, dot: str, story: str, omitted: Container[str])
         warnings.append(wording.extension(money))
     if summary.changes:
         warnings.append(wording.changed(summary.changes, with_party=False))
+    warnings += capped(verb_warnings(summary), MAX_LINES)
     notes = [it for it in dict.fromkeys(_notes(summary)) if it not in warnings]
     if "notes" in omitted:
         notes.clear()
@@ -136,10 +137,19 @@ def _states(summary: RunSummary, nodes: Sequence[NodeLine]) -> Iterator[str]:
         yield f"{who} {state}"
 
 
-def _notes(summary: RunSummary) -> Iterator[str]:
+def verb_warnings(summary: RunSummary) -> list[str]:
+    """The warnings among the verbs' remarks; what moves left behind comes first."""
+    left_behind, others = [], []
     for line in summary.expectations:
-        if line.subject == "verb" and line.covered:  # such as what a move left behind
-            yield f"{line.name}: {line.covered}"
+        for remark in line.warnings:
+            if remark.kind == "left-behind":
+                left_behind.append(f"{line.name}: {remark.text}")
+            elif not line.step:  # or else the row of the unexpected step has the remark
+                others.append(f"{line.name}: {remark.text}")
+    return left_behind + others
+
+
+def _notes(summary: RunSummary) -> Iterator[str]:
     yield from remarks(summary)
     for watcher in summary.watchers:
         if watcher.stopped:

@@ -168,4 +168,5 @@ def unjudged(expectation: ExpectationLine, reason: str) -> ExpectationLine:
         readable=msgspec.UNSET,
         missed=msgspec.UNSET,
         note=msgspec.UNSET,
+        remarks=msgspec.UNSET,
     )

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.expectations.facts import NOT_DUE, Facts, excused, line, unjudged
@@ -17,7 +18,14 @@ from chainsim.results.transactions.requests import Requests
 from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.refusals import limit_in, refusal
-from chainsim.support.text.verbs import remark, shortfall, stop_reason, unfinished_change, with_unit
+from chainsim.support.text.verbs import (
+    remark,
+    remarks,
+    shortfall,
+    stop_reason,
+    unfinished_change,
+    with_unit,
+)
 from nodes.ledger.conventions.currencies import Units
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Receipt
@@ -115,6 +123,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         covered = remark(outcome, judged, units) if outcome.ok else ""
         text, place = with_unit(verb.spec, units), verb.spec.origin or _plans(rows)[0].path
         result = line(f"{text} ({place})", wanted in (outcome.code, IGNORED), wanted, got, covered)
+        result = replace(result, remarks=tuple(remarks(outcome, judged, units)) or UNSET)
         is_open = not outcome.code and outcome.receipt is None
         # A change of seats has its last receipt before it takes effect.
         is_unfinished = is_open or (not outcome.code and verb.is_governance)

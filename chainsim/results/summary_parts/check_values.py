@@ -5,6 +5,7 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.checks.base import Stall
+from chainsim.support.text.verbs import Remark
 from scenarios.tables.metrics import METRICS
 
 Subject = Literal[
@@ -139,6 +140,17 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     """For ``set_aside``: those that the run missed. Unset if they were not judged."""
     note: str | msgspec.UnsetType = msgspec.UNSET
     """For a limit on money that is met: the failures in other assets, which it doesn't cover."""
+    remarks: tuple[Remark, ...] | msgspec.UnsetType = msgspec.UNSET
+    """A verb's remarks, whose text is also in ``covered`` or ``got``. Unset if it has none, and up
+    to release 0.14.0."""
+
+    @property
+    def warnings(self) -> list[Remark]:
+        """A verb's remarks, apart from those that only confirm its success."""
+        if self.subject == "verb" and self.covered and not self.remarks:
+            # An older run stored only the text, which may tell what a move left behind.
+            return [Remark("caveat", self.covered)]
+        return [remark for remark in self.remarks or () if remark.is_warning]
 
     @property
     def is_met(self) -> bool:

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Iterator
+from typing import Final, Literal
+
+import msgspec
 
 from chainsim.support.text.refusals import refusal
 from nodes.ledger import transactions as tx
@@ -11,8 +14,24 @@ from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.values.codes import E_DUP, E_FROZEN, E_UNVERIFIED, OK
 from scenarios.support.short_lists import listed
 from scenarios.verbs.outcome import Remainder, VerbOutcome
-from scenarios.verbs.spec import Leftover, PlannedVerb, Verb
+from scenarios.verbs.spec import Leftover, PlannedVerb, Seat, Verb
 from scenarios.workload.base import Submission
+
+RemarkKind = Literal["left-behind", "unfinished", "caveat", "success"]
+"""Worst first: holdings that a move did not take along, what a failed verb left on the ledger, an
+effect that the verb's author may not expect, and a confirmation of what the verb asked for."""
+
+
+class Remark(msgspec.Struct, frozen=True):
+    """One clause on a verb's outcome, beyond its code."""
+
+    kind: RemarkKind
+    text: str
+
+    @property
+    def is_warning(self) -> bool:
+        return self.kind != "success"
+
 
 _REMAINDERS: Final = {
     Remainder.PROPOSED_TRADE: "the trade stays proposed until its deadline",
@@ -24,23 +43,35 @@ _REMAINDERS: Final = {
     Remainder.OPEN_OFFER: "the offer stays open",
     Remainder.RESERVED_ORDER: "the offer stays unsettled, and the buyer's cash stays reserved",
 }
-_SEATS: Final = {
-    ("admit", "taken"): "{} has caught up, and votes",
-    ("admit", "unused"): "such a validator counts as failed until it catches up or is expelled",
-    ("admit", "withdrawn"): "withdrawn, since {} was expelled before the vote on its seat",
-    ("expel", "withdrawn"): "the admission of {} is withdrawn, so it got no seat",
-    ("expel", "lost"): "{} no longer votes",
-    ("expel", "none"): "{} had no seat",
-    ("expel", "kept"): "{} has been admitted again",
-    ("revoke", "lost"): "{} has lost its seat too",
-    ("revoke", "kept"): (
-        f"{{}} keeps its seat, since {FEWEST} validators must remain; it goes when you `admit` "
-        "another"
+_SEATS: Final[dict[tuple[str, Seat], tuple[RemarkKind, str]]] = {
+    ("admit", "taken"): ("success", "{} has caught up, and votes"),
+    ("admit", "unused"): (
+        "unfinished",
+        "such a validator counts as failed until it catches up or is expelled",
     ),
-    ("revoke", "untouched"): "{} keeps its seat, since it had no full licence; `expel` takes that",
-    ("revoke", "none"): "{} had no seat",
+    ("admit", "withdrawn"): (
+        "caveat",
+        "withdrawn, since {} was expelled before the vote on its seat",
+    ),
+    ("expel", "withdrawn"): ("success", "the admission of {} is withdrawn, so it got no seat"),
+    ("expel", "lost"): ("success", "{} no longer votes"),
+    ("expel", "none"): ("success", "{} had no seat"),
+    ("expel", "kept"): ("caveat", "{} has been admitted again"),
+    ("revoke", "lost"): ("success", "{} has lost its seat too"),
+    ("revoke", "kept"): (
+        "caveat",
+        (
+            f"{{}} keeps its seat, since {FEWEST} validators must remain; it goes when you `admit` "
+            "another"
+        ),
+    ),
+    ("revoke", "untouched"): (
+        "caveat",
+        "{} keeps its seat, since it had no full licence; `expel` takes that",
+    ),
+    ("revoke", "none"): ("success", "{} had no seat"),
 }
-"""By verb and its effect on a seat: the clause that says so, with a place for the subject."""
+"""By verb and its effect on a seat: the remark that says so, with a place for the subject."""
 _LICENCE_CHANGES: Final = {
     "NOC_GRANTED": "no-objection certificate",
     "APPLIED": "application",
@@ -126,33 +157,29 @@ def _change(body: tx.Body) -> str:
     return "the commencement of the regulations"
 
 
-def _old_entry_nodes(verb: PlannedVerb) -> str:
-    """A clause on the customers of a move who can still send only through their old custodian."""
-    lanes = [lane for lane in verb.lanes if lane.old_entry_nodes]
-    if not lanes:
-        return ""
-    routes = (f"{lane.customer} (via {', '.join(lane.old_entry_nodes)})" for lane in lanes)
-    return f"still dependent on the old custodian's entry node: {listed(routes)}"
-
-
 def remark(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:
-    """Clauses on what a move or a failed verb leaves, on a seat, or on an unpaid `price`."""
-    clauses = [_main_remark(outcome, verb, units)]
-    if outcome.changes:
-        clauses.append(f"not undone: {', '.join(map(_change, outcome.changes))}")
-    if outcome.code:
-        clauses.append(_old_entry_nodes(verb))
-    return "; ".join(filter(None, clauses))
+    """The text of all ``remarks``."""
+    return "; ".join(each.text for each in remarks(outcome, verb, units))
 
 
-def _main_remark(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:
+def remarks(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> Iterator[Remark]:
+    """Yield remarks on what a move or a failed verb leaves, on a seat, or on an unpaid `price`."""
     if outcome.leftovers:
-        return f"left behind: {listed(_leftover(left, units) for left in outcome.leftovers)}"
-    if outcome.seat:
-        return _SEATS.get((verb.spec.kind, outcome.seat), "").format(verb.spec.subject)
-    if outcome.remainder:
+        holdings = listed(_leftover(left, units) for left in outcome.leftovers)
+        yield Remark("left-behind", f"left behind: {holdings}")
+    elif outcome.seat and (verb.spec.kind, outcome.seat) in _SEATS:
+        kind, template = _SEATS[verb.spec.kind, outcome.seat]
+        yield Remark(kind, template.format(verb.spec.subject))
+    elif outcome.remainder:
         until = " until the pause ends" if outcome.awaits_unpause else ""
-        return _REMAINDERS[outcome.remainder] + until
-    if outcome.ok and (verb.first or verb).commodity and verb.spec.price is not None:
-        return "nothing was paid, as `price` only values a commodity; `sell` takes money for it"
-    return ""
+        yield Remark("unfinished", _REMAINDERS[outcome.remainder] + until)
+    elif outcome.ok and (verb.first or verb).commodity and verb.spec.price is not None:
+        text = "nothing was paid, as `price` only values a commodity; `sell` takes money for it"
+        yield Remark("caveat", text)
+    if outcome.changes:
+        yield Remark("unfinished", f"not undone: {', '.join(map(_change, outcome.changes))}")
+    # These customers of a move can still send only through their old custodian.
+    lanes = [lane for lane in verb.lanes if lane.old_entry_nodes]
+    if outcome.code and lanes:
+        routes = listed(f"{it.customer} (via {', '.join(it.old_entry_nodes)})" for it in lanes)
+        yield Remark("caveat", f"still dependent on the old custodian's entry node: {routes}")
