@@ -14,8 +14,6 @@ from nodes.ledger.store import kinds
 
 MAX_SERIES: Final = 5
 """A programme with more series is shown by class."""
-ENTRIES_PER_FRAME: Final = 500
-"""While a run advances, its ledger is scanned so rarely that a frame averages this many entries."""
 
 
 class Register:
@@ -61,19 +59,16 @@ class RegisterReader:
     def __init__(self) -> None:
         self._register: Register | None = None
         self._source: object = None
-        self._frames_left = 0
 
-    def for_frame(self, run: LiveRun, fork: Fork | None, *, is_idle: bool) -> Register:
-        """Unless the run ``is_idle``, the result may be a few frames old."""
-        self._frames_left -= 1
+    def for_frame(self, run: LiveRun, fork: Fork | None) -> Register:
+        """The register after the newest block."""
         ledger = run.ledger(without=fork.left_out if fork else ())
         source = run.executions, fork.measured if fork else ()
         if self._register and self._source == source:
             # A crash of the validators that are ahead takes back nothing that was final.
             is_newer = ledger is not None and ledger.height > self._register.programme.height
-            if not is_newer or not (is_idle or self._frames_left < 0):
+            if not is_newer:
                 return self._register
         ledger = ledger or Ledger(run.simulation.genesis)
         self._register, self._source = Register(ledger), source
-        self._frames_left = len(ledger.entries()) // ENTRIES_PER_FRAME
         return self._register

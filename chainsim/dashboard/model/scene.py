@@ -124,6 +124,11 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return self.read_register()
 
     @property
+    def has_old_figures(self) -> bool:
+        """Whether ``reading`` is behind the frame, as it is while a large run is being measured."""
+        return self.reading.requests.end_us < self.now_us and self.mode != "OVER"
+
+    @property
     def shows_market(self) -> bool:
         return self.tab == "market"
 

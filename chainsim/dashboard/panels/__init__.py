@@ -63,9 +63,13 @@ def _programme_key(scene: Scene) -> object:
     return scene.register, scene.model.height, scene.today, bool(scene.fork), scene.margin.halted
 
 
+def _reading_key(scene: Scene) -> object:
+    return scene.reading, scene.has_old_figures
+
+
 def _money_key(scene: Scene) -> object:
     market = scene.market if scene.info.has_assets else None
-    return scene.model.height, scene.ledger, scene.reading.money, market, scene.register
+    return scene.model.height, scene.ledger, _reading_key(scene), market, scene.register
 
 
 def _faults_key(scene: Scene) -> object:
@@ -79,7 +83,7 @@ PANELS: Final[dict[str, Panel]] = {
     "chain": Panel("Chain (o opens a block)", chain.chain, _chain_key),
     "network": Panel("Network", network.network, _network_key),
     "money": Panel("Money", money.money, _money_key),
-    "finality": Panel("Finality and throughput", flow.finality, lambda scene: scene.reading),
+    "finality": Panel("Finality and throughput", flow.finality, _reading_key),
     "timeline": Panel("Faults", flow.timeline, _faults_key),
     "log": Panel("Events", events.log, _log_key),
     "properties": Panel("Checks", events.properties, lambda scene: scene.properties),
@@ -139,6 +143,8 @@ def _title(title: str, scene: Scene, name: str, width: int) -> Row:
         note = f" with {scene.filter!r}"
     if name == "log" and scene.log_back:
         note += f" ({scene.log_back} lines back)"
+    if name in ("finality", "money") and scene.has_old_figures:
+        note = f": totals at {scene.info.clock.time(scene.reading.requests.end_us)}"
     if name == "parties":
         note = f": {len(scene.market.parties):,}, troubled ones first"
     if name == "deals" and scene.fork:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from itertools import islice
 
@@ -9,7 +10,7 @@ from chainsim.dashboard.drawing.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.model.notices import Business
 from chainsim.dashboard.model.scene import Property, Scene
 from chainsim.dashboard.panels.deals import lines_of
-from chainsim.dashboard.sentences.wording import describe, stamp
+from chainsim.dashboard.sentences.wording import describe, stamp, topic
 from chainsim.support.text.names import shown_node
 from chainsim.trace.records import Record
 
@@ -26,12 +27,17 @@ def log(scene: Scene, width: int, height: int) -> list[Row]:
 
 def _matching(scene: Scene, width: int) -> Iterator[tuple[int, Row]]:
     """The time and the text of each event that has all words of the filter, the newest first."""
+    # A word of the filter matches at the start of a word, so "change" doesn't find "exchange".
+    patterns = {
+        word: re.compile(rf"(?<![^\W_]){re.escape(word)}", re.IGNORECASE)
+        for word in scene.filter.split()
+    }
     for record in reversed(scene.model.events() if scene.filter else scene.model.news):
         time = stamp(scene.info.clock, record.at_us)
         # A whole number is a height or an amount, and would match too many times.
-        words = [it for it in scene.filter.lower().split() if it.isdecimal() or it not in time]
+        wanted = [it for word, it in patterns.items() if word.isdecimal() or word not in time]
         for text, searched in _texts(scene, record, width):
-            if all(word in searched.lower() for word in words):
+            if all(pattern.search(searched) for pattern in wanted):
                 yield record.at_us, text
 
 
@@ -46,7 +52,8 @@ def _texts(scene: Scene, record: Record, width: int) -> Iterator[tuple[Row, str]
     else:
         mark, style, text = describe(record, scene.info)
         who = f"{shown_node(record.node):<10} " if record.node else ""
-        yield row(span(f"{mark} ", style), who, span(text, style)), f"{mark} {who}{text}"
+        searched = f"{mark} {who}{text} {topic(record, scene.info)}"
+        yield row(span(f"{mark} ", style), who, span(text, style)), searched
 
 
 def properties(scene: Scene, width: int, height: int) -> list[Row]:

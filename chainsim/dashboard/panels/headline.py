@@ -145,8 +145,7 @@ def _verdict(statements: Sequence[Statement], width: int) -> list[Row]:
 def _figures(scene: Scene, width: int) -> list[Row]:
     """Lays out the header's groups of figures, except availability, side by side where they fit."""
     read_us, space = scene.reading.requests.end_us, width - LABEL - 2
-    is_old = read_us < scene.now_us and scene.mode != "OVER"
-    lead = f"at {scene.info.clock.time(read_us)}: " if is_old else ""
+    lead = f"at {scene.info.clock.time(read_us)}: " if scene.has_old_figures else ""
     groups = {
         name.upper(): lead + _listed(scene, own, space - len(lead) - max(0, len(name) - LABEL))
         for name, own in scene.figures.items()

@@ -48,6 +48,8 @@ _REACHED: Final = {
 }
 """The templates of milestones. Their arguments are the height, the view and the cause."""
 
+_VIEW_CHANGE: Final = ("view-change-requested", "view-change-started", "new-view-entered")
+
 
 def _reached(record: Reached, info: RunInfo) -> str:
     cause = with_names(record.cause)
@@ -104,6 +106,13 @@ def describe(record: Record, info: RunInfo) -> tuple[str, str, str]:
         if targets := with_names(sides) or ", ".join(map(shown_node, record.nodes)):
             text += f": {targets}"
     return mark, style, text
+
+
+def topic(record: Record, info: RunInfo) -> str:
+    """The names by which users know an event whose text has neither; empty for the others."""
+    if isinstance(record, Reached) and record.event in _VIEW_CHANGE:
+        return f"view change {info.say('view change')}"  # also in the protocol's own terms
+    return ""
 
 
 def sentence(record: Record, info: RunInfo) -> str:

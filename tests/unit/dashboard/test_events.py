@@ -60,6 +60,17 @@ def test_the_filter_finds_an_important_event_that_the_full_log_has_dropped() -> 
     assert events(app, "begins crash").count("crash begins: v0") == 1
 
 
+@pytest.mark.parametrize("words", ["view change", "change"])
+def test_the_filter_finds_a_view_change_and_no_votes_of_exchanges(words) -> None:
+    fault = 'faults=[{kind="crash", node="primary", at="1s", for="8s"}]'
+    app = App(live(load("sandbox", [fault])), 1_000)
+    until(app.run, 8_000_000)
+    shown = events(app, words, (200, 60))
+    assert "wants view 1" in shown
+    assert "entered view 1" in shown
+    assert "prepared height" not in shown
+
+
 def test_each_single_step_names_its_event() -> None:
     app = App(live(), 1_000)
     until(app.run, 200_000)

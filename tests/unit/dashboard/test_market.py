@@ -65,6 +65,15 @@ def test_finished_and_distant_payments_are_not_read() -> None:
     assert len(app.scene().market.steps) < 5
 
 
+def test_every_frame_reads_the_market_at_its_own_moment() -> None:
+    app = App(live(load("programme", ['workload[0].rate="50/s"'])), 1_000)
+    for at_us in range(1_000_000, 3_000_000, 250_000):
+        until(app.run, at_us)
+        scene = app.scene()
+        assert scene.market.table.until_us == scene.now_us
+        assert scene.register.programme.height == app.run.ledger().height
+
+
 def test_large_run_is_measured_over_several_frames(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(readings, "LARGE", 1)
     monkeypatch.setattr(readings, "STAGE_NS", -1)
@@ -72,6 +81,7 @@ def test_large_run_is_measured_over_several_frames(monkeypatch: pytest.MonkeyPat
     app.scene()
     until(app.run, 1_500_000)
     scenes = [app.scene() for _ in range(40)]
+    assert scenes[5].has_old_figures
     assert scenes[5].reading.requests.end_us == 0
     at_once = App(app.run, 1_000).scene()
     assert scenes[-1].figures == at_once.figures

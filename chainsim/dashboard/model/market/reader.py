@@ -26,8 +26,6 @@ from chainsim.support.text.subjects import DEFINING, Subjects
 from consensus.types import NodeId
 from scenarios.plan.order import body_of
 
-ROWS_PER_FRAME: Final = 100
-"""While a run advances, the market is read so rarely that a frame averages this many rows."""
 MIN_KEPT: Final = 100
 """The number of finished payments that are kept for display even if they are not recent."""
 
@@ -96,22 +94,17 @@ class MarketReader:
         self._finished: Final[deque[Item]] = deque()
         self._market: Market | None = None
         self._place: tuple[int, ...] = ()
-        self._frames_left = 0
 
-    def for_frame(self, *, is_idle: bool) -> Market:
-        """The market for the next frame. Unless the run ``is_idle``, it may be a few frames old."""
-        self._frames_left -= 1
+    def for_frame(self) -> Market:
+        """The market at present. If reading it is slow, the event loop draws fewer frames."""
         place = (*self._run.place, self._run.result is not None)
-        is_due = self._place != place and (is_idle or self._frames_left < 0)
-        if self._market is None or is_due:
+        if self._market is None or self._place != place:
             self._market, self._place = self._read(), place
-            size = sum(len(row.amounts) for row in self._market.table.rows)
-            self._frames_left = max(size, len(self._market.steps)) // ROWS_PER_FRAME
         return self._market
 
     def tables(self) -> Tables:
         """The run's tables at present, without judging its finished payments again."""
-        now_us, table = self._run.now_us, self.for_frame(is_idle=True).table
+        now_us, table = self._run.now_us, self.for_frame().table
         rows = [*self._table.finished, *table.rows]
         return Tables(
             requests=self._run.simulation.measurement.requests(now_us),
