@@ -175,7 +175,8 @@ pictures:
 
 golden-update:
 	@$(INSTALL) test
-	@$(PY) -m pytest -q tests/golden tests/docs tests/unit/scenarios/test_wrong_files.py --golden-update $(ARGS)
+	@$(PY) -m pytest -q tests/golden tests/docs tests/unit/scenarios/test_wrong_files.py \
+		tests/unit/support/text/test_transactions.py --golden-update $(ARGS)
 
 # Universal: one file for every platform and Python from 3.11 up, with hashes. Each smaller set is
 # pinned to the versions of the largest, so that they can be installed over one another.

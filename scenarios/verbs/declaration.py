@@ -76,7 +76,8 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
     is_governance: bool = False
     """Whether it changes parties, custodians, licences or seats."""
     settlements: tuple[str, ...] = ()
-    """The kinds of settlement that a summary calls by this verb's noun, if only verbs made them."""
+    """The kinds of settlement that a summary calls by this noun, if only verbs made them. Each
+    kind has one verb at most, so a variant of ``pay`` states none, and counts as a payment."""
     as_placeholder: str = ""
     """What the field ``as`` means, as the prompt's help shows it."""
 

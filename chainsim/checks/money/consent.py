@@ -51,7 +51,9 @@ def _transfer(step: AuditStep, body: Transfer) -> Objections:
         yield from eligibility.whole_units(books, asset, amount)
         yield from eligibility.may_transfer(step, asset, amount, source.owner, target.owner)
     else:
-        yield from eligibility.travel_rule(books, body)
+        yield from eligibility.travel_rule(
+            books, body.source, body.target, body.amount, body.travel_hash
+        )
     step.pay(source.id, target.id, asset, amount)
 
 

@@ -24,7 +24,7 @@ from chainsim.checks.money.step import (
     Objections,
     Rule,
 )
-from nodes.ledger.transactions import ClaimAdd, ClaimRevoke, PaymentQueue, Transfer
+from nodes.ledger.transactions import ClaimAdd, ClaimRevoke, Money
 from nodes.ledger.values.records import Account, Claim, Party, Series
 
 
@@ -87,12 +87,14 @@ def may_spend(step: AuditStep, check: str, account: str, asset: str, amount: int
         yield Objection(check, "{} doesn't have {} free", account, step.books.shown(amount, asset))
 
 
-def travel_rule(books: Books, body: Transfer | PaymentQueue) -> Objections:
+def travel_rule(
+    books: Books, source: str, target: str, cash: Money, travel_hash: bytes | None
+) -> Objections:
     """Yield an objection to a large payment between two exchanges without customer data."""
-    threshold, cash = books.policies.travel_rule_threshold, body.amount
-    if threshold is None or body.travel_hash or books.is_below(cash.amount, cash.asset, threshold):
+    threshold = books.policies.travel_rule_threshold
+    if threshold is None or travel_hash or books.is_below(cash.amount, cash.asset, threshold):
         return
-    sending, receiving = (books.keeper_of(books.account(it)) for it in (body.source, body.target))
+    sending, receiving = (books.keeper_of(books.account(it)) for it in (source, target))
     if sending is not None and receiving is not None and sending.id != receiving.id:
         yield Objection(ELIGIBILITY, "the travel-rule hash is missing")
 

@@ -125,7 +125,9 @@ def _queue(step: AuditStep, body: PaymentQueue) -> Objections:
     if body.deadline_us is not None and body.deadline_us < books.now_us:
         yield Objection(CONSENT, "the deadline has passed")
     yield from _restraints(books, body)
-    yield from eligibility.travel_rule(books, body)
+    yield from eligibility.travel_rule(
+        books, body.source, body.target, body.amount, body.travel_hash
+    )
     yield from _take_place(step)
     step.results["payment"] = id_
     if body.urgent:

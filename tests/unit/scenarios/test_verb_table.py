@@ -22,6 +22,11 @@ def test_a_verb_has_its_module_its_row_and_its_field(name):
     assert name in VERB_NAMES, f"add `{name}` to the verbs of Verb in scenarios/verbs/spec.py"
 
 
+def test_no_two_verbs_give_their_noun_to_one_kind_of_settlement():
+    settlements = [kind for verb in VERBS.values() for kind in verb.settlements]
+    assert len(settlements) == len(set(settlements)), "leave out `settlements` in the new verb"
+
+
 def test_verbs_declare_exactly_the_other_fields_of_a_step():
     declared = {field for verb in VERBS.values() for field in verb.fields}
     assert declared == set(OWN_FIELDS), "compare with Verb in scenarios/verbs/spec.py"
