@@ -20,11 +20,17 @@ from scenarios.verbs.surroundings import Surroundings
 
 
 def with_price_day(
-    surroundings: Surroundings, proposal: DvpPropose, at_us: int, *, is_ordered: bool = True
+    surroundings: Surroundings,
+    proposal: DvpPropose,
+    at_us: int,
+    *,
+    is_ordered: bool = True,
+    lead_us: int = 0,
 ) -> tuple[DvpPropose, datetime.date | None]:
     """The proposal of a trade that is priced for the time ``at_us``, and its business day.
 
     The day is None if the trade has no coupons, or if the plan doesn't know the ledger's date.
+    ``lead_us`` is how long before ``at_us`` the buyer is to accept.
     """
     series = _coupon_series(surroundings, proposal)
     # A saved find must send the same bytes as its release did.
@@ -32,7 +38,7 @@ def with_price_day(
         return proposal, None
     days, day = surroundings.days, surroundings.date_at(at_us)
     # An ordered trade waits until its day is open. Another may find the ledger on any earlier day.
-    earliest = day if is_ordered else days.first
+    earliest = surroundings.date_at(at_us - lead_us) if is_ordered else days.first
     latest = days.date_of(days.number_at(proposal.deadline_us))
     if surroundings.genesis.policies.deadlines_while_paused == "stop":
         latest = datetime.date.max

@@ -22,7 +22,7 @@ from scenarios.syntax.conversion import whole
 from scenarios.values.derived_ids import fitted_id
 from scenarios.values.units import Duration, ten_thousandths
 from scenarios.verbs.names import Names
-from scenarios.verbs.price_day import spans_record_date, with_price_day
+from scenarios.verbs.price_day import with_price_day
 from scenarios.verbs.prices import PAR, cost
 from scenarios.verbs.spec import DEADLINE_US, VerbError
 from scenarios.workload.base import Context, Ordering, Submission
@@ -97,13 +97,10 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
                 payment=payment,
                 deadline_us=at_us + DEADLINE_US,
             )
-            accepts_us, day = at_us + self.step, None
-            # The price is that of the settlement. If a record date closes just before, the buyer
-            # gets its coupon for free. Released scenarios keep that result, so no day is claimed.
-            if not market.spans_record_date(delivery.amount.asset, accepts_us, settles_us):
-                proposal, day = with_price_day(surroundings, proposal, accepts_us)
+            # The price is that of the settlement, so its day decides who gets a coupon.
+            proposal, day = with_price_day(surroundings, proposal, settles_us, lead_us=self.step)
             yield replace(Submission.of(at_us, seller, proposal), priced_on=day)
-            yield Submission.of(accepts_us, buyer, tx.DvpAccept(id=id_))
+            yield Submission.of(at_us + self.step, buyer, tx.DvpAccept(id=id_))
             yield Submission.of(settles_us, buyer, tx.DvpSettle(id=id_))
 
     def ordering(self, context: Context) -> Ordering:
@@ -170,11 +167,6 @@ class _Market:
         source = self._planned.home(self.owner(leg.source), at_us) or leg.source
         target = self._planned.home(self.owner(leg.target), at_us) or leg.target
         return tx.Leg(source, target, leg.amount)
-
-    def spans_record_date(self, series: str, from_us: int, until_us: int) -> bool:
-        """Whether a record date of a series closes between two times."""
-        first, last = self._days.date_at(from_us), self._days.date_at(until_us)
-        return spans_record_date(self._names.series[series], self._days.closed, first, last)
 
     def _credit(self, holding: Holding, amount: int) -> None:
         self._free[holding] += amount

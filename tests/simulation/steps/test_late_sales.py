@@ -163,6 +163,20 @@ def test_late_random_trades_leave_the_same_cash_as_prompt_ones(load):
     assert "sales compared" in economics(late).detail
 
 
+def test_a_random_trade_that_settles_after_a_record_date_gives_no_free_coupon():
+    """The buyer accepts on the record date, but pays the price of the next day."""
+    load = {"kind": "trades", "rate": "6/h", "start": june(9, 10), "stop": june(9, 11)}
+    document = market(load=load | {"step": "10h"})
+    del document["calendar"]["hours"]
+    run = chainsim.run(document)
+    assert run.summary.settlement.dvp["settled"] == 6
+    rows = list(run.settlements.rows())
+    paid = sum(row["amount_minor"] for row in rows if row["payee"] == "seller")
+    spent = sum(row["amount_minor"] for row in rows if row["payer"] == "seller")
+    assert {row["kind"] for row in rows} == {"coupon", "trade"}
+    assert cash(run)[0] == 3_000_000_00 + paid - spent
+
+
 def typed_sale():
     """A cluster in which a test has sold the bond while the buyer was down."""
     net = cluster(scenario=chainsim.load(market(down="buyer")))
