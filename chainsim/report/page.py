@@ -46,6 +46,7 @@ from chainsim.results.money.summary.market_values import auction_overview
 from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.service.periods import LABELS, Service, State
 from chainsim.results.storage.run_folder import SCENARIO
+from chainsim.results.story.events import event_rows
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.steps import failed_steps
 from chainsim.results.story.wording import sentences_of
@@ -123,6 +124,7 @@ def page(observed: Observed) -> str:
             caveats=[*missed_aside(summary), *(it.note for it in summary.expectations if it.note)],
             story=story,
             failed_steps=failed_steps(summary, observed.names),
+            business_events=event_rows(summary, observed.names),
             sentences_of=sentences_of,
             scope=scope,
             side=side,

@@ -11,6 +11,7 @@ from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.simulation.steps.offer_market import CASH, market, order
 from tests.simulation.steps.verb_market import codes, outcomes
+from tests.simulation.stories.event_table import events
 
 ACCOUNTS = {
     "north": ("north/cash", "north"),
@@ -73,9 +74,8 @@ def test_another_firms_order_is_refused_and_not_said_to_have_missed_the_offer(sc
     assert not run.summary.money.missed_bids
     story = story_of(run.summary)
     assert story.business[0].startswith("an issue settled on time")
-    assert story.rulings == (
-        "the ledger refused a transaction because the rules on custodians did not allow it",
-    )
+    (refused,) = events(run.summary)
+    assert refused.endswith("by north: the rules on custodians did not allow it")
 
 
 SHARED = "only 500.00 USD of B0 arrived, since other orders through the buyer's firm shared"

@@ -18,6 +18,7 @@ from chainsim.report.terminal.account import account_lines, is_brief
 from chainsim.report.terminal.auction import auction_sections
 from chainsim.report.terminal.baseline import baseline_table, change_lists
 from chainsim.report.terminal.brief import overview
+from chainsim.report.terminal.events import events_section
 from chainsim.report.terminal.findings import MISSED, findings_table, steps_table
 from chainsim.report.terminal.fork import fork_view
 from chainsim.report.terminal.lanes import timeline
@@ -41,11 +42,9 @@ from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.judging.verdict import RESOURCES, counted, notes, result_line, verdict
 from chainsim.results.measuring.measures import REASONS
 from chainsim.results.measuring.window import lengthening
-from chainsim.results.story.business import refusals
-from chainsim.results.story.cost import held_back, worst_setbacks
+from chainsim.results.story.cost import held_back
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.names import Names, party_names
-from chainsim.results.story.permissions import custody, permissions
 from chainsim.results.story.wording import key_passages, paragraphs_of, sentences_of
 from chainsim.results.summary import (
     CheckLine,
@@ -192,8 +191,6 @@ def _short(
     faults, *acts = key_passages(story)
     # The row "settled" and the timeline show these.
     routine = {*story.business, story.recovery.after_fault}
-    if worst_setbacks(story):  # the refusal of another step would read as their cause
-        routine.update(refusals(summary))
     # The story tells the longest outage, which may not be the worst of several.
     retold = {"outage": faults if story.recovery.outages == 1 else (), "unserved": story.unserved}
 
@@ -219,10 +216,8 @@ def _short(
     parts = set(essential)
     if story.alarms or story.money.details.count("unpaid"):
         parts.update(conclusion)
-    # The timeline shows the faults too, so they give way to the changes of licences and seats.
+    # The timeline shows the faults too, so they give way to the rest of the conclusion.
     main: list[Sequence[str]] = [[it for it in conclusion if it not in story.faults]]
-    main.append(permissions(summary, names))
-    main += ([it] for firms in custody(summary, names) for it in firms if it in story.rulings)
     main += (conclusion, faults, *acts, ["spacing"], ["steps"], ["notes"], ["commands"])
     lanes = next((count for count in range(MAX_LANES, 0, -1) if fits(parts, count)), 0)
     if has_failed or not lanes:  # it will scroll, so only routine matters are worth cutting
@@ -278,7 +273,7 @@ def _schedule_sections(
 def _opening(
     summary: RunSummary, scenario: Scenario | None, console: Console
 ) -> Iterable[RenderableType]:
-    """The run's name and title, any fork, and its story."""
+    """The run's name and title, any fork, its story, and its business events."""
     options, story = console.options, story_of(summary, scenario)
     yield Rule(Text(summary.scenario, style="bold"), characters="-" if options.ascii_only else "─")
     if summary.title:
@@ -291,6 +286,7 @@ def _opening(
         yield fork_view(story.fork, console)
         yield Text()
     yield Text("\n\n".join(sentences_of(story, draws_fork=True)))
+    yield from events_section(summary, scenario)
 
 
 def _provenance(summary: RunSummary, marks: Marks) -> Iterable[RenderableType]:

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from chainsim.results.changes.held_back import held_back
 from chainsim.results.changes.order_fates import order_fate
+from chainsim.results.events.acts import acts_of
 from chainsim.results.events.history import History
 from chainsim.results.events.permissions import LicenceChanges, licence_steps, reconfigurations
 from chainsim.results.events.step_highlights import (
@@ -29,8 +30,8 @@ from chainsim.results.money.summary.setbacks import Portion, ground_of, portions
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.run_result import Receipts, RunResult
 from chainsim.results.service.periods import OUTAGE_STATES
+from chainsim.results.summary_parts.act_values import AssetTotal
 from chainsim.results.summary_parts.highlight_values import (
-    AssetTotal,
     Attack,
     AttackWaits,
     Completion,
@@ -111,6 +112,7 @@ def highlights_of(result: RunResult) -> Highlights:
         custody=tuple(_left_behind(licence_changes, table)) or UNSET,
         taken_over=tuple(_taken_over(table)) or UNSET,
         withdrawn_admissions=tuple(_withdrawn_admissions(requests)) or UNSET,
+        acts=acts_of(result, attackers),
     )
 
 

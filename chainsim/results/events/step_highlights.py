@@ -18,14 +18,14 @@ def is_incidental(row: RequestRow, requests: Requests) -> bool:
     of a step that was given up, or of a price that the day has already."""
     if not row.code.startswith("E_"):
         return False
-    is_fixed = _verb(row) and is_harmless(row.type, row.code)
+    is_fixed = verb_of(row) and is_harmless(row.type, row.code)
     return bool(is_fixed) or row.cleans_up is not None or row.step in requests.stops
 
 
 def tallies(requests: Requests) -> tuple[StepTally, ...]:
     """Count the receipts of verbs, and the refusals at a limit."""
     rows = (row for row in requests.rows if row.chain_code and not is_incidental(row, requests))
-    counts = Counter((row.type, row.chain_code, _verb(row), limit_in(row.detail)) for row in rows)
+    counts = Counter((row.type, row.chain_code, verb_of(row), limit_in(row.detail)) for row in rows)
     return tuple(
         StepTally(type_, code, count, verb, limit)
         for (type_, code, verb, limit), count in counts.items()
@@ -40,7 +40,7 @@ def verb_business(result: RunResult) -> tuple[VerbBusiness, ...]:
     only_verbs: dict[VerbBusiness, bool] = {}
     for row in tables.settlements.rows if ids else ():
         key = VerbBusiness(row.kind, row.series)
-        is_verb = row.reference in ids or bool(_verb(row.plan.origin))
+        is_verb = row.reference in ids or bool(verb_of(row.plan.origin))
         only_verbs[key] = only_verbs.get(key, True) and is_verb
     for total in result.money.details.totals:  # a workload may auction a series that a verb issues
         if total.reference in ids and not only_verbs.get(VerbBusiness(total.kind, total.series)):
@@ -60,5 +60,6 @@ def early_refusals(result: RunResult) -> tuple[tuple[str, str], ...]:
     return tuple(sorted(early - later))
 
 
-def _verb(row: RequestRow | None) -> str:
+def verb_of(row: RequestRow | None) -> str:
+    """The kind of the verb that sent a request; empty if none did."""
     return row.plan.verb.spec.kind if row and row.plan and row.plan.verb else ""

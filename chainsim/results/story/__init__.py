@@ -2,8 +2,9 @@
 
 ``facts.story_of`` derives a ``Story`` from a run's summary, and ``wording.sentences_of`` puts it
 into the short paragraphs with which the terminal and the pages begin. ``alarms``, ``business``,
-``faults``, ``network`` and ``cost`` each write one subject. The macros in
-``report/assets/story.html`` render the story, the table of parties and the recovery objectives.
+``faults``, ``network`` and ``cost`` each write one subject. Routine business is no prose:
+``events`` lists it as the rows of a table. The macros in ``report/assets/story.html`` render the
+story, the table of parties and the recovery objectives.
 
 No sentence begins with a party's name, which may be an id that must not be capitalised.
 """

@@ -1,8 +1,8 @@
-"""Says what business a run did: what settled, what the authorities did, and what was refused."""
+"""Says what business a run did: what settled, and what only the faults let through."""
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Container, Iterable, Iterator
 from typing import Final
 
@@ -11,16 +11,14 @@ from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.obligations import Kind, Total
 from chainsim.results.money.summary.row_wording import is_exchange
 from chainsim.results.money.summary.setbacks import COLLECTIVE
-from chainsim.results.money.summary.values import Settlements
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights, VerbBusiness
-from chainsim.support.text.prose import MAX_NAMED, first_few, listed
+from chainsim.support.text.prose import MAX_NAMED, listed
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal
-from chainsim.support.text.scales import spoken
 from nodes.ledger.conventions.currencies import COMMODITY_UNITS
 from nodes.ledger.transactions import TRANSFERS
-from nodes.ledger.values.codes import E_CAP, E_DUP, E_FREE_BAL, E_FUNDS, E_NONCE, E_STATE, OK
+from nodes.ledger.values.codes import E_CAP, E_DUP, E_FREE_BAL, E_FUNDS, E_NONCE, OK
 from scenarios.verbs.table import VERBS
 
 MAX_REASONS: Final = 5
@@ -43,27 +41,7 @@ NOUNS: Final[dict[Kind, str]] = {
 """The noun for each kind of business, in the order in which a sentence lists them."""
 CASH_ISSUE: Final = "cash issue"
 
-_ACTS: Final = {
-    "RULES_UPGRADE": "rule upgrade",
-    "HOLIDAYS_ADD": "holiday announcement",
-    "FREEZE": "freeze",
-    "UNFREEZE": "lifted freeze",
-    "PAUSE": "market pause",
-    "PARTY_BAR": "market ban",
-    "KEY_RECOVER": "key replacement",
-    "CLAIM_REVOKE": "revoked credential",
-    "EVIDENCE": "misbehaviour report",
-    "ASSET_REGISTER": "backing asset",
-    "BID_COMMIT": "sealed bid",
-    "BID_REVEAL": "revealed bid",
-    "RATE_FIX": "floating-rate fixing",
-    "VAULT_ATTEST": "vault attestation",
-    "MINTER_REVOKE": "revoked minting right",
-    "DVP_CANCEL": "cancelled trade",
-    "PAYMENT_CANCEL": "cancelled payment",
-}
-"""The transactions that are worth telling although they settle nothing."""
-_STEPS: Final = {
+STEP_NOUNS: Final = {
     **dict.fromkeys(TRANSFERS, "transfer"),
     "PAYMENT_QUEUE": "payment",
     "FREEZE": "freeze",
@@ -96,7 +74,7 @@ def counted(count: int, noun: str) -> str:
 
 def noun_of(types: Iterable[str]) -> str:
     """The noun that some types of transaction share, or else ``request``."""
-    nouns = {_STEPS.get(type_, "request") for type_ in types}
+    nouns = {STEP_NOUNS.get(type_, "request") for type_ in types}
     return nouns.pop() if len(nouns) == 1 else "request"
 
 
@@ -189,41 +167,6 @@ def _deals(summary: RunSummary, totals: Iterable[Total]) -> list[str]:
     return [counted(count, noun) for noun, count in deals.items()]
 
 
-def rulings(summary: RunSummary) -> Iterator[str]:
-    """Yield clauses on the acts that settle nothing, and on the most frequent refusals."""
-    highlights = summary.highlights or Highlights()
-    done = Counter({tally.type: tally.count for tally in highlights.receipts if tally.code == OK})
-    for tally in highlights.steps or ():
-        if tally.code == OK and tally.verb not in ("freeze", "unfreeze"):
-            done -= Counter({tally.type: tally.count})  # it only prepared what its verb asks for
-    if acts := [counted(done[type_], noun) for type_, noun in _ACTS.items() if type_ in done]:
-        yield f"the ledger recorded {listed(acts)}"
-    yield from _effects(summary.money, highlights)
-    yield from refusals(summary)
-
-
-def _effects(money: Settlements, highlights: Highlights) -> Iterator[str]:
-    """Yield clauses on the sizes of the authorities' acts, and on why trades were cancelled."""
-    decimals = money.details.decimals
-    frozen = [spoken(each.amount, each.asset, each.unit, decimals) for each in highlights.frozen]
-    if frozen:
-        yield f"orders for stated amounts froze {listed(first_few(frozen))}"
-    seized = Counter[str]()
-    for total in money.details.totals:
-        if total.kind == "seizure" and total.outcome in ("on-time", "late"):
-            seized[total.currency or total.series] += total.amount or total.quantity
-    if seized and not money.details.totals_left_out:
-        amounts = (wording.rounded(money, amount, asset) for asset, amount in seized.items())
-        yield f"the authorities seized {listed(first_few(amounts))}"
-    if moved := [counted(count, NOUNS[kind]) for kind, count in highlights.moved.items()]:
-        yield f"the change of holidays moved {listed(moved)} to another business day"
-    for code, count in list(highlights.abandoned.items())[:MAX_REASONS]:
-        yield (
-            f"{counted(count, 'trade')} could not settle because {refusal(code)}, "
-            f"and {'was' if count == 1 else 'were'} then cancelled"
-        )
-
-
 def reversals(summary: RunSummary) -> Iterator[str]:
     """Yield clauses on the steps that only the run without faults refused, if all are on record."""
     changes = summary.changes
@@ -243,27 +186,3 @@ def reversals(summary: RunSummary) -> Iterator[str]:
             continue
         yield f"the ledger accepted {what} only with the faults"
         yield f"without the faults, the ledger refused {them} because {refusal(code)}"
-
-
-def refusals(summary: RunSummary) -> Iterator[str]:
-    """Yield clauses on the most frequent refusals. They name neither a time nor a party."""
-    money, highlights = summary.money, summary.highlights or Highlights()
-    # Workloads repeat steps to be safe, and a failed settlement has a sentence of its own.
-    told = {E_DUP, E_NONCE, *(setback.code for setback in money.setbacks or ())}
-    by_reason = defaultdict[tuple[str, str], Counter[str]](Counter)
-    for tally in highlights.receipts:
-        if tally.code.startswith("E_") and tally.code not in told:
-            noun, rest = _STEPS.get(tally.type, "transaction"), tally.count
-            for part in highlights.steps or ():
-                if (part.type, part.code) == (tally.type, tally.code):
-                    part_noun = VERBS[part.verb].noun if part.verb else noun
-                    by_reason[tally.code, part.limit][part_noun] += part.count
-                    rest -= part.count
-            if rest > 0:
-                by_reason[tally.code, ""][noun] += rest
-    ranked = sorted(by_reason.items(), key=lambda entry: -entry[1].total())
-    for number, ((code, limit), steps) in enumerate(ranked[:MAX_REASONS]):
-        what = counted(steps.total(), next(iter(steps)) if len(steps) == 1 else "transaction")
-        # E_STATE has too many meanings for one reason to be true.
-        why = "" if code == E_STATE else f" because {refusal(code, limit=limit)}"
-        yield f"{'it' if number else 'the ledger'} refused {what}{why}"

@@ -19,14 +19,14 @@ from chainsim.results.money.summary.values import Settlements, Usage
 from chainsim.results.service.periods import Outage
 from chainsim.results.story.alarms import alarms, caveats, doubts_record, holdings
 from chainsim.results.story.attacks import delay, missing_attacks
-from chainsim.results.story.business import extended_sales, reversals, rulings, settled
+from chainsim.results.story.business import extended_sales, reversals, settled
 from chainsim.results.story.divergences import disputed_checkpoints, divergence_clauses
 from chainsim.results.story.faults import fault_clauses, moment, sole_absence, unreliable_links
 from chainsim.results.story.membership_votes import vote_clauses
 from chainsim.results.story.names import Names, party_names
 from chainsim.results.story.network import aftermath, defences
 from chainsim.results.story.parties import PartyTable, party_tables
-from chainsim.results.story.permissions import custody, permissions
+from chainsim.results.story.permissions import stranded
 from chainsim.results.story.recovery import Recovery, interruptions, recovery_of
 from chainsim.results.story.setbacks import named_setbacks
 from chainsim.results.story.sites import (
@@ -62,8 +62,6 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     is_cut_short: bool
     """Whether the run was interrupted or the simulator failed, so that more could still settle."""
     business: tuple[str, ...]
-    rulings: tuple[str, ...]
-    """The acts of authorities, and the steps that the ledger refused."""
     reversals: tuple[str, ...]
     """The steps that the ledger refused only without the faults."""
     faults: tuple[str, ...]
@@ -112,8 +110,9 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     cause_of_steps: str = ""
     """The absence to which all failed steps go back, if there is one."""
     stranded: tuple[str, ...] = ()
-    """Those clauses of ``rulings`` or ``aftermath`` that tell stranded holdings."""
-    # No sentence uses these any longer, but the journals of releases up to 0.13.0 have them.
+    """The holdings that lost licences left stranded."""
+    # No sentence uses these any longer, but the journals of releases up to 0.14.0 have them.
+    rulings: tuple[str, ...] = ()
     has_faulty_leader: bool = False
     held_up: tuple[str, ...] = ()
     need: Usage | None = None
@@ -151,19 +150,13 @@ def story_of(
         stopped_at = moment(summary, longest.from_us)
     escapes = (replace(each, order=names.in_order(each.order)) for each in money.escapes or ())
     highlights = summary.highlights or Highlights()
-    # What moved or is stranded follows the revocation, which the paragraph on the faults may tell.
-    stranded, other_firms = custody(summary, names)
-    after_rulings, after_faults = [*other_firms, *stranded], []
-    if any(fault.kind == "revoke-licence" for fault in summary.effective_faults):
-        after_rulings, after_faults = [], after_rulings
     return Story(
         outcome=outcome,
         clock=summary.clock,
         alarms=tuple(alarms(summary, outcome, names)),
         is_cut_short=summary.is_cut_short,
         business=tuple(settled(summary, is_doubtful=doubts_record(summary, outcome))),
-        rulings=(*permissions(summary, names), *rulings(summary), *after_rulings),
-        stranded=tuple(stranded),
+        stranded=tuple(stranded(summary, names)),
         reversals=tuple(reversals(summary)),
         faults=tuple(clause for _, clause in events),
         links=unreliable_links(scenario),
@@ -176,7 +169,6 @@ def story_of(
             delay(summary, outcome),
             *extended_sales(summary),
             *aftermath(summary, outcome, names),
-            *after_faults,
         ),
         has_planned_faults=bool(summary.faults),
         money=replace(

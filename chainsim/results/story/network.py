@@ -9,7 +9,6 @@ from chainsim.results.judging.outcome import Outcome, gravely_censored
 from chainsim.results.story.business import counted, noun_of
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
-from chainsim.results.story.permissions import are_seats_business, membership
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights
 from chainsim.results.validators.tolerance import shielding, voters_of, worst_coalition
@@ -73,10 +72,11 @@ def _attacks(summary: RunSummary, highlights: Highlights, names: Names) -> Itera
 
 
 def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
-    """Yield clauses on repairs, on changes of the validator set, and on the state at the end."""
+    """Yield clauses on newcomers that could not vote, on repairs, and on the state at the end."""
     highlights = summary.highlights or Highlights()
-    if not are_seats_business(summary):
-        yield from (clause for _, clause in membership(summary, names))
+    if behind := [id_ for it in highlights.reconfigurations for id_ in it.not_caught_up or ()]:
+        who = names.of(behind)
+        yield f"after joining, {who} never caught up with the ledger, and so did not vote"
     if not summary.fork:  # or else each branch has its own answer
         yield from _fate_of_censored(summary, names)
     if "safety" in outcome.violated:  # little else of the record could be relied on

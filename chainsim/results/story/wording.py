@@ -40,7 +40,7 @@ def key_passages(story: Story) -> list[tuple[str, ...]]:
     """The passages that a small screen tells first after the conclusion. Each stands by itself."""
     faults = (*story.faults, *story.moves, *_service(story)) if story.faults else ()
     missed = tuple(_objectives(story))[:1] if story.recovery.resumed_in_time is False else ()
-    return [faults, story.defences, story.rulings, missed]
+    return [faults, story.defences, missed]
 
 
 def paragraphs_of(story: Story, *, has_objectives: bool = False) -> list[list[str]]:
@@ -56,9 +56,9 @@ def paragraphs_of(story: Story, *, has_objectives: bool = False) -> list[list[st
     network = [faults, coping] if len(faults + coping) > MAX_PARAGRAPH else [faults + coping]
     business = list(filter(None, (*story.business, *own_setbacks(story))))
     if story.faults:
-        body = [*network, cost, business, story.rulings]
+        body = [*network, cost, business, story.stranded]
     else:
-        body = [business, story.rulings, *network, cost]
+        body = [business, story.stranded, *network, cost]
     paragraphs = ([*story.alarms, story.holdings], *body, story.credit, closing)
     opening = conclusion(story, list(_service(story)))
     first, *rest = moved_first(opening, paragraphs)

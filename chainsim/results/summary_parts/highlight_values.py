@@ -5,8 +5,10 @@ from __future__ import annotations
 from typing import Literal
 
 import msgspec
+from msgspec.structs import replace
 
 from chainsim.results.money.summary.obligations import Kind
+from chainsim.results.summary_parts.act_values import RULINGS, Act, AssetTotal, is_refusal
 from chainsim.results.summary_parts.work_values import Wait
 from nodes.ledger.outcomes.custody import Custody
 from nodes.ledger.values.codes import OK
@@ -39,14 +41,6 @@ class VerbBusiness(msgspec.Struct, frozen=True):
     kind: Kind
     series: str
     reference: str = ""
-
-
-class AssetTotal(msgspec.Struct, frozen=True):
-    """An amount of one asset in minor units. ``unit`` is empty for a currency."""
-
-    asset: str
-    unit: str
-    amount: int
 
 
 class Attack(msgspec.Struct, frozen=True):
@@ -239,3 +233,23 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     withdrawn_admissions: tuple[tuple[str, int], ...] | msgspec.UnsetType = msgspec.UNSET
     """Each candidate that was expelled before the vote on its seat, and the time in microseconds
     at which its admission ended. Unset if there is none."""
+    acts: tuple[Act, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The rulings, refusals and moves. Unset up to release 0.14.0."""
+
+    @property
+    def all_acts(self) -> tuple[Act, ...]:
+        """``acts`` or, for an older run, what its totals tell of them, without times or senders."""
+        if self.acts is not msgspec.UNSET:
+            return self.acts
+        acts = []
+        for tally in self.receipts:
+            act = Act(kind="ruling", type=tally.type, code=tally.code, count=tally.count)
+            if is_refusal(tally.code):
+                acts.append(replace(act, kind="refusal"))
+            # The totals don't tell a seizure from a move by order.
+            elif tally.code == OK and tally.type in RULINGS and tally.type != "FORCED_TRANSFER":
+                acts.append(replace(act, amounts=self.frozen if tally.type == "FREEZE" else ()))
+        for firm in self.taken_over or ():
+            move = Act(kind="move", type="TRANSFER", code=OK, custodian=firm.custodian)
+            acts.append(replace(move, amounts=firm.holdings))
+        return tuple(acts)

@@ -20,6 +20,7 @@ from consensus.pbft.normal_case import NormalCase
 from scenarios.loader import load_text
 from tests.mutants.edits import table
 from tests.properties.governed_markets import governed_market
+from tests.simulation.stories.event_table import events
 from tests.unit.dashboard.support import arrive, finish, live, screen, small, until, unwatched
 
 MARKET = """
@@ -144,8 +145,10 @@ def test_the_dry_run_stops_once_it_knows_the_byzantine_validators():
 
 
 def story_and_notices(scenario):
+    """The story with the rows of business events, and the dashboard's notices."""
     run = live(scenario)
-    story = " ".join(sentences_of(story_of(summarise(scenario, finish(run), 0), scenario)))
+    summary = summarise(scenario, finish(run), 0)
+    story = "\n".join((*sentences_of(story_of(summary, scenario)), *events(summary, scenario)))
     notices = [record.text for record in run.model.news if isinstance(record, Notice)]
     return story, [text for text in notices if text != "has caught up"]
 
@@ -172,9 +175,9 @@ def test_each_change_of_permission_is_told_once():
         "the regulator revoked the licence of south",
         "south left the validators: quorum 3 of 4",
     ]
-    assert re.findall(r"the regulator [^.]*", story) == [it for it in notices if "regulator" in it]
-    assert story.count("east joined the validators, so that decisions needed 4 of 5") == 1
-    assert story.count("south left the validators, so that decisions needed 3 of 4") == 1
+    assert re.findall(r"(?:licence|membership) \| (.*)", story) == notices
+    assert story.count("regulator") == 4
+    assert story.count("the validators") == 2
     assert "never caught up" not in story
     assert "east fetched" not in story
 
@@ -191,7 +194,8 @@ def test_a_revocation_by_a_fault_is_told_once():
     fault = '{ kind = "revoke-licence", node = "south", at = "6s" }'
     story, notices = story_and_notices(market(PAY, fault))
     assert notices == ["the regulator revoked the licence of south"]
-    assert story.count("licence") == 1
+    assert story.count("licence | ") == 1
+    assert story.count("the regulator revoked") == 1
 
 
 def test_a_newcomer_that_never_catches_up_is_told_as_such():

@@ -16,7 +16,7 @@ from tests.simulation.steps.test_move import (
     ran,
 )
 from tests.simulation.steps.verb_market import codes, executed, outcomes
-from tests.simulation.stories.test_move_stories import told
+from tests.simulation.stories.event_table import events
 
 ORDERS = [{}, {"wait": False}]
 
@@ -167,7 +167,7 @@ def test_expulsion_before_the_vote_withdraws_the_admission(node, at, admit_order
     assert codes(run) == ["OK", "OK"]
     assert remarks(run) == [text.format(node) for text in WITHDRAWN]
     assert "VALIDATOR_UPDATE" not in executed(run)
-    assert f"the admission of {node} was withdrawn before the vote" in told(run)
+    assert events(run.summary) == [f"membership | the admission of {node} was withdrawn"]
 
 
 def test_node_whose_admission_was_withdrawn_can_be_admitted_again():

@@ -268,8 +268,8 @@ def test_summary_gives_only_the_first_reason_of_a_failed_sale():
     )
     assert "wanted OK, got E_FUNDS" in text
     assert "(E_STATE)" not in text
-    assert "refused a trade settlement" not in text
-    assert "refused a sale" not in text
+    assert "refused trade settlement" not in text
+    assert text.count("refused sale") == 1
 
 
 def test_summary_calls_no_offer_an_auction_and_says_what_pays_coupons():

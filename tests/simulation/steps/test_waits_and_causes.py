@@ -17,6 +17,7 @@ from chainsim.runs.legacy import RELEASES
 from chainsim.testing import CheckFailed, cluster
 from nodes.ledger.transactions import decode
 from tests.simulation.steps.verb_market import market, ran
+from tests.simulation.stories.event_table import events
 
 SECOND = 1_000_000
 PAY = '{ pay = "1 USD", from = "north", to = "south" }'
@@ -303,7 +304,7 @@ def test_payment_to_a_party_that_an_absent_firm_did_not_onboard_blames_that_firm
     assert list(run.settlements["reason"]) == ["never sent"]
     story = " ".join(sentences_of(story_of(run.summary, scenario=run.scenario)))
     assert story.startswith("1.00 million USD failed to settle (a payment), because LionX was down")
-    assert "ledger refused" not in story
+    assert [row for row in events(run.summary) if row.startswith("refused")] == []
 
 
 def test_scripted_registration_is_the_root_of_its_partys_steps():

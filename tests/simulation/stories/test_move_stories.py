@@ -10,6 +10,7 @@ from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from nodes.ledger import transactions as tx
 from nodes.ledger.outcomes.custody import MOVE_ORDER, is_move, move_hash
+from tests.simulation.stories.event_table import events
 from tests.unit.chain.browse.market import market
 from tests.unit.chain.edits import execute
 from tests.unit.dashboard.support import in_view, live, screen, until
@@ -35,23 +36,26 @@ def told(run):
     return " ".join(sentences_of(story_of(run.summary, run.scenario)))
 
 
-def test_the_story_says_what_moved_and_what_stayed(run):
+def test_the_summary_says_what_moved_and_what_stayed(run):
     assert run.ok
-    assert "Moves brought 300.00 USD of NOTE and 5.00 USD to Elm Bank." in told(run)
+    table = events(run.summary, run.scenario)
+    moved = [row.rpartition(": ")[2] for row in table if row.startswith("move | ivy to Elm Bank")]
+    assert moved == ["5.00 USD", "300.00 USD of NOTE"]
+    assert "custody | 70.00 USD stranded at fir" in table
     stranded = (
         "At the end, 1 customer had 70.00 USD stranded at fir, whose licence was not in force."
     )
     assert f"ivy lacked the cash. {stranded}" in told(run)  # only the failed payment goes first
-    assert "seiz" not in told(run)
+    assert "seiz" not in f"{told(run)} {table}"
     assert not run.summary.money.blocked  # No order has emptied the old account.
 
 
-def test_the_story_tells_one_customers_moves_in_order_and_counts_refused_transactions():
+def test_the_events_have_one_customers_moves_in_order_and_its_refused_transactions():
     steps = {"move": "ivy", "to": "elm"}, {"move": "ivy", "to": "ash"}, {"suspend": "fir"}
     refused = {"move": "ivy", "to": "fir", "expect_code": "E_LICENCE"}
-    story = told(chainsim.run(market(*steps, refused, schema=6)))
-    assert "Moves brought 5.00 USD to Elm Bank. Moves brought 5.00 USD to " in story
-    assert "refused a move transaction because" in story
+    table = events(chainsim.run(market(*steps, refused, schema=6)).summary)
+    assert table[:2] == ["move | ivy to elm: 5.00 USD", "move | ivy to ash: 5.00 USD"]
+    assert table[3].startswith("refused move transaction | ")
 
 
 def test_a_move_is_no_settlement_payment_or_turnover(run):

@@ -6,8 +6,6 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import FaultLine
 from chainsim.results.summary_parts.node_values import Term
 from nodes.touched import Deeds
@@ -15,6 +13,7 @@ from scenarios import loader
 from tests.cases import sized
 from tests.properties.site_relations import load
 from tests.properties.sites import site_market
+from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import brief, fits_one_screen
 
 SECOND = 1_000_000
@@ -182,4 +181,4 @@ faults = [{ kind = "crash", node = "owner:lake", at = 2027-04-12T11:00:00 }]
     text = " ".join(brief(run.summary, run.scenario).split())
     assert "1.00 KES missed its deadline" in text
     assert "ledger refused" not in text
-    assert "ledger refused a payment" in " ".join(sentences_of(story_of(run.summary)))
+    assert events(run.summary)[0].startswith("refused payment | by lake")

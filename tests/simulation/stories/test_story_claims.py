@@ -10,6 +10,7 @@ from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import paragraphs_of, sentences_of
 from chainsim.runs.baseline import BESIDE
 from chainsim.support.text.prose import sentences
+from tests.simulation.stories.event_table import events
 
 MARKET = """
 schema = 6
@@ -120,8 +121,8 @@ def test_a_payment_ahead_of_a_delayed_freeze_is_told_without_a_comparison(payer,
 
 
 def test_licences_and_seats_are_told_in_order_of_time():
-    story = told(run('{ suspend = "west" }, { admit = "east" }, { suspend = "east" }'))
-    assert re.findall(r"licence of [^.]*|east joined", story) == [
+    result = run('{ suspend = "west" }, { admit = "east" }, { suspend = "east" }')
+    assert re.findall(r"licence of \w*|east joined", " ".join(events(result.summary))) == [
         "licence of west",
         "east joined",
         "licence of east",
@@ -129,9 +130,9 @@ def test_licences_and_seats_are_told_in_order_of_time():
 
 
 def test_the_regulator_has_one_name():
-    story = told(run('{ suspend = "east" }', pay(55, "east", "ann")))
-    assert "a licence decision that the regulator ordered" in story
-    assert "the regulator suspended" in story
+    result = run('{ suspend = "east" }', pay(55, "east", "ann"))
+    assert "a licence decision that the regulator ordered" in told(result)
+    assert "the regulator suspended" in events(result.summary, result.scenario)[0]
 
 
 @pytest.fixture(scope="module")

@@ -1,5 +1,7 @@
 """A story tells verbs as the user wrote them, and faults as they turned out."""
 
+import re
+
 from msgspec.structs import replace
 
 import chainsim
@@ -9,6 +11,7 @@ from chainsim.runs.baseline import BESIDE
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
+from tests.simulation.stories.event_table import events
 
 MARKET = """
 schema = 6
@@ -60,16 +63,18 @@ def test_verbs_keep_their_names_and_their_preliminary_steps_stay_out():
     wheat = '{ issue = "400 bushels WHEAT", to = "ann", price = 5 }'
     summary = run(ISSUE, wheat, SELL, PAY, '{ redeem = "1 bushel WHEAT", from = "ann" }')
     assert "2 issues, a sale, a commodity withdrawal and a payment settled" in told(summary)
-    assert "attestation" not in told(summary)
+    assert events(summary) == []
     assert {"allotment", "mint", "burn"} < {total.kind for total in summary.money.details.totals}
     assert any(it.name.startswith("issue 400 bushels WHEAT to") for it in summary.expectations)
 
 
 def test_a_refusal_names_its_verb_and_its_limit():
     too_much = '{ issue = "4000 bushels WHEAT", to = "ann", price = 5, expect_code = "E_CAP" }'
-    text = told(run(too_much, '{ expel = "v3" }'))
-    assert "refused an issue because the programme's cap would have been exceeded." in text
-    assert "refused an expulsion because four validators must remain." in text
+    summary = run(too_much, '{ expel = "v3" }')
+    issue, expulsion = events(summary)
+    assert re.fullmatch(r"refused issue .*: the programme's cap would have been exceeded", issue)
+    assert re.fullmatch(r"refused expulsion .*: four validators must remain", expulsion)
+    text = told(summary)
     assert 'The step "expel v3" failed because four validators must remain, so' in text
     assert "E_QUORUM" not in text
 
@@ -111,8 +116,9 @@ def test_a_held_step_names_the_absent_party_and_the_step_that_it_waited_for(tmp_
 
 def test_a_planned_admission_is_told_apart_from_the_faults():
     crash = '{ kind = "crash", node = "v3", at = "20s", for = "5s" }'
-    text = told(run('{ admit = "east" }', PAY, faults=crash))
-    assert text.index("settled on time") < text.index("east joined the validators")
+    summary = run('{ admit = "east" }', PAY, faults=crash)
+    assert "joined" not in told(summary)
+    assert events(summary) == ["membership | east joined the validators: quorum 4 of 5"]
 
 
 def test_a_step_that_escapes_an_order_keeps_its_verb():

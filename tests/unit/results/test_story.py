@@ -18,6 +18,7 @@ from chainsim.results.story.facts import story_of
 from chainsim.results.story.names import Names
 from chainsim.results.story.wording import sentences_of
 from chainsim.runs.baseline import BESIDE
+from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import brief
 from tests.unit.cli.stress_market import MARKET
 from tests.unit.report.summaries import FORKED, QUIET, banner
@@ -55,8 +56,9 @@ def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
             "For 2 h, b and c had no service, and their business waited up to 1 h 25 min."
         ),
         "An allotment settled on time: 3.99 trillion IDR.",
-        "The ledger refused 2 bids because the request came after the close.",
     )
+    late = [f"refused bid | by {bank}: the request came after the close" for bank in "bc"]
+    assert sorted(events(summary)) == late
     assert cells(summary) == {("treasury", "trillion IDR"): ("4.00", "none", "none")}
     assert [row.name for row in money_table(summary, Names(summary)).payers] == ["unsold", "a"]
     text = " ".join(brief(summary).split())

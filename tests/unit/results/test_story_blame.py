@@ -12,6 +12,7 @@ from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from nodes.byzantine import BEHAVIOURS
 from scenarios.loader import load_text
+from tests.simulation.stories.event_table import rows
 
 pytestmark = pytest.mark.usefixtures("shared_runs")
 
@@ -205,7 +206,9 @@ def test_a_new_validator_joins_when_the_change_takes_effect_and_not_when_it_is_p
     (change,) = summary.highlights.reconfigurations
     assert change.at_us > 60_000_000
     assert "At 30 s, joiner was proposed as a validator." in told(summary)
-    assert f"At {summary.clock.time(change.at_us)}, joiner joined" in told(summary)
+    (row,) = rows(summary)
+    assert row.when == summary.clock.time(change.at_us)
+    assert row.details.startswith("joiner joined")
 
 
 def test_every_byzantine_behaviour_has_a_phrase():

@@ -1,5 +1,7 @@
 """True statements that would mislead without their context are reworded or left out."""
 
+import re
+
 import pytest
 from msgspec.structs import replace
 
@@ -8,6 +10,7 @@ from chainsim.results.story.wording import sentences_of
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load
+from tests.simulation.stories.event_table import events
 
 
 def told(summary):
@@ -23,14 +26,7 @@ def told(summary):
             "refused it because the holdings were frozen.",
             "ends with",
         ),
-        (
-            "court-order",
-            "froze 5.00 million PKR of PIB-5Y-05MAR2024. The authorities seized",
-            "moved",
-        ),
         ("explore-base", "refused it because the payer had too little cash", "did not fit"),
-        ("revoked-mid-settlement", "a licence was not in force, and was then cancelled", "seized"),
-        ("upgrade-and-new-holiday", "moved a coupon and a redemption", "froze"),
         ("double-spender", "not what an attacker moved", "distinct"),
         ("key-rotation", "had as many blocks as the other", "reliable"),
         ("hostile-clients", "original requests of repeater and no duplicate", "distinct"),
@@ -42,6 +38,20 @@ def test_a_shipped_story_gives_the_context_of_its_facts(shipped_run, name, wante
     story = told(shipped_run(name))
     assert wanted in story
     assert unwanted not in story
+
+
+@pytest.mark.parametrize(
+    ("name", "wanted", "unwanted"),
+    [
+        ("court-order", r"^freeze .*: 3.00 million PKR of PIB.*^seizure .*: 48.00 million", "move"),
+        ("revoked-mid-settlement", r"^refused trade .*not in force.^cancelled trade", "seizure"),
+        ("upgrade-and-new-holiday", "moved a coupon and a redemption", "freeze"),
+    ],
+)
+def test_a_shipped_run_lists_its_rulings_with_their_effects(shipped_run, name, wanted, unwanted):
+    table = "\n".join(events(shipped_run(name)))
+    assert re.search(wanted, table, re.DOTALL | re.MULTILINE)
+    assert unwanted not in table
 
 
 def test_a_loss_beside_a_fault_is_not_attributed_without_a_comparison():

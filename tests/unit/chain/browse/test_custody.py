@@ -7,6 +7,7 @@ import chainsim
 from chainsim.report import ledger
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
+from tests.simulation.stories.event_table import events
 from tests.unit.chain.browse.market import market, sent
 
 STEPS = (
@@ -60,7 +61,8 @@ def test_the_story_says_what_a_suspension_left_stranded(run):
 
 def test_a_reinstated_licence_leaves_nothing_stranded():
     run = chainsim.run(market(*STEPS, {"license": "fir"}, schema=6))
-    assert "At the end, nothing was stranded at fir." in told(run)
+    assert events(run.summary)[-1] == "custody | nothing stranded at fir"
+    assert "stranded" not in told(run)
     assert "stranded" not in repr(run.chain.programme())
 
 

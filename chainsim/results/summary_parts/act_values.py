@@ -1,0 +1,67 @@
+"""The rulings, refusals and moves of a run, as its summary stores them."""
+
+from __future__ import annotations
+
+from typing import Final, Literal
+
+import msgspec
+
+from nodes.ledger.values.codes import E_DUP, E_NONCE
+
+RULINGS: Final = {
+    "RULES_UPGRADE": "rule upgrade",
+    "HOLIDAYS_ADD": "holiday announcement",
+    "FREEZE": "freeze",
+    "UNFREEZE": "lifted freeze",
+    "FORCED_TRANSFER": "seizure",
+    "PAUSE": "market pause",
+    "UNPAUSE": "lifted pause",
+    "PARTY_BAR": "market ban",
+    "KEY_RECOVER": "key replacement",
+    "CLAIM_REVOKE": "revoked credential",
+    "EVIDENCE": "misbehaviour report",
+    "ASSET_REGISTER": "backing asset",
+    "BID_COMMIT": "sealed bid",
+    "BID_REVEAL": "revealed bid",
+    "RATE_FIX": "floating-rate fixing",
+    "VAULT_ATTEST": "vault attestation",
+    "MINTER_REVOKE": "revoked minting right",
+    "DVP_CANCEL": "cancelled trade",
+    "PAYMENT_CANCEL": "cancelled payment",
+}
+"""The types of transaction whose success is an event of the run, each with its noun."""
+
+
+def is_refusal(code: str) -> bool:
+    """Whether a code refuses business. Workloads repeat steps to be safe, which doesn't count."""
+    return code.startswith("E_") and code not in (E_DUP, E_NONCE)
+
+
+class AssetTotal(msgspec.Struct, frozen=True):
+    """An amount of one asset in minor units. ``unit`` is empty for a currency."""
+
+    asset: str
+    unit: str
+    amount: int
+
+
+class Act(msgspec.Struct, frozen=True, kw_only=True):
+    """``count`` alike transactions of the agreed chain. A party is empty unless they share it."""
+
+    kind: Literal["ruling", "refusal", "move"]
+    type: str
+    code: str
+    count: int = 1
+    first_us: int | None = None
+    """When the first one was executed; None if that is unknown."""
+    last_us: int | None = None
+    verb: str = ""
+    limit: str = ""
+    """The limit at which the ledger refused them, if their code doesn't say which."""
+    sender: str = ""
+    subject: str = ""
+    """The account or party that a ruling is aimed at, or the investor who moved."""
+    custodian: str = ""
+    """The custodian to which the investor moved."""
+    amounts: tuple[AssetTotal, ...] = ()
+    """The totals that moved or were seized, or that the freezes state."""
