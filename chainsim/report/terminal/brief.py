@@ -1,78 +1,181 @@
-"""The body of the short summary: the few rows that say something about this run."""
+"""The tables of the short summary: unexpected steps and missed limits, and the rows of figures.
+
+Each table has a fixed number of lines. Its rows come the worst first, and its last line counts
+those that are left out.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Sequence
-from typing import Final
+from collections import Counter
+from collections.abc import Container, Iterator, Sequence
+from typing import Final, NamedTuple
 
-from rich.table import Table
+from rich.console import Console, RenderableType
+from rich.padding import Padding
 from rich.text import Text
 
-from chainsim.report.terminal.layout import figure_rows, grid
+from chainsim.report.terminal.layout import ASCII, MISSED, UNICODE, figure_rows, grid, shown_rows
 from chainsim.results.fork.wording import scope, side
-from chainsim.results.judging.verdict import concerns, remarks
+from chainsim.results.judging.verdict import on_branch, remarks, still_waiting
 from chainsim.results.money.summary import credit_wording, wording
-from chainsim.results.summary import NodeLine, RunSummary
+from chainsim.results.story.cost import MIN_DELAY_US
+from chainsim.results.story.names import Names
+from chainsim.results.story.opening import warnings
+from chainsim.results.story.steps import failed_steps
+from chainsim.results.summary import OF_WORKLOAD, NodeLine, RunSummary
+from chainsim.results.summary_parts.highlight_values import Highlights
 from chainsim.support.text.names import fit_names
-from chainsim.support.text.quantities import plural
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import plural, seconds
+from chainsim.support.text.scales import spoken
 from consensus.protocol import known
 from nodes.ledger.values.codes import OK
-from scenarios.support.short_lists import capped
 
-MAX_LINES: Final = 2
-"""Entries shown under one label; the others are counted."""
+TABLE_LINES: Final = 9
+"""The lines of both tables together."""
+STEP_LINES: Final = 4
+"""The most of them that steps and limits take."""
 NAME_CELLS: Final = 24
 """The room for the names of the nodes in one state."""
 
 
-def overview(summary: RunSummary, dot: str, story: str, omitted: Container[str]) -> Table:
-    """A table of labelled rows, whose length doesn't grow with the size of the run. It repeats no
-    warning that is in ``story``, the text above it. ``omitted`` has the labels of rows, the topics
-    of concerns that the story tells in other words, or "notes"."""
-    gap, money = f" {dot} ", summary.money
-    # The outcome's concerns qualify the verdict, so they are never cut. The verdict names two.
-    others = (it for it in concerns(summary) if it.topic not in ("censored", "untested-order"))
-    others = (it for it in others if it.topic not in omitted and it.topic != "unmet")
-    warnings = [it.short if it.topic == "outage" else it.long for it in others]
-    warnings += (line.note for line in summary.expectations if line.note)
-    warnings.append(wording.missed_bids(money))
-    if money.extension and money.extension.used_us:
-        warnings.append(wording.extension(money))
-    if summary.changes:
-        warnings.append(wording.changed(summary.changes, with_party=False))
-    warnings += capped(verb_warnings(summary), MAX_LINES)
-    notes = [it for it in dict.fromkeys(_notes(summary)) if it not in warnings]
-    if "notes" in omitted:
-        notes.clear()
-    auctions = [
-        f"{it.series}: {it.compared - it.differing} of {it.compared} figures as published"
-        for it in sorted(summary.settlement.auctions, key=lambda it: -it.differing)
-        if it.compared
-    ]
-    rows: dict[str, Iterable[str]] = {
-        "blocks": [_blocks(summary)],
-        # The row's label is the first word of "finality p50" and "finality p99".
-        "finality": [figure_rows(summary, gap).get("finality", "").replace("finality ", "")],
-        "settled": _settled(summary, gap),
-        "refused": [_refused(summary, gap)],
-        "auctions": capped(auctions, MAX_LINES),
-        "credit": capped(list(credit_wording.totals(money)), MAX_LINES),
-        "validators": [gap.join(_states(summary, summary.nodes))],
-        "observers": [gap.join(_states(summary, summary.observers))],
-        "set aside": [line.got for line in summary.expectations if line.missed_keys],
-        "warnings": _untold(warnings, story) + capped(_untold(notes, story), MAX_LINES),
-    }
+class Row(NamedTuple):
+    """A row of a table. A row that is left out is counted as one ``noun``."""
+
+    label: str
+    text: str
+    noun: str = "note"
+    style: str = ""
+
+
+def tables(
+    summary: RunSummary, names: Names, told: Container[str], console: Console
+) -> Iterator[list[RenderableType]]:
+    """Yield the two tables. ``told`` has the topics of the opening, which no warning repeats."""
+    marks = ASCII if console.options.ascii_only else UNICODE
+    steps = list(unexpected(summary, names, f"{marks.bad} FAILS"))
+    table, height = _table(steps, STEP_LINES, console)
+    yield table
+    rows = [row for row in figures(summary, told, f" {marks.dot} ") if row.text]
+    yield _table(list(dict.fromkeys(rows)), TABLE_LINES - height, console)[0]
+
+
+def _table(rows: list[Row], max_lines: int, console: Console) -> tuple[list[RenderableType], int]:
+    """The table, unless it is empty, and its height."""
+    if not rows:
+        return [], 0
+    label_cells = max(len(row.label) for row in rows)
+    width = max(console.width - label_cells - 4, 20)
+    heights = [len(Text(row.text).wrap(console, width, overflow="fold")) for row in rows]
+    count = shown_rows(heights, max_lines)
+    shown = rows[:count]
+    if rest := Counter(row.noun for row in rows[count:]):
+        counts = [plural(number, f"more {noun}") for noun, number in rest.items()]
+        shown.append(Row("", f"and {', '.join(counts)}"))
     table = grid("", "", header=False)
     table.columns[0].style, table.columns[0].no_wrap = "dim", True
     table.columns[1].overflow = "fold"
-    for label, lines in rows.items():
-        if label not in omitted and (text := "\n".join(filter(None, lines))):
-            table.add_row(label, Text(text, "yellow" if label == "warnings" else ""))
-    return table
+    for row in shown:
+        table.add_row(Text(row.label, row.style), Text(row.text, row.style))
+    return [Padding(table, (0, 0, 0, 2))], sum(heights[:count]) + bool(rest)
 
 
-def _untold(phrases: Iterable[str], story: str) -> list[str]:
-    return [phrase for phrase in phrases if phrase.lower() not in story.lower()]
+def unexpected(summary: RunSummary, names: Names, fails: str) -> Iterator[Row]:
+    """The first step of each root cause, the missed limits, and then the steps that depend on
+    others. ``fails`` is the label of a limit that fails the run."""
+    if summary.ended == "interrupted":
+        return
+    roots, dependent = list[Row](), list[Row]()
+    for step in failed_steps(summary, names):
+        row = Row(step.place, f"{step.text}: {step.outcome}", "step")
+        (dependent if step.is_dependent else roots).append(row)
+    yield from roots
+    unmet = [line for line in summary.expectations if not (line.is_met or line.step)]
+    # Those that fail the run go first, and among them the refusals, which cause others.
+    for line in sorted(unmet, key=lambda line: (line.ok, line.subject not in OF_WORKLOAD)):
+        text = f"{line.title}: wanted {line.shown.wanted}, got {line.shown.got}"
+        label, style = (MISSED, "yellow") if line.ok else (fails, "red")
+        yield Row(label, text, "expectation", style)
+    yield from dependent
+
+
+def figures(summary: RunSummary, told: Container[str], gap: str) -> Iterator[Row]:
+    """The three rows that every run has, then losses, warnings and notes. Some have no text."""
+    yield Row("blocks", _blocks(summary))
+    yield Row("finality", _finality(summary, gap))
+    yield Row("settled", _settled(summary))
+    # What a pass leaves out comes next, because no other part of the summary shows it.
+    for line in summary.expectations:
+        if line.missed_keys:
+            yield Row("set aside", line.got, "warning")
+    for phrase in warnings(summary):
+        if phrase.topic == "liveness-not-judged" and phrase.topic not in told:
+            yield Row("warning", phrase.long, "warning", "yellow")
+    yield from _losses(summary)
+    for text in _warnings(summary, told):
+        yield Row("warning", text, "warning", "yellow")
+    if summary.culprits and not summary.fork:
+        yield Row("evidence", f"signed proof that {listed(first_few(summary.culprits))} cheated")
+    delays_us = [it.longest_us for it in summary.money.setbacks or () if it.result == "delayed"]
+    if summary.effective_faults and max(delays_us, default=0) >= MIN_DELAY_US:
+        yield Row("delayed", wording.delayed(summary.money))
+    yield Row("validators", gap.join(_states(summary, summary.nodes)))
+    yield Row("observers", gap.join(_states(summary, summary.observers)))
+    for sale in sorted(summary.settlement.auctions, key=lambda sale: -sale.differing):
+        if sale.compared:
+            share = f"{sale.compared - sale.differing} of {sale.compared}"
+            yield Row("auction", f"{sale.series}: {share} figures as published")
+    yield from (Row("credit", text) for text in credit_wording.totals(summary.money))
+    yield Row("refused", _refused(summary, gap))
+    yield from (Row("note", text) for text in remarks(summary))
+
+
+def _losses(summary: RunSummary) -> Iterator[Row]:
+    money = summary.money
+    if escaped := wording.escaped_value(money):
+        yield Row("escaped", on_branch(summary, escaped), "amount", "yellow")
+    for column in ("failed", "late", "open"):
+        if count := money.count(column):
+            worth = wording.values(money, column, wording.MAX_ASSETS)
+            text = f"{worth} ({plural(count, 'settlement')})"
+            if column == "failed" and money.blocked:
+                text += f", of which {wording.blocked(money)}"
+            yield Row(wording.heading(column, summary.is_cut_short), text, "amount")
+    for firm in (summary.highlights or Highlights()).custody or ():
+        if firm.is_stranded:
+            decimals = money.details.decimals
+            amounts = (spoken(it.amount, it.asset, it.unit, decimals) for it in firm.holdings)
+            text = on_branch(summary, f"{listed(first_few(amounts))} at {firm.custodian}")
+            yield Row("stranded", text, "amount", "yellow")
+
+
+def _warnings(summary: RunSummary, told: Container[str]) -> Iterator[str]:
+    for phrase in warnings(summary):
+        # The timeline, the table of steps and the row "open" show these.
+        is_shown = phrase.topic in ("outage", "short-outages", "unmet", "open")
+        if not is_shown and phrase.topic not in told:
+            yield phrase.long
+    yield from verb_warnings(summary)
+    yield wording.extra(summary.money) if summary.money.count("extra") else ""
+    yield from still_waiting(summary)
+    yield from (line.note for line in summary.expectations if line.note)
+    yield wording.queue_overflow(summary.money)
+    yield wording.SOURCES[summary.money.source] if summary.money.totals else ""
+    for watcher in summary.watchers:
+        if watcher.stopped:
+            yield f"observer {watcher.id} stopped: {watcher.stopped}"
+
+
+def _finality(summary: RunSummary, gap: str) -> str:
+    # The row's label is the first word of "finality p50" and "finality p99".
+    words = figure_rows(summary, gap).get("finality", "").replace("finality ", "")
+    wait, outage = summary.load.waits_us.get("earlier-steps"), summary.service.longest_outage()
+    # Delays add up along a chain of steps, which is how a wait can outlast the outage. With an
+    # absent client, the same figure includes the wait for that, which finality leaves out.
+    is_counted = wait and not summary.service.clients and wait.max <= (summary.finality_us.max or 0)
+    if wait and outage and is_counted and wait.max > outage.length_us:
+        words += f",\nincluding up to {seconds(wait.max)} that a step waited for earlier steps"
+    return words
 
 
 def _blocks(summary: RunSummary) -> str:
@@ -91,22 +194,15 @@ def _blocks(summary: RunSummary) -> str:
     return words + (f" ({attempted} attempted)" if attempted > changes else "")
 
 
-def _settled(summary: RunSummary, gap: str) -> Iterator[str]:
+def _settled(summary: RunSummary) -> str:
     money = summary.money
     if not money.totals:
-        return
+        return ""
     words = f"{money.count('on_time'):,} of {money.count('due'):,} on time"
     cash = {line.asset: line.on_time for line in money.totals if line.asset not in money.units}
     if worth := wording.in_assets(money, cash):
         words += f", for {worth}" + (" in cash" if len(cash) < len(money.totals) else "")
-    yield f"{words}, measured {scope(summary.fork)}" if summary.fork else words
-    yield gap.join(
-        f"{money.count(column):,} {wording.heading(column, summary.is_cut_short)} "
-        f"({wording.values(money, column, wording.MAX_ASSETS)})"
-        for column in ("late", "failed", "open")
-        if money.count(column)
-    )
-    yield wording.SOURCES[money.source]
+    return f"{words}, measured {scope(summary.fork)}" if summary.fork else words
 
 
 def _refused(summary: RunSummary, gap: str) -> str:
@@ -147,10 +243,3 @@ def verb_warnings(summary: RunSummary) -> list[str]:
             elif not line.step:  # or else the row of the unexpected step has the remark
                 others.append(f"{line.name}: {remark.text}")
     return left_behind + others
-
-
-def _notes(summary: RunSummary) -> Iterator[str]:
-    yield from remarks(summary)
-    for watcher in summary.watchers:
-        if watcher.stopped:
-            yield f"observer {watcher.id} stopped: {watcher.stopped}"

@@ -16,26 +16,22 @@ from rich.text import Text
 from chainsim.checks.base import Stall
 from chainsim.checks.suite import RANKS
 from chainsim.report.terminal.layout import ASCII, UNICODE, grid
+from chainsim.report.terminal.stall import observations
 from chainsim.results.fork.values import Fork
 from chainsim.results.fork.wording import contrast, guilt
 from chainsim.results.judging.verdict import counted
 from chainsim.results.story.alarms import BROKEN
 from chainsim.results.story.names import Names
-from chainsim.results.story.steps import failed_steps
-from chainsim.results.summary import OF_WORKLOAD, CheckLine, RunSummary
+from chainsim.results.summary import CheckLine, RunSummary
 from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural
 
 MAX_FAILURES: Final = 3
-"""The number of failed checks, and of unmet expectations, that the table explains."""
-MAX_STEPS: Final = 4
-MISSED: Final = "! missed"
-"""The label of an unmet expectation that doesn't fail the run."""
-MAX_NAME_LINES: Final = 12
-"""The greatest level of detail, at which a single row may fill half the screen."""
-LABEL_WIDTH: Final = 13
-"""Cells left of the entries, margins included."""
+"""The number of failed checks that the table explains."""
+MAX_BRANCHES: Final = 4
+NAME_CELLS: Final = 40
+"""The room for a list of validators."""
 _BUILT_IN: Final = {check.name for check in RANKS} - {"claims", "invariant"}
 """The checks whose rules are chainsim's. The others test a user's rules, in the user's words."""
 
@@ -43,66 +39,37 @@ Entry = tuple[str, str]
 """The label and the text of a row."""
 
 
-def findings_table(
-    summary: RunSummary, names: Names, console: Console, height: int
-) -> RenderableType:
-    """The most detailed table that fits into ``height`` lines, or else the shortest one."""
-    for name_lines in range(MAX_NAME_LINES, 1, -1):
-        table = _Findings(summary, names, console, name_lines).table()
-        if len(console.render_lines(table)) <= height:
-            return table
-    return _Findings(summary, names, console, name_lines=1).table()
-
-
-def steps_table(summary: RunSummary, names: Names, *, is_short: bool) -> Iterator[RenderableType]:
-    """Yield a table of the first steps that ended unexpectedly; it prefers root causes."""
-    if steps := failed_steps(summary, names):
-        limit = 1 if is_short else MAX_STEPS
-        shown = sorted(steps, key=lambda step: step.is_dependent)[:limit]
-        table = grid("", "step", "outcome", header=not is_short)
-        table.columns[0].no_wrap = True
-        for step in sorted(shown, key=steps.index):
-            table.add_row(
-                step.place, Text("  " * step.is_dependent + step.text), Text(step.outcome)
-            )
-        if steps[limit:]:
-            table.add_row("", f"and {len(steps) - limit:,} more")
-        yield Padding(table, (1, 0, 0, 2))
+def findings(summary: RunSummary, names: Names, console: Console) -> Iterator[RenderableType]:
+    """Yield what is known of a stall, and the table of the fork and the failed checks."""
+    violation = summary.first_violation
+    if violation and violation.stall and violation.stall.observations:
+        # The cause of an opaque protocol's stall is often unknown, and these are the only clues.
+        yield Padding(Text(violation.stall.activity), (0, 0, 0, 2))
+        yield observations(violation.stall.observations)
+    table = grid("", "", header=False)
+    table.columns[0].style, table.columns[0].no_wrap = "bold red", True
+    table.columns[1].overflow = "fold"
+    for label, words in _Findings(summary, names, console).entries():
+        table.add_row(label, Text(words))
+    if table.rows:
+        yield Padding(table, (0, 0, 0, 2))
 
 
 class _Findings:
-    """The table at one level of detail. A list of validators takes about ``name_lines`` lines, and
-    the limits on sentences, branches and failures shrink with that number."""
+    """The rows of the table."""
 
-    def __init__(
-        self, summary: RunSummary, names: Names, console: Console, name_lines: int
-    ) -> None:
+    def __init__(self, summary: RunSummary, names: Names, console: Console) -> None:
         self._summary: Final = summary
         self._names: Final = names
-        self._console: Final = console
-        self._width: Final = max(console.width - LABEL_WIDTH, 20)
-        self._name_cells: Final = name_lines * self._width - self._width // 2
-        self._max_row_lines: Final = max(name_lines + 1, 3)  # a disputed balance needs 3
-        self._max_branches: Final = name_lines + 3
-        self._max_failures: Final = MAX_FAILURES if name_lines > 1 else 1
         self._fails: Final = f"{(ASCII if console.options.ascii_only else UNICODE).bad} FAILS"
 
-    def table(self) -> RenderableType:
-        table = grid("", "", header=False)
-        table.columns[0].style, table.columns[0].no_wrap = "bold red", True
-        for label, words in (*self._fork(), *self._checks(), *self._expectations()):
-            lines = Text(words).wrap(self._console, self._width, overflow="fold")
-            shown = lines[: self._max_row_lines]
-            if len(shown) < len(lines):
-                shown[-1].truncate(self._width - 3, overflow="crop")
-                shown[-1].append("...")
-            table.add_row(Text(label, "yellow" if label == MISSED else ""), Text("\n").join(shown))
-        return Padding(table, (1, 0, 1, 2)) if table.rows else Text()
+    def entries(self) -> list[Entry]:
+        return [*self._fork(), *self._checks()]
 
     def _listed(self, ids: Sequence[str]) -> str:
         """Lists validators by their full names if all of those fit, and otherwise by their ids."""
         names = listed([self._names.party(id_) for id_ in ids])
-        return names if len(names) <= self._name_cells else fit_names(ids, self._name_cells)
+        return names if len(names) <= NAME_CELLS else fit_names(ids, NAME_CELLS)
 
     def _fork(self) -> Iterator[Entry]:
         fork = self._summary.fork
@@ -110,13 +77,13 @@ class _Findings:
             return
         yield "fork", f"at {self._summary.clock.at(fork.at_us)}, into {len(fork.branches)} branches"
         held_first = sorted(fork.branches, key=lambda branch: not branch.validators)
-        for branch in held_first[: self._max_branches]:
+        for branch in held_first[:MAX_BRANCHES]:
             nodes = self._listed(branch.validators or branch.abandoned_by)
             if branch.behind:
                 nodes += f" ({len(branch.behind):,} of them behind)"
             verb = "held" if branch.validators else "abandoned"
             yield f"branch {branch.name}", f"up to block {branch.height:,}, {verb} by {nodes}"
-        if omitted := held_first[self._max_branches :]:
+        if omitted := held_first[MAX_BRANCHES:]:
             yield "", f"and {len(omitted):,} more"
         finding, *caveats = guilt(fork, (), str)
         if fork.culprits:
@@ -147,12 +114,12 @@ class _Findings:
 
     def _checks(self) -> Iterator[Entry]:
         failed = [check for check in counted(self._summary) if not check.ok]
-        explained = _main_failures(failed, is_forked=bool(self._summary.fork))[: self._max_failures]
+        explained = _main_failures(failed, is_forked=bool(self._summary.fork))[:MAX_FAILURES]
         for check in explained:
             yield from self._explanation(check)
         if others := [check.name for check in failed if check not in explained]:
             count = plural(len(others), "more check" if explained else "check")
-            yield self._fails, f"{count}: {fit_names(others, 3 * self._width // 2)}"
+            yield self._fails, f"{count}: {fit_names(others, 2 * NAME_CELLS)}"
 
     def _explanation(self, check: CheckLine) -> Iterator[Entry]:
         first = check.findings[0] if check.findings else None
@@ -179,24 +146,8 @@ class _Findings:
         if stalls and not first.node:  # the first finding is about the whole network
             yield "waiting", stalls.pop(next(iter(stalls))).stuck
         if stalls:
-            nodes = fit_names([shown_node(node) for node in stalls], self._name_cells)
+            nodes = fit_names([shown_node(node) for node in stalls], NAME_CELLS)
             yield "", f"Others that waited include {nodes}."
-
-    def _expectations(self) -> Iterator[Entry]:
-        if self._summary.ended == "interrupted":
-            return
-        unmet = [line for line in self._summary.expectations if not (line.is_met or line.step)]
-        unmet.sort(key=lambda line: line.subject not in OF_WORKLOAD)  # refusals cause others
-        unmet.sort(key=lambda line: line.ok)  # those that fail the run go first
-        labels = {False: self._fails, True: MISSED}
-        for line in unmet[: self._max_failures]:
-            yield labels[line.ok], f"{line.title}: wanted {line.shown.wanted}, got {line.shown.got}"
-        if others := [line.title for line in unmet[self._max_failures :]]:
-            count = plural(len(others), "more expectation")
-            yield (
-                labels[unmet[self._max_failures].ok],
-                f"{count}: {fit_names(others, self._width // 2)}",
-            )
 
 
 def _main_failures(failed: Sequence[CheckLine], *, is_forked: bool) -> list[CheckLine]:

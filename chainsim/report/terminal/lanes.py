@@ -1,27 +1,36 @@
-"""The timeline of the short summary: a lane for the service, and one for each node under a fault.
+"""The timeline of the short summary: a lane for the service, and one for each fault.
 
-Nodes that had the same faults at the same times share a lane.
+A lane names its nodes, and its remark says what they are, what happened to them, and when. A fault
+that repeats has one lane, and so have like faults that begin and end together.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from typing import Final
+from textwrap import wrap
+from typing import Final, NamedTuple
 
 from rich.cells import cell_len
 from rich.console import Console
 from rich.text import Text
 
+from chainsim.report.terminal.layout import shown_rows
 from chainsim.results.service.periods import OUTAGE_STATES
+from chainsim.results.story.faults import EVENTS, by_deed
+from chainsim.results.story.targets import Targets
 from chainsim.results.summary import FaultLine, RunSummary
-from chainsim.support.text.names import fit_names, shown_node
-from chainsim.support.text.quantities import long_duration
-from scenarios.values.client_ids import party_of
+from chainsim.support.text.names import fit_names
+from chainsim.support.text.prose import times
+from chainsim.support.text.quantities import plural
+from scenarios.schema import Scenario
 
+MAX_LINES: Final = 5
+"""The lines for faults. If there are too many faults, the last line counts the rest."""
 NAME_CELLS: Final = 18
-ABSENCES: Final = {"crash": "down", "pause": "paused", "isolate": "cut off", "partition": "cut off"}
-"""The kinds of fault that take a node away for their whole period, and the word for each."""
+MIN_CELLS: Final = 12
+"""The least length of a strip; a remark that leaves less room takes a second line."""
+ABSENCES: Final = ("crash", "pause", "isolate", "partition", "late-start", "power-loss")
+"""The kinds of fault that take a node away for their whole period."""
 MARKS: Final = {
     "serving": ("━", "=", "green"),
     "closed": ("·", ".", "dim"),
@@ -31,88 +40,124 @@ MARKS: Final = {
 }
 """The Unicode symbol, the ASCII symbol and the style of each state of a cell."""
 
-Hit = tuple[str, int, int]
-"""The kind of a fault that affected a node, and the start and end of its period."""
+
+class Lane(NamedTuple):
+    """A line of the timeline. That of the service has no ``periods``."""
+
+    name: str
+    what: str
+    when: str
+    periods: Sequence[FaultLine]
 
 
-def timeline(summary: RunSummary, console: Console, max_lanes: int) -> Iterator[Text]:
-    """The axis and the lanes, at most ``max_lanes`` of them for nodes; nothing for a calm run."""
-    service, clock, end_us = summary.service, summary.clock, summary.service.length_us
-    lanes = _lanes(summary, max_lanes)
+def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
+    """A lane for each fault that had an effect, the worst first."""
+    targets, outages = Targets(summary, scenario), summary.service.outages()
+    lanes = []
+    for (nodes, deed), periods in by_deed(summary, targets, scenario, targets.shown).items():
+        when = _when(summary, periods) + targets.standby(periods)
+        lanes.append(Lane(fit_names(nodes, NAME_CELLS), deed, when, periods))
+
+    def gravity(lane: Lane) -> tuple[bool, int, bool, int]:
+        first, spans = lane.periods[0], [_span(summary, period) for period in lane.periods]
+        stopped_us = sum(
+            max(0, min(until_us, outage.until_us) - max(from_us, outage.from_us))
+            for from_us, until_us in spans
+            for outage in outages
+        )
+        length_us = sum(until_us - from_us for from_us, until_us in spans)
+        return first.hostile, stopped_us, first.kind in ABSENCES, length_us
+
+    return sorted(lanes, key=gravity, reverse=True)
+
+
+def timeline(summary: RunSummary, scenario: Scenario | None, console: Console) -> Iterator[Text]:
+    """The axis and the lanes; nothing for a calm run."""
+    service, end_us = summary.service, summary.service.length_us
+    lanes = fault_lanes(summary, scenario)
     if not lanes and all(period.state == "serving" for period in service.periods):
         return
-    names = ["service", *(name for name, _, _ in lanes)]
+    indent = max(cell_len(name) for name in ("service", *(it.name for it in lanes))) + 4
+    room = max(console.width - indent - MIN_CELLS - 2, MIN_CELLS)
+    lanes = _worst(lanes, [len(_remark(lane, room)) for lane in lanes])
     uptime = f"uptime {summary.measured.get('uptime_ppm') or 'unknown'}"
-    scope = " of open hours" if service.hours and service.outages() else ""
-    remarks = [uptime + scope, *(_remark(summary, nodes, hits) for _, nodes, hits in lanes)]
-    indent = max(map(cell_len, names)) + 4
-    cells = max(10, console.width - indent - max(map(cell_len, remarks)) - 2)
-    strips = [service.strip(cells), *(_strip(hits, end_us, cells) for _, _, hits in lanes)]
+    if service.hours and service.outages():
+        uptime += " of open hours"
+    lanes.insert(0, Lane("service", uptime, "", ()))
+    remarks = [_remark(lane, room) for lane in lanes]
+    longest = max(cell_len(line) for lines in remarks for line in lines)
+    cells = max(MIN_CELLS, console.width - indent - longest - 2)
 
-    at = clock.at if clock.is_real and clock.date(0) != clock.date(end_us) else clock.time
-    yield Text(f"\n{'':{indent}}{at(0)} {at(end_us).rjust(cells - len(at(0)) - 1)}", "dim")
-    for name, states, remark in zip(names, strips, remarks, strict=True):
-        line = Text.assemble((f"  {name}", "dim"))
+    start, end = _time(summary, 0), _time(summary, end_us)
+    yield Text(f"{'':{indent}}{start} {end.rjust(cells - len(start) - 1)}", "dim")
+    for lane, (first, *further) in zip(lanes, remarks, strict=True):
+        line = Text.assemble((f"  {lane.name}", "dim"))
         line.pad_right(indent - line.cell_len)
+        states = _strip(summary, lane.periods, cells) if lane.periods else service.strip(cells)
         for symbol, plain, style in (MARKS[state] for state in states):
             line.append(plain if console.options.ascii_only else symbol, style)
-        yield line.append(f"  {remark}")
+        yield line.append(f"  {first}")
+        for rest in further:
+            yield Text(" " * (indent + cells + 2) + rest)
 
 
-def _lanes(summary: RunSummary, limit: int) -> list[tuple[str, list[str], tuple[Hit, ...]]]:
-    """The name, nodes and hits of each lane. The last takes all that exceed the ``limit``."""
-    end_us = summary.service.length_us
-    removed = {node.id for node in summary.nodes if node.removed}
-    by_node = defaultdict(list)
-    for fault in summary.effective_faults:
-        until_us = end_us if fault.until_us is None else min(fault.until_us, end_us)
-        # A validator that was removed is Byzantine only until its last act.
-        ends = {deeds.node: deeds.last_us for deeds in fault.deeds or () if deeds.node in removed}
-        if fault.began and fault.from_us < end_us:
-            for node in _targets(fault):
-                by_node[node].append((fault.kind, fault.from_us, ends.get(node) or until_us))
-    alike = defaultdict(list)
-    for node, node_hits in by_node.items():
-        alike[tuple(node_hits)].append(node)
-    lanes = []
-    for hits, nodes in alike.items():
-        # A validator's name also stands for its party's client, if both are in the lane.
-        named = [node for node in nodes if node == party_of(node) or party_of(node) not in nodes]
-        lanes.append((fit_names([*map(shown_node, named)], NAME_CELLS), nodes, hits))
-    if len(lanes) > limit:
-        nodes = [node for _, group, _ in lanes[limit - 1 :] for node in group]
-        folded = tuple(hit for node in nodes for hit in by_node[node])
-        lanes[limit - 1 :] = [(f"any of {len(nodes)} nodes", nodes, folded)]
-    return lanes
+def _remark(lane: Lane, width: int) -> list[str]:
+    """The lines of a lane's remark. Its times stay together."""
+    if not lane.when:
+        return [lane.what]
+    lines = wrap(f"{lane.what},", width, break_on_hyphens=False)
+    if cell_len(f"{lines[-1]} {lane.when}") <= width:
+        return [*lines[:-1], f"{lines[-1]} {lane.when}"]
+    return lines + wrap(lane.when, width, break_on_hyphens=False)
 
 
-def _targets(fault: FaultLine) -> Sequence[str]:
-    if fault.groups[1:]:  # the others are cut off from the largest side
-        return [node for side in sorted(fault.groups, key=len)[:-1] for node in side]
-    return (fault.groups[0] if fault.groups else fault.nodes) or ("network",)
+def _worst(lanes: list[Lane], heights: list[int]) -> list[Lane]:
+    """The first lanes in the order of their times, and one that counts and draws the others."""
+    count = shown_rows(heights, MAX_LINES)
+    shown = sorted(lanes[:count], key=lambda lane: lane.periods[0].from_us)
+    if rest := lanes[count:]:
+        periods = [period for lane in rest for period in lane.periods]
+        shown.append(Lane("others", plural(len(rest), "more fault"), "", periods))
+    return shown
 
 
-def _remark(summary: RunSummary, nodes: Sequence[str], hits: Sequence[Hit]) -> str:
-    """The remark beside a lane. Only a single absence has a length that is true of each node."""
-    words = list(dict.fromkeys(ABSENCES.get(kind, kind) for kind, _, _ in hits))
-    remark = fit_names(words, NAME_CELLS)
-    (kind, from_us, until_us), *others = set(hits)
-    if kind in ABSENCES and not others:
-        remark += f" {long_duration(until_us - from_us)}"
-    # A node that moved to its other site may have worked while the fault went on.
-    moves = (summary.highlights and summary.highlights.moves) or ()
-    if any(move.node in nodes for move in moves):
-        return f"site {remark}"
-    # A party can go on with its business while only its validator is away.
-    is_away = {*words} <= {*ABSENCES.values()} and {*nodes} <= {node.id for node in summary.nodes}
-    return f"{'validators' if nodes[1:] else 'validator'} {remark}" if is_away else remark
+def _span(summary: RunSummary, fault: FaultLine) -> tuple[int, int]:
+    if fault.kind in EVENTS:
+        return fault.from_us, fault.from_us
+    return fault.from_us, summary.service.length_us if fault.until_us is None else fault.until_us
 
 
-def _strip(hits: Sequence[Hit], length_us: int, cells: int) -> list[str]:
-    """The state of each cell. However short a hit is, it takes a cell; an absence is on top."""
+def _time(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
+    """A time, with its day in a run of several real days, unless ``since_us`` is on that day."""
+    clock = summary.clock
+    local = clock.moment(at_us)
+    is_one_day = clock.date(0) == clock.date(max(at_us, summary.service.length_us))
+    is_same_day = since_us is not None and clock.date(since_us) == clock.date(at_us)
+    if local is None or is_one_day or is_same_day:
+        return clock.time(at_us)
+    return f"{local.day} {local:%b} {clock.time(at_us)}"
+
+
+def _when(summary: RunSummary, periods: Sequence[FaultLine]) -> str:
+    from_us = periods[0].from_us
+    until_us = max(_span(summary, period)[1] for period in periods)
+    start = _time(summary, from_us)
+    if any(it.until_us is None and it.kind not in EVENTS for it in periods):
+        words = f"{start} to the end"
+    elif start == _time(summary, until_us):
+        words = f"at {start}"
+    else:
+        words = f"{start} to {_time(summary, until_us, from_us)}"
+    return f"{times(len(periods))} within {words}" if periods[1:] else words
+
+
+def _strip(summary: RunSummary, periods: Sequence[FaultLine], cells: int) -> list[str]:
+    """The state of each cell. However short a period is, it takes a cell; an absence is on top."""
+    length_us = max(summary.service.length_us, 1)
     states = ["serving"] * cells
-    for kind, from_us, until_us in sorted(hits, key=lambda hit: hit[0] in ABSENCES):
-        last_us = max(from_us, min(until_us, length_us) - 1)
+    for period in sorted(periods, key=lambda period: period.kind in ABSENCES):
+        from_us, until_us = _span(summary, period)
+        last_us = min(max(from_us, until_us - 1), length_us - 1)
         for cell in range(from_us * cells // length_us, last_us * cells // length_us + 1):
-            states[cell] = "absent" if kind in ABSENCES else "impaired"
+            states[cell] = "absent" if period.kind in ABSENCES else "impaired"
     return states

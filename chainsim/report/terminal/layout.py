@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from itertools import accumulate
 from typing import Final
 
 import msgspec
@@ -32,6 +34,8 @@ class Marks(msgspec.Struct, frozen=True):
 
 UNICODE: Final = Marks("✓", "✗", "·", "○")
 ASCII: Final = Marks("ok", "X", "-", "?")
+MISSED: Final = "! missed"
+"""The label of an unmet expectation that doesn't fail the run."""
 COLOURS: Final[dict[Tone, str]] = {"good": "green", "warning": "yellow", "bad": "red"}
 
 
@@ -41,6 +45,14 @@ def grid(*columns: str, header: bool = True) -> Table:
     for column in columns:
         table.add_column(column.lstrip(">"), justify="right" if column.startswith(">") else "left")
     return table
+
+
+def shown_rows(heights: Sequence[int], max_lines: int) -> int:
+    """The number of rows that a table of ``max_lines`` shows, given the lines of each. If any are
+    left out, the last line counts them. The first row is shown in any case."""
+    if sum(heights) <= max_lines:
+        return len(heights)
+    return max(1, sum(total < max_lines for total in accumulate(heights)))
 
 
 def section(title: str, body: RenderableType) -> RenderableType:

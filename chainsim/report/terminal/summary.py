@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from math import ceil
 from typing import Final
 
 from rich.cells import cell_len
@@ -17,14 +16,15 @@ from rich.text import Text
 from chainsim.report.terminal.account import account_lines, is_brief
 from chainsim.report.terminal.auction import auction_sections
 from chainsim.report.terminal.baseline import baseline_table, change_lists
-from chainsim.report.terminal.brief import overview
+from chainsim.report.terminal.brief import tables
 from chainsim.report.terminal.events import events_section
-from chainsim.report.terminal.findings import MISSED, findings_table, steps_table
+from chainsim.report.terminal.findings import findings
 from chainsim.report.terminal.fork import fork_view
 from chainsim.report.terminal.lanes import timeline
 from chainsim.report.terminal.layout import (
     ASCII,
     COLOURS,
+    MISSED,
     UNICODE,
     Marks,
     figure_rows,
@@ -42,10 +42,10 @@ from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.judging.verdict import RESOURCES, counted, notes, result_line, verdict
 from chainsim.results.measuring.measures import REASONS
 from chainsim.results.measuring.window import lengthening
-from chainsim.results.story.cost import held_back
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.names import Names, party_names
-from chainsim.results.story.wording import key_passages, paragraphs_of, sentences_of
+from chainsim.results.story.opening import opening
+from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import (
     CheckLine,
     ExpectationLine,
@@ -68,9 +68,6 @@ MIN_SHOWN_WAIT_US: Final = 1_000
 
 SCREEN_LINES: Final = 23
 """The lines that a terminal of 80x24 shows above its prompt."""
-
-MAX_LANES: Final = 4
-"""The most lanes that the timeline has for nodes."""
 
 MAX_VERBS = 20
 """Later verbs that end as expected are counted among the scripted steps, and not listed."""
@@ -165,72 +162,38 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
 def _short(
     summary: RunSummary, scenario: Scenario | None, console: Console, offers: list[Text]
 ) -> tuple[Group, list[Text]]:
-    """The short summary and its commands. It fits one screen if it can, or else its end does."""
+    """The short summary and its commands. Its parts are always the same, and each has a limit."""
     marks = ASCII if console.options.ascii_only else UNICODE
     labelled, story = with_labels(summary, summary.party_names), story_of(summary, scenario)
-    top: list[RenderableType] = [_heading(summary), Text()]
-    if story.fork:
-        top += (fork_view(story.fork, console), Text())
-    ending: list[RenderableType] = []
-    violation = summary.first_violation
-    if violation and violation.stall and violation.stall.observations:
-        # The cause of an opaque protocol's stall is often unknown, and these are the only clues.
-        ending.append(Padding(Text(violation.stall.activity), (1, 0, 0, 2)))
-        ending.append(observations(violation.stall.observations))
+    names = Names(summary, party_names(summary, scenario) if scenario else None)
+    phrases = opening(labelled, story, names)
     has_failed = story.fork or story.outcome.violated
     digest = "" if has_failed else f"digest {summary.digest[:16]} {marks.dot} "
-    closing = Group(
-        _verdict(summary, marks, result_line(labelled)),
-        Text(f"  {digest}--verbose prints everything", style="dim"),
-    )
-    names = Names(summary, party_names(summary, scenario) if scenario else None)
-    heights = [ceil(line.cell_len / console.width) for line in offers]
-    room = SCREEN_LINES - sum(heights) - len(console.render_lines(closing))
-    ending.append(findings_table(summary, names, console, room))
-    opening, conclusion, *later = paragraphs = paragraphs_of(story)
-    faults, *acts = key_passages(story)
-    # The row "settled" and the timeline show these.
-    routine = {*story.business, story.recovery.after_fault}
-    # The story tells the longest outage, which may not be the worst of several.
-    retold = {"outage": faults if story.recovery.outages == 1 else (), "unserved": story.unserved}
-
-    def draw(parts: set[str], lanes: int) -> tuple[Group, list[Text]]:
-        """The summary with these ``parts``: clauses of the story, and names of other elements."""
-        texts = (sentences([it for it in clauses if it in parts]) for clauses in paragraphs)
-        told = ("\n\n" if "spacing" in parts else "\n").join(filter(None, texts))
-        omitted = {"notes", "finality", "blocks", "refused"} - parts
-        omitted |= {topic for topic, it in retold.items() if it and {*it} - routine <= parts}
-        steps = steps_table(summary, names, is_short="steps" not in parts)
-        rows = Padding(overview(labelled, marks.dot, told, omitted), (1, 0, 0, 2))
-        body = (Text(told), *steps, *timeline(summary, console, lanes), rows)
-        return Group(*top, *body, *ending, closing), offers if "commands" in parts else offers[:1]
-
-    def fits(parts: set[str], lanes: int) -> bool:
-        body, commands = draw(parts, lanes)
-        return len(console.render_lines(body)) + sum(heights[: len(commands)]) <= SCREEN_LINES
-
-    # Only the story explains the verdict's warning about a delayed order.
-    warning = held_back(story) if "untested-order" in story.outcome.concerns else ()
-    essential = list(dict.fromkeys((*opening, *warning)))
-    # The rest of the conclusion is never cut if it may have a default, or a missed expectation.
-    parts = set(essential)
-    if story.alarms or story.money.details.count("unpaid"):
-        parts.update(conclusion)
-    # The timeline shows the faults too, so they give way to the rest of the conclusion.
-    main: list[Sequence[str]] = [[it for it in conclusion if it not in story.faults]]
-    main += (conclusion, faults, *acts, ["spacing"], ["steps"], ["notes"], ["commands"])
-    lanes = next((count for count in range(MAX_LANES, 0, -1) if fits(parts, count)), 0)
-    if has_failed or not lanes:  # it will scroll, so only routine matters are worth cutting
-        lanes = MAX_LANES
-        parts.update(*main, ["blocks"])
-        if not has_failed:  # or else the findings give the outcome
-            ending.append(Padding(Text(sentences(essential)), (0, 0, 1, 0)))
-    # Each further part is added if it fits, the most important first. A note may qualify finality.
-    for part in (*main, ["blocks"], ["notes", "finality"], ["refused"], *later):
-        more = parts | (set(part) - routine)
-        if more != parts and fits(more, lanes):
-            parts = more
-    return draw(parts, lanes)
+    parts: list[Sequence[RenderableType]] = [
+        [_heading(summary)],
+        [fork_view(story.fork, console)] if story.fork else [],
+        [Text(text)] if (text := sentences(phrase.long for phrase in phrases)) else [],
+        list(timeline(summary, scenario, console)),
+        *tables(labelled, names, {phrase.topic for phrase in phrases}, console),
+        list(findings(summary, names, console)),
+        [
+            _verdict(summary, marks, result_line(labelled)),
+            Text(f"  {digest}--verbose prints everything", style="dim"),
+        ],
+    ]
+    groups = [Group(*part) for part in parts if part]
+    # What is said never depends on the room. A full screen only does without further commands,
+    # and then without empty lines. A violation scrolls anyway.
+    gaps = len(groups) - 1
+    if not has_failed and len(console.render_lines(Group(*groups, *offers))) + gaps > SCREEN_LINES:
+        offers = offers[:1]
+        gaps = min(gaps, SCREEN_LINES - len(console.render_lines(Group(*groups, *offers))))
+    body: list[RenderableType] = []
+    for place, group in enumerate(groups):
+        body.append(group)
+        if 0 < len(groups) - 1 - place <= gaps:
+            body.append(Text())
+    return Group(*body), offers
 
 
 def _heading(summary: RunSummary) -> Text:

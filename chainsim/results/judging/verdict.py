@@ -63,7 +63,7 @@ MIN_LAG: Final = 3
 class Phrase(NamedTuple):
     """A serious part of the closing line. The line falls back on its ``short`` form."""
 
-    topic: Concern | Literal["default", "blocked", "money", "repair"]
+    topic: Concern | Literal["alarm", "default", "blocked", "money", "stranded", "repair"]
     short: str
     explanation: str = ""
 
@@ -78,37 +78,25 @@ def verdict(summary: RunSummary) -> str:
 
 
 def result_line(summary: RunSummary) -> str:
-    """The closing line below a run's story: the result, the counts of checks, any default, any
-    money that an order blocked or missed, any request that was kept out, and any proof."""
+    """The closing line of the short summary: the result, the counts of checks, and any default."""
     result = f"{_result(summary)}: {_counts(summary, is_short=True)}"
-    # Beside other failures, the blocked money would pass for the whole loss.
-    topics = ("default",) if wording.failed(summary.money) else ("default", "blocked")
-    stopped = (it.long for it in _money(summary) if it.topic in topics)
-    harms = (*stopped, *_escapes(summary), *_kept_out(summary))
-    worst = next(_serious(summary), None) if summary.ok else None
-    # The story doesn't say that lost service causes the warning mark. The counts make room for it.
-    if worst and worst.topic in ("outage", "unserved") and not summary.first_violation:
-        result = f"{_result(summary)}, but {worst.short}"
-        if "unmet" in outcome_of(summary).concerns:
-            result += f"; {unmet(summary).short}"
-    return "; ".join((result, *quorum_verdict(summary), *harms, *proof(summary)))
+    default = (phrase.long for phrase in _money(summary) if phrase.topic == "default")
+    return "; ".join((result, *quorum_verdict(summary), *default))
 
 
-def _escapes(summary: RunSummary) -> Iterator[str]:
-    if escaped := _on_branch(summary, wording.escaped(summary.money)):
-        is_lifted = set(summary.order_fates) == {"lifted"}
-        yield escaped + (" by settling after it was lifted" if is_lifted else "")
-    yield from (it.long for it in concerns(summary) if it.topic == "untested-order")
-
-
-def _kept_out(summary: RunSummary) -> Iterator[str]:
-    """Name the requests that attackers kept waiting. No check need fail for them, so a closing
-    line without this phrase would read as if all had been served."""
+def still_waiting(summary: RunSummary) -> Iterator[str]:
+    """Name a request that a user's attack kept waiting. No check need fail for it."""
     oldest = summary.highlights and summary.highlights.oldest_open
+    if oldest and oldest.wait_us >= LONG_OUTAGE_US:
+        yield f"{oldest.type} of {oldest.party} still waited after {long_duration(oldest.wait_us)}"
+
+
+def kept_out(summary: RunSummary) -> Iterator[str]:
+    """Name the requests that attackers kept waiting, or the line would read as if all was well."""
     if "censored" in outcome_of(summary).concerns:
         yield _censorship(summary.faults).long
-    elif oldest and oldest.wait_us >= LONG_OUTAGE_US:
-        yield f"{oldest.type} of {oldest.party} still waited after {long_duration(oldest.wait_us)}"
+    else:
+        yield from still_waiting(summary)
 
 
 def proof(run: RunResult | RunSummary) -> Iterator[str]:
@@ -130,7 +118,7 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
     result = _result(summary)
     proven = (*quorum_verdict(summary), *proof(summary))
     # Room is reserved for this phrase until its turn comes, or else it follows the result.
-    reserved = [] if summary.fork else list(_kept_out(summary))
+    reserved = [] if summary.fork else list(kept_out(summary))
     room = (MAX_LINES - 1) * LINE_WIDTH + LINE_WIDTH // 2 - len("; ".join((result, *proven)))
     room = max(room, LINE_WIDTH // 2)
     before, after = list[str](), list[str]()
@@ -176,11 +164,12 @@ def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
     """The phrases of the closing line, and the notes that it has no room for."""
     found = (
         *(phrase.long for phrase in _serious(summary)),
-        _on_branch(summary, wording.blocked(summary.money)),
-        _on_branch(summary, wording.late(summary.money)),
-        _on_branch(summary, still_due(summary.obligations)),
-        _on_branch(summary, wording.delayed(summary.money)),
+        on_branch(summary, wording.blocked(summary.money)),
+        on_branch(summary, wording.late(summary.money)),
+        on_branch(summary, still_due(summary.obligations)),
+        on_branch(summary, wording.delayed(summary.money)),
         *missed_aside(summary),
+        *(line.note for line in summary.expectations if line.note),
         *remarks(summary),
         *(f"warning: {it}" for it in summary.warnings),
     )
@@ -200,7 +189,6 @@ def missed_aside(run: RunResult | RunSummary) -> Iterator[str]:
 
 def remarks(summary: RunSummary) -> Iterator[str]:
     """The notes that are neither about settlements nor a concern of the outcome."""
-    yield from (line.note for line in summary.expectations if line.note)
     yield from losses(summary)
     yield from summary.notes
     yield from expected_wait(summary)
@@ -263,14 +251,14 @@ def money(run: RunResult | RunSummary) -> Iterator[str]:
     return (phrase.long for phrase in _money(run))
 
 
-def _on_branch(run: RunResult | RunSummary, words: str) -> str:
+def on_branch(run: RunResult | RunSummary, words: str) -> str:
     """After a fork, a statement on money is true only of the blocks that were measured."""
     return f"{fork_wording.scope(run.fork)}, {words}" if run.fork and words else words
 
 
 def _money(run: RunResult | RunSummary) -> Iterator[Phrase]:
     for phrase in _harms(run):
-        yield phrase._replace(short=_on_branch(run, phrase.short))
+        yield phrase._replace(short=on_branch(run, phrase.short))
 
 
 def _harms(run: RunResult | RunSummary) -> Iterator[Phrase]:

@@ -16,7 +16,7 @@ from chainsim.results.money.summary.obligations import FAILURES, business_minute
 from chainsim.results.money.summary.orders import ORDER_NOUNS
 from chainsim.results.money.summary.row_wording import hours
 from chainsim.results.money.summary.setback_values import Origin, Setback
-from chainsim.results.money.summary.values import Settlements, Sum
+from chainsim.results.money.summary.values import Breach, Settlements, Sum
 from chainsim.results.story.business import CASH_ISSUE, NOUNS, counted, noun_of, verb_noun
 from chainsim.results.story.facts import Story
 from chainsim.results.story.grounds import ledger_reason
@@ -39,7 +39,7 @@ def own_setbacks(story: Story) -> Iterator[str]:
     money = story.money
     groups = _grouped(_of_origin(money, "anyway", "unknown"))
     for group in groups[:MAX_SETBACKS]:
-        yield from _own(story, group)
+        yield from _passage(story, group)
     yield _rest(groups)
     # A reason on record, such as a lack of cash, may itself be an effect of the faults. But no
     # fault changes the plan.
@@ -55,13 +55,41 @@ def own_setbacks(story: Story) -> Iterator[str]:
         yield wording.missed_bids(money)
 
 
+def breaches(story: Story, column: Breach) -> list[Setback]:
+    """The setbacks that failed, or those that were late."""
+    results = FAILURES if column == "failed" else _RESULTS["late"]
+    return [setback for setback in story.money.setbacks or () if setback.result in results]
+
+
+def explained(story: Story, setbacks: Sequence[Setback]) -> str:
+    """One clause on some setbacks and their cause; empty unless they all have the same one."""
+    if len(_grouped(setbacks)) != 1 or len({setback.origin for setback in setbacks}) > 1:
+        return ""
+    if setbacks[0].origin == "faults":
+        return f"{_what(story, setbacks)}, {_because(story, setbacks)}"
+    return _own(story, setbacks)
+
+
+def defaults(story: Story) -> Iterator[str]:
+    """Yield the clauses on every default of an issuer."""
+    for section in _sections(story):
+        for group in filter(_is_default, section):
+            yield from _passage(story, group)
+
+
+def _passage(story: Story, group: Sequence[Setback]) -> Iterable[str]:
+    if group[0].origin == "faults":
+        return _caused(story, group)
+    return [_own(story, group) + _in_all(story, group)]
+
+
 def worst_setbacks(story: Story) -> list[Iterable[str]]:
     """The passages on the leading setbacks, and on the rest of their totals."""
     groups = [group for section in _sections(story) for group in section[:MAX_SETBACKS]]
     chosen = _leading(story)
     totals = _totals(*chosen)
     chosen += [group for group in groups if group not in chosen and _totals(group) & totals]
-    passages = [(_caused if it[0].origin == "faults" else _own)(story, it) for it in chosen]
+    passages = [_passage(story, group) for group in chosen]
     rests = [[_rest(each)] for each in _sections(story) if _totals(*each[MAX_SETBACKS:]) & totals]
     return [*passages, *rests]
 
@@ -113,22 +141,21 @@ def _is_default(group: Sequence[Setback]) -> bool:
     return any(setback.defaults for setback in group)
 
 
-def _own(story: Story, group: Sequence[Setback]) -> Iterator[str]:
+def _own(story: Story, group: Sequence[Setback]) -> str:
     words = _what(story, group)
     if group[0].is_extra:
         words += ", and does not settle at all without the faults"
     elif group[0].origin == "anyway" and not group[0].order:
         words = f"with or without the faults, {words}"
     if "safety" in story.outcome.violated:  # the recorded reason can't be relied on
-        yield words
-        return
+        return words
     if group[0].cause:
         words += f", {_because(story, group)}"
     elif group[0].ground == "not-sent" and story.cause_of_steps:
         words += f", because {story.cause_of_steps}"
     elif reason := ledger_reason(story.money, *group):
         words += f": {reason}"
-    yield words + _in_all(story, group)
+    return words
 
 
 def _caused(story: Story, group: Sequence[Setback]) -> Iterator[str]:
@@ -154,14 +181,14 @@ def added_by_faults(story: Story) -> Iterator[str]:
         yield from story.reversals
     held = list(held_up(story))
     yield from held
-    breaches = _of_origin(money, "faults")
-    if not held and not breaches:
+    caused = _of_origin(money, "faults")
+    if not held and not caused:
         yield story.delayed
-    groups = _grouped(breaches)
+    groups = _grouped(caused)
     for group in groups[:MAX_SETBACKS]:
         yield from _caused(story, group)
     yield _rest(groups)
-    if money.totals and story.faults and not breaches and not story.is_cut_short:
+    if money.totals and story.faults and not caused and not story.is_cut_short:
         if money.count("open"):
             yield "by the end of the run, the faults had made no settlement miss its deadline"
         else:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
 from msgspec import UNSET
@@ -37,7 +37,7 @@ _PROPOSALS: Final = {
     "rotate-key": "a new key for {who} was proposed",
 }
 """These faults only ask for a change, which takes effect later or never."""
-_EVENTS: Final = (*_PROPOSALS, "restart", "change-view", "diverge", "bit-rot", "revoke-licence")
+EVENTS: Final = (*_PROPOSALS, "restart", "change-view", "diverge", "bit-rot", "revoke-licence")
 """The faults whose period says nothing, because they act at its start."""
 
 
@@ -58,20 +58,32 @@ def fault_clauses(
 ) -> Iterator[tuple[int, str]]:
     """Yield a clause for each fault that had an effect, with its first time. Repeated faults share
     one, and so do all faults of a kind if there would be too many."""
-    by_deed: dict[str, list[FaultLine]] = {}
+    grouped = {deed: lines for (_, deed), lines in by_deed(summary, names, scenario).items()}
+    if len(grouped) > MAX_SENTENCES:
+        grouped = _by_kind(grouped, names)
+    # If some must be left out, a validator that cheats matters more than one that fails.
+    ranked = sorted(grouped, key=lambda deed: not grouped[deed][0].hostile)
+    for deed, lines in grouped.items():
+        if deed in ranked[:MAX_SENTENCES]:
+            yield lines[0].from_us, f"{_when(summary, lines)}, {deed}"
+    if rest := sum(len(grouped[deed]) for deed in ranked[MAX_SENTENCES:]):
+        yield NEVER_US, f"the run had {plural(rest, 'further fault')}"
+
+
+def by_deed(
+    summary: RunSummary,
+    names: Names,
+    scenario: Scenario | None,
+    targets: Callable[[FaultLine], tuple[str, ...]] = lambda _: (),
+) -> dict[tuple[tuple[str, ...], str], list[FaultLine]]:
+    """The periods of the faults that had an effect, by their ``targets`` and their phrase."""
+    grouped: dict[tuple[tuple[str, ...], str], list[FaultLine]] = {}
     planned = _simultaneous(it for it in summary.faults if it.began and not it.no_effect)
     done = [line for fault in planned for line in _as_done(fault)]
     for line in sorted(done, key=lambda line: line.from_us):
-        by_deed.setdefault(_deed(line, names, scenario) + line.at_standbys, []).append(line)
-    if len(by_deed) > MAX_SENTENCES:
-        by_deed = _by_kind(by_deed, names)
-    # If some must be left out, a validator that cheats matters more than one that fails.
-    ranked = sorted(by_deed, key=lambda deed: not by_deed[deed][0].hostile)
-    for deed, lines in by_deed.items():
-        if deed in ranked[:MAX_SENTENCES]:
-            yield lines[0].from_us, f"{_when(summary, lines)}, {deed}"
-    if rest := sum(len(by_deed[deed]) for deed in ranked[MAX_SENTENCES:]):
-        yield NEVER_US, f"the run had {plural(rest, 'further fault')}"
+        deed = _deed(line, names, scenario) + line.at_standbys
+        grouped.setdefault((targets(line), deed), []).append(line)
+    return grouped
 
 
 def sole_absence(summary: RunSummary, names: Names) -> dict[str, str]:
@@ -141,13 +153,13 @@ def _only_withheld(deeds: Deeds) -> bool:
     return deeds.counts.keys() == {"withheld"}
 
 
-def _by_kind(by_deed: dict[str, list[FaultLine]], names: Names) -> dict[str, list[FaultLine]]:
+def _by_kind(grouped: dict[str, list[FaultLine]], names: Names) -> dict[str, list[FaultLine]]:
     kinds: dict[tuple[str, str], list[str]] = {}
-    for deed, lines in by_deed.items():
+    for deed, lines in grouped.items():
         kinds.setdefault((lines[0].kind, lines[0].behaviour), []).append(deed)
     fewer = {}
     for deeds in kinds.values():
-        lines = [line for deed in deeds for line in by_deed[deed]]
+        lines = [line for deed in deeds for line in grouped[deed]]
         if len(deeds) == 1:
             fewer[deeds[0]] = lines
         else:
@@ -169,7 +181,7 @@ def _period(summary: RunSummary, line: FaultLine) -> str:
     start = moment(summary, line.from_us)
     at = summary.clock.at
     is_instant = line.until_us is not None and at(line.until_us) == at(line.from_us)
-    if is_instant or line.kind in _EVENTS:
+    if is_instant or line.kind in EVENTS:
         return f"at {start}"
     if line.until_us is None:
         return f"from {start} onwards" if line.from_us else "from the start"

@@ -12,7 +12,7 @@ from chainsim.results.service.periods import State
 from chainsim.results.story.conclusion import conclusion, moved_first
 from chainsim.results.story.cost import added_by_faults, own_setbacks
 from chainsim.results.story.facts import Story
-from chainsim.support.text.prose import sentences
+from chainsim.support.text.prose import sentences, times
 from chainsim.support.text.quantities import long_duration, plural
 
 MAX_PARAGRAPH: Final = 6
@@ -34,13 +34,6 @@ def sentences_of(
         fork = " ".join((told.heading, sentences(told.branches), *told.findings, told.remarks))
     paragraphs = map(sentences, paragraphs_of(story, has_objectives=has_objectives))
     return tuple(filter(None, (fork, *paragraphs)))
-
-
-def key_passages(story: Story) -> list[tuple[str, ...]]:
-    """The passages that a small screen tells first after the conclusion. Each stands by itself."""
-    faults = (*story.faults, *story.moves, *_service(story)) if story.faults else ()
-    missed = tuple(_objectives(story))[:1] if story.recovery.resumed_in_time is False else ()
-    return [faults, story.defences, missed]
 
 
 def paragraphs_of(story: Story, *, has_objectives: bool = False) -> list[list[str]]:
@@ -101,11 +94,7 @@ def _service(story: Story) -> Iterator[str]:
             calls = plural(recovery.leader_calls, "attempt")
             yield f"of {calls} to install a new leader, {recovery.leader_changes:,} succeeded"
         else:
-            yield f"the leader was replaced {_times(recovery.leader_changes)}"
-
-
-def _times(count: int) -> str:
-    return {1: "once", 2: "twice"}.get(count, f"{count:,} times")
+            yield f"the leader was replaced {times(recovery.leader_changes)}"
 
 
 def _stops(story: Story) -> Iterator[str]:
@@ -121,7 +110,7 @@ def _stops(story: Story) -> Iterator[str]:
         yield f"{plural(recovery.unopened_days, 'business day')} passed without being opened"
         return
     if recovery.outages > 1:
-        stopped = f"service stopped {_times(recovery.outages)}"
+        stopped = f"service stopped {times(recovery.outages)}"
         if recovery.is_only_failover:
             yield f"{stopped}, and each time a new leader took over within {length}"
         else:

@@ -32,6 +32,11 @@ def sentences(clauses: Iterable[str]) -> str:
     return " ".join(f"{text[0].upper()}{text[1:]}." for text in clauses if text)
 
 
+def times(count: int) -> str:
+    """How often something happened: ``once``, ``twice`` or ``3 times``."""
+    return {1: "once", 2: "twice"}.get(count, f"{count:,} times")
+
+
 def spelled(count: int) -> str:
     """A count in words up to ten, and in digits above."""
     words = ("none", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten")

@@ -5,12 +5,13 @@ from rich.console import Console
 
 import chainsim as api
 from chainsim.explore.sweep.worst import worst_lines
-from chainsim.results.judging.verdict import result_line, verdict
+from chainsim.results.judging.verdict import verdict
 from chainsim.results.money import remedy
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.ranking import Ranking
+from tests.unit.cli.printed import brief_words
 
 MARKET = """
 schema = 4
@@ -134,7 +135,7 @@ def test_an_escape_is_told_and_breaks_a_bound(market, fault, protocol):
     summary = api.run(market(FREEZE, PAY), [fault, bound, f"consensus.protocol={protocol}"]).summary
     assert "40.00 USD escaped a freeze that court ordered (o1)." in story(summary)
     assert "40.00 USD escaped an authority's order" in verdict(summary)
-    assert "40.00 USD escaped an authority's order" in result_line(summary)
+    assert "escaped 40.00 USD" in brief_words(summary)
     assert summary.order_fates == ("other",)
     assert "metric value_escaped" in [line.name for line in summary.expectations if not line.ok]
 
@@ -268,7 +269,7 @@ def test_a_run_that_cannot_show_an_escape_is_amber(market):
     path = market(order("PARTY_BAR", 'party="birch", order="o1"'), PAY.replace(RACING, ""))
     summary = api.run(path, [censor("PARTY_BAR")]).summary
     assert (summary.exit_code, summary.outcome.concerns) == (0, ("untested-order",))
-    assert "might have escaped" in result_line(summary)
+    assert "might have escaped" in brief_words(summary)
     assert any("unverified or barred" in line.got for line in summary.expectations)
 
 

@@ -100,8 +100,9 @@ def test_the_terminal_and_the_report_show_tax_and_both_legs(summary: RunSummary)
     for text in (console.export_text(), page(observe(market(), Path(summary.run_dir)))):
         assert [words for words in WORDS if words not in text] == []
     print_summary(console, summary, brief=True)
-    paid = "2 of 4 on time, for 6,300.00 USD 1 late (900.00 EUR and 1,000.000001 USDC)"
-    assert paid in " ".join(console.export_text().split())
+    words = " ".join(console.export_text().split())
+    assert "2 of 4 on time, for 6,300.00 USD" in words
+    assert "late 900.00 EUR and 1,000.000001 USDC (1 settlement)" in words
 
 
 def test_wheat_is_shown_and_exported_in_plain_units(tmp_path: Path) -> None:

@@ -13,6 +13,7 @@ from chainsim.results.story.steps import failed_steps
 from chainsim.results.story.wording import sentences_of
 from scenarios.loader import load_text
 from tests.simulation.studies.estimated import estimate
+from tests.unit.cli.printed import brief_words
 
 WEEK = """
 schema = 5
@@ -83,7 +84,7 @@ def test_only_the_repayment_of_issued_units_is_held_up(steps, is_repaid, held_up
 def test_a_freeze_leads_the_verdict_and_the_story():
     summary = api.run(week(ISSUE, FREEZE, PAY)).summary
     assert verdict(summary).startswith("5.00 KZT was blocked by a freeze; an expectation fails")
-    assert "blocked by a freeze" in result_line(summary)
+    assert "blocked by a freeze" in brief_words(summary)
     assert opening(summary).startswith("5.00 KZT was blocked")
 
 
@@ -163,9 +164,9 @@ def test_a_silent_validator_is_silent_from_the_start_of_its_fault():
 
 
 @pytest.mark.parametrize(("length", "is_named"), [("2s", False), ("10s", True)])
-def test_result_line_names_an_outage_that_causes_its_warning_mark(length, is_named):
+def test_short_summary_names_an_outage_that_causes_its_warning_mark(length, is_named):
     split = {"kind": "partition", "groups": [["ministry", "central-bank"]], "at": "5s"}
     settings = {"faults": [{**split, "for": length}], "consensus.signatures": "fast"}
-    line = result_line(api.run("sandbox", settings).summary)
-    assert line.startswith("no violation found") == is_named
-    assert (", but no service for 10." in line) == is_named
+    words = brief_words(api.run("sandbox", settings).summary)
+    assert ("! no violation found" in words) == is_named
+    assert ("service stopped for 10." in words) == is_named

@@ -7,12 +7,8 @@ from msgspec.structs import replace
 
 import chainsim
 from chainsim.results.summary import FaultLine
-from chainsim.results.summary_parts.node_values import Term
 from nodes.touched import Deeds
 from scenarios import loader
-from tests.cases import sized
-from tests.properties.site_relations import load
-from tests.properties.sites import site_market
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import brief, fits_one_screen
 
@@ -34,8 +30,8 @@ def calm():
 
 def lanes(text):
     """The strip and the remark of each lane of a timeline in ASCII, by its name."""
-    found = re.findall(r"^  (\S.*?) +([=X~.?]{10,})  (.*)$", text, re.MULTILINE)
-    return {name: (strip, remark) for name, strip, remark in found}
+    found = re.findall(r"^  (\S.*?) +([=X~.?]{10,})  (.*(?:\n {20,}.*)*)", text, re.MULTILINE)
+    return {name: (strip, " ".join(remark.split())) for name, strip, remark in found}
 
 
 def test_calm_run_has_no_timeline_and_no_row_without_news(calm):
@@ -52,7 +48,8 @@ def test_summary_keeps_the_height_when_all_validators_are_down():
     assert re.search(r"validators +all 4 down", text)
     assert text.isascii()
     (service, uptime), (nodes, remark) = lanes(text).values()
-    assert (uptime, remark) == ("uptime 50.00 %", "validators down 10 s")
+    assert uptime == "uptime 50.00 %"
+    assert remark == "4 validators (leader v0) down, 00:00:10 to the end"
     half = len(service) // 2
     assert service == nodes == "=" * half + "X" * (len(service) - half)
 
@@ -62,9 +59,10 @@ def test_partition_of_31_validators_has_one_lane_for_the_smaller_side(calm):
     split = FaultLine(
         kind="partition", nodes=ids, groups=(ids[:21], ids[21:]), from_us=0, until_us=5 * SECOND
     )
-    drawn = lanes(brief(replace(calm, faults=(split,)), encoding="ascii"))
+    nodes = tuple(replace(calm.nodes[0], id=id_) for id_ in ids)
+    drawn = lanes(brief(replace(calm, faults=(split,), nodes=nodes), encoding="ascii"))
     assert list(drawn) == ["service", "v21..v30"]
-    assert drawn["v21..v30"][1] == "cut off 5 s"
+    assert drawn["v21..v30"][1] == "10 validators cut off, 00:00 to 00:00:05"
 
 
 def test_many_different_faults_are_folded_without_losing_a_period(calm):
@@ -73,33 +71,49 @@ def test_many_different_faults_are_folded_without_losing_a_period(calm):
         for n in range(0, 20, 2)
     )
     _, *drawn = lanes(brief(replace(calm, faults=crashes), encoding="ascii")).items()
-    assert drawn[-1][0] == f"any of {len(crashes) - len(drawn) + 1} nodes"
+    assert drawn[-1][1][1] == f"{len(crashes) - len(drawn) + 1} more faults"
     assert sum(strip.count("X") for _, (strip, _) in drawn) == len(crashes)
 
 
 @pytest.mark.parametrize(
-    ("nodes", "name", "remark"),
+    ("nodes", "name", "target"),
     [
-        (("v0",), "v0", "validator down 20 s"),
-        (("v0", "v0.desk"), "v0", "down 20 s"),
-        (("v0.desk",), "v0's client", "down 20 s"),
+        (("v0",), "v0", "validator"),
+        (("v0", "v0.desk"), "v0", "validator and client"),
+        (("v0.desk",), "v0", "client"),
+        (("dealer-a",), "dealer-a", "client"),
     ],
 )
-def test_lane_tells_a_validator_from_its_whole_party(calm, nodes, name, remark):
+def test_lane_tells_a_validator_from_its_whole_party(calm, nodes, name, target):
     crash = FaultLine(kind="crash", nodes=nodes, from_us=0)
-    assert lanes(brief(replace(calm, faults=(crash,)), encoding="ascii"))[name][1] == remark
+    _, remark = lanes(brief(replace(calm, faults=(crash,)), encoding="ascii"))[name]
+    assert remark == f"{target} down, 00:00 to the end"
 
 
-@pytest.mark.parametrize("is_removed", [True, False])
-def test_removed_validator_is_byzantine_only_until_its_last_act(calm, is_removed):
+@pytest.mark.parametrize(("at", "target"), [("0s", "candidate"), ("15s", "validator")])
+def test_lane_tells_a_candidate_from_a_validator(at, target):
+    steps = 'steps = [{ at = "1s", admit = "new" }]\n'
+    crash = f'faults = [{{ kind = "crash", node = "new", at = "{at}", for = "3s" }}]'
+    run = chainsim.run(NETWORK + steps + crash)
+    _, remark = lanes(brief(run.summary, run.scenario, encoding="ascii"))["new"]
+    assert remark.startswith(f"{target} down")
+
+
+def test_lane_of_an_attack_ends_with_its_last_act(calm):
     deeds = Deeds(node="v0", counts={"added": 1}, first_us=0, last_us=5 * SECOND)
     attack = FaultLine(
         kind="byzantine", behaviour="conflicting-votes", nodes=("v0",), from_us=0, deeds=(deeds,)
     )
-    term = Term(from_height=1, until_height=2 if is_removed else None)
-    nodes = (replace(calm.nodes[0], terms=(term,)), *calm.nodes[1:])
-    strip, _ = lanes(brief(replace(calm, faults=(attack,), nodes=nodes), encoding="ascii"))["v0"]
-    assert (strip[0], strip[-1]) == ("~", "=" if is_removed else "~")
+    strip, remark = lanes(brief(replace(calm, faults=(attack,)), encoding="ascii"))["v0"]
+    assert (strip[0], strip[-1]) == ("~", "=")
+    assert remark.endswith("00:00 to 00:00:05")
+
+
+def test_finality_explains_a_wait_that_outlasts_the_outage():
+    run = chainsim.run(loader.load("programme", ["--fault=crash node=primary at=5s for=10s"]))
+    words = " ".join(brief(run.summary, run.scenario).split())
+    outage, slowest, part = re.findall(r"(?:stopped for|slowest|including up to) ([\d.]+) s", words)
+    assert float(outage) < float(part) <= float(slowest)
 
 
 def test_a_row_names_the_missed_expectations_that_an_added_fault_set_aside(tmp_path):
@@ -154,19 +168,11 @@ def test_full_screen_tells_the_outage_once_and_counts_further_failed_steps():
     run = chainsim.run(WEEK)
     text = " ".join(brief(run.summary, run.scenario).split())
     assert fits_one_screen(run.summary, run.scenario)
-    assert "Service stopped for 1 h" in text
-    assert "and 2 more" in text
+    assert "At 11:00 on Monday 12 April, service stopped for 1 h" in text
+    counted = re.search(r"and (\d) more step", text)
+    assert text.count("KES from lake") + (int(counted[1]) if counted else 0) == 3
     assert "uptime 92.85 % of open hours" in text
     assert [words for words in ("no service for", "settled on time") if words in text] == []
-
-
-@pytest.mark.usefixtures("shared_runs")
-@pytest.mark.filterwarnings("ignore:idle time on unreliable links")
-def test_nine_of_ten_generated_markets_with_one_or_two_faults_fit():
-    markets = [market for market in map(site_market, range(60)) if len(market["faults"]) <= 2]
-    scenarios = [load(market) for market in markets[: sized(1, 30)]]
-    fits = [fits_one_screen(chainsim.run(it).summary, it) for it in scenarios]
-    assert 10 * sum(fits) >= 9 * len(fits)
 
 
 def test_refusal_of_another_step_does_not_follow_an_unpaid_payment():

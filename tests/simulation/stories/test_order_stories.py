@@ -4,9 +4,10 @@ import pytest
 
 import chainsim as api
 from chainsim.report.compared_money import effect_of
-from chainsim.results.judging.verdict import result_line, verdict
+from chainsim.results.judging.verdict import verdict
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
+from tests.unit.cli.printed import brief_words
 
 pytestmark = pytest.mark.usefixtures("shared_runs")
 
@@ -103,13 +104,13 @@ def test_downtime_under_a_users_attack_is_a_lower_bound(run):
 def test_the_closing_lines_name_a_request_that_a_users_attack_kept_out(run):
     attack = f'faults=[{{kind="byzantine", behaviour="{__name__}:Mute", nodes=["v0", "v1"]}}]'
     summary = run([FREEZE], attack)
-    for line in verdict(summary), result_line(summary):
+    for line in verdict(summary), brief_words(summary):
         assert "FREEZE of court still waited after 55 s" in line
 
 
 def test_the_closing_lines_name_a_censored_request_beside_the_money(run):
     summary = run([FREEZE, PAY], VETO)
-    for line in verdict(summary), result_line(summary):
+    for line in verdict(summary), brief_words(summary):
         assert "censored FREEZE of court, which waited 55 s" in line
 
 

@@ -11,6 +11,7 @@ from chainsim.results.story.wording import paragraphs_of, sentences_of
 from chainsim.runs.baseline import BESIDE
 from chainsim.support.text.prose import sentences
 from tests.simulation.stories.event_table import events
+from tests.unit.cli.printed import brief_words
 
 MARKET = """
 schema = 6
@@ -113,7 +114,7 @@ def test_a_payment_ahead_of_a_delayed_freeze_is_told_without_a_comparison(payer,
     steps = pay(5, payer, "east", at), '{ at = "10h", freeze = "bob" }'
     fault = '{ kind = "crash", node = "cb", at = "590m", for = "3h" }'
     result = run(*steps, fault=fault, settings=DAYS)
-    assert ("might have escaped" in result_line(result.summary)) == is_ahead
+    assert ("might have escaped" in brief_words(result.summary)) == is_ahead
     assert (
         bool(re.search("still paid when the freeze .* was 2 h overdue", told(result))) == is_ahead
     )

@@ -11,13 +11,14 @@ from chainsim.dashboard.model.scene import statements
 from chainsim.report.terminal.queues import queue_rows
 from chainsim.report.terminal.summary import print_summary
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.judging.verdict import result_line, verdict
+from chainsim.results.judging.verdict import verdict
 from chainsim.results.money.summary import wording
 from chainsim.results.summary import from_json, to_json
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from chainsim.studies.planning.variation import measure
 from tests.simulation.markets.market_day import down, leg, outage, pay, scenario, script, step
+from tests.unit.cli.printed import brief_words
 from tests.unit.dashboard.support import finish, live
 from tests.unit.report.summaries import banner
 
@@ -82,8 +83,8 @@ settles = "7m", bids = [{ dealer = "c", amount = "100.00 EUR", price = 92 }] }""
 def test_every_closing_line_names_a_proven_cheat(protocol):
     cheat = '{ kind = "byzantine", behaviour = "conflicting-votes", node = "v1" }'
     summary, dashboard = run(PAYMENTS, cheat, settings=[f"consensus.protocol={protocol}"])
-    for line in (verdict(summary), result_line(summary), dashboard):
-        assert "there is signed proof that v1 cheated" in line
+    for line in (verdict(summary), brief_words(summary), dashboard):
+        assert "signed proof that v1 cheated" in line
     console = Console(file=StringIO(), width=120)
     print_summary(console, summary, brief=False)
     text = console.file.getvalue()

@@ -30,3 +30,8 @@ def fits_one_screen(summary: RunSummary, scenario: Scenario | None) -> bool:
 def invoke(*arguments: str) -> tuple[int, str]:
     result = CliRunner().invoke(cli, list(arguments))
     return result.exit_code, result.output
+
+
+def brief_words(summary: RunSummary, scenario: Scenario | None = None) -> str:
+    """The short summary on one line, so that a phrase is found wherever its line breaks."""
+    return " ".join(brief(summary, scenario).split())

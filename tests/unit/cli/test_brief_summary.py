@@ -38,7 +38,7 @@ def test_short_summary_does_not_grow_with_the_number_of_nodes_faults_and_failure
                 nodes=tuple(replace(GOOD.nodes[0], id=it, up=False) for it in ids),
                 faults=(FaultLine(kind="crash", nodes=ids, from_us=1),) * n,
                 checks=tuple(
-                    CheckLine(name=it, kind="money", ok=False, detail="a b " * n) for it in ids
+                    CheckLine(name=it, kind="money", ok=False, detail="a b " * 50) for it in ids
                 ),
                 expectations=tuple(
                     ExpectationLine(name=it, ok=False, wanted="1", got="2") for it in ids
@@ -67,5 +67,6 @@ def test_short_summary_shows_an_unpaid_coupon_although_all_checks_hold() -> None
     owed = Obligations(counts={"unpaid": 5, "on-time": 4}, totals=(unpaid, paid, paid))
     text = brief(replace(GOOD, settlement=replace(GOOD.settlement, obligations=owed)))
     assert "4 of 9 on time, for 2,000.00 PKR" in text
-    assert "5 failed (at least 1,234.56 PKR)" in text
+    assert "failed at least 1,234.56 PKR (5 settlements)" in " ".join(text.split())
+    assert text.splitlines()[2].startswith("At least 1,234.56 PKR failed to settle")
     assert "! no violation found" in text

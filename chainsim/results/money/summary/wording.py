@@ -81,9 +81,15 @@ def values(summary: Settlements, part: Part, limit: int | None = None) -> str:
     return in_assets(summary, {it.asset: it.part(part) for it in summary.totals}, limit)
 
 
+def is_commodity(summary: Settlements, asset: str) -> bool:
+    """Whether an asset is counted in a unit such as ounces, and not in the code of a currency."""
+    return not summary.units.get(asset, "").isupper() and asset in summary.units
+
+
 def in_assets(summary: Settlements, sums: Mapping[str, Sum], limit: int | None = MAX_ASSETS) -> str:
-    """List rounded values by asset; those after the first ``limit`` are only counted."""
-    words = [value(summary, part, asset, is_exact=False) for asset, part in sums.items() if part]
+    """List rounded values by asset, money first; those after ``limit`` are only counted."""
+    assets = sorted((it for it in sums if sums[it]), key=lambda it: is_commodity(summary, it))
+    words = [value(summary, sums[asset], asset, is_exact=False) for asset in assets]
     if limit is not None and words[limit:]:
         words[limit:] = [plural(len(words) - limit, "other asset")]
     return listed(words)
@@ -280,12 +286,17 @@ def _delayed_by_faults(summary: Settlements) -> str:
     return worth and f"{worth} settled on time, but {delay}later than without the faults"
 
 
-def escaped(summary: Settlements) -> str:
-    """A phrase on the value that escaped orders of authorities; empty if there is none."""
+def escaped_value(summary: Settlements) -> str:
+    """The value that escaped orders of authorities; empty if there is none."""
     sums: dict[str, Sum] = {}
     for escape in summary.escapes or ():
         sums[escape.asset] = sums.get(escape.asset, Sum()) + Sum(escape.count, escape.value)
-    return f"{in_assets(summary, sums)} escaped an authority's order" if sums else ""
+    return in_assets(summary, sums)
+
+
+def escaped(summary: Settlements) -> str:
+    """A phrase on the value that escaped orders of authorities; empty if there is none."""
+    return f"{escaped_value(summary)} escaped an authority's order" if summary.escapes else ""
 
 
 def extra(summary: Settlements) -> str:

@@ -1,0 +1,93 @@
+"""Says what the nodes under a fault are: validators, candidates, observers or clients."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from chainsim.results.measuring.spans import NEVER_US
+from chainsim.results.story.faults import EVENTS, moment
+from chainsim.results.story.names import Names
+from chainsim.results.summary import FaultLine, RunSummary
+from chainsim.results.summary_parts.highlight_values import Highlights
+from chainsim.support.text.names import shown_node
+from chainsim.support.text.prose import first_few, listed
+from scenarios.faults import traits_of
+from scenarios.plan.newcomers import newcomers
+from scenarios.schema import Scenario
+from scenarios.values.client_ids import party_of
+
+
+class Targets(Names):
+    """Words a fault for a lane, whose label has the ids: ``validator (leader) down``."""
+
+    def __init__(self, summary: RunSummary, scenario: Scenario | None) -> None:
+        super().__init__(summary)
+        self._summary: Final = summary
+        self._highlights: Final = summary.highlights or Highlights()
+        self._observers: Final = {it.id for it in summary.observers}
+        self._observers.update(it.id for it in summary.watchers)
+        self._candidates: Final = set(newcomers(scenario).nodes if scenario else ())
+        for fault in summary.faults:
+            if fault.kind == "add-validator":
+                self._candidates.update(fault.nodes)
+        self._candidates.update(node for node, _ in self._highlights.withdrawn_admissions or ())
+        for change in self._highlights.reconfigurations:
+            self._candidates.update(change.joined)
+
+    def of(self, nodes: Iterable[str]) -> str:
+        return listed(first_few(map(shown_node, nodes))) or "a participant"
+
+    def shown(self, fault: FaultLine) -> tuple[str, ...]:
+        """The cities or nodes that a lane names. If the remark says which of a party's nodes were
+        hit, the party's id is enough."""
+        name = party_of if "{who}" in traits_of(fault.kind).PHRASE else shown_node
+        targets = fault.places or [name(node).removeprefix("city:") for node in _hit(fault)]
+        return tuple(dict.fromkeys(targets)) or ("network",)
+
+    def fault(self, fault: FaultLine, template: str = "", *, with_leader: bool = False) -> str:
+        if fault.kind == "partition":
+            template = "{who} cut off"
+        template = (template or traits_of(fault.kind).PHRASE).replace(" {was}", "")
+        nodes = _hit(fault)
+        kinds = Counter(self._kind(node, fault.from_us) for node in nodes)
+        leader = ""
+        if with_leader and fault.leader in nodes:
+            is_named = self.shown(fault) == (fault.leader,)
+            leader = " (leader)" if is_named else f" (leader {fault.leader})"
+        words = []
+        for kind, count in kinds.items():
+            noun = kind if count == 1 else f"{count} {kind}s"
+            words.append(noun + leader if kind == "validator" else noun)
+        who = listed(words)
+        return template.format(who=who or "network", kind=fault.kind)
+
+    def standby(self, periods: Sequence[FaultLine]) -> str:
+        """A remark on the first node that resumed at its other site while the fault went on."""
+        for move in self._highlights.moves or ():
+            for fault in periods:
+                is_during = fault.from_us < move.at_us < (fault.until_us or NEVER_US)
+                if is_during and fault.kind not in EVENTS and move.node in fault.nodes:
+                    who = f" for {shown_node(move.node)}" if fault.nodes[1:] else ""
+                    return f"; standby{who} at {moment(self._summary, move.at_us, fault.from_us)}"
+        return ""
+
+    def _kind(self, node: str, at_us: int) -> str:
+        if node.startswith("city:"):
+            return "site"
+        for change in reversed(self._highlights.reconfigurations):
+            if change.at_us <= at_us and node in (*change.joined, *change.left):
+                return "validator" if node in change.joined else "former validator"
+        founders = (it for it in self._summary.nodes if not it.terms or it.terms[0].from_height < 2)
+        if any(founder.id == node for founder in founders):
+            return "validator"
+        if node in self._candidates:
+            return "candidate"
+        return "observer" if node in self._observers else "client"
+
+
+def _hit(fault: FaultLine) -> Sequence[str]:
+    if fault.groups[1:]:  # the others are cut off from the largest side
+        return [node for side in sorted(fault.groups, key=len)[:-1] for node in side]
+    return fault.groups[0] if fault.groups else fault.nodes

@@ -1,0 +1,87 @@
+"""The short summary of a generated market fits 80x24, and shows or counts all that went wrong."""
+
+import re
+
+import pytest
+
+import chainsim
+from chainsim.results.money.summary import wording
+from chainsim.support.text.scales import spoken
+from tests.cases import sized
+from tests.properties.site_relations import load
+from tests.properties.sites import site_market
+from tests.unit.cli.printed import brief, fits_one_screen
+
+LIMITS = [{"name": "longest_recovery", "op": "<=", "value": "1s"}]
+LANE = re.compile(r"^  (\S.*?) +[=X~.?]{10,}  (.*(?:\n {18,}.*)*)", re.MULTILINE)
+
+
+def strict_market(seed):
+    """A market with a limit, whose verbs must all succeed, so that many runs miss something."""
+    market = site_market(seed, has_verbs=seed % 3 == 1)
+    market["expect"]["metric"] = LIMITS
+    for step in market.get("steps", ()):
+        del step["expect_code"]
+    return market
+
+
+def counted(text, noun):
+    return sum(map(int, re.findall(rf"(\d+) more {noun}", text)))
+
+
+def check_faults(summary, text):
+    """Each fault has a lane with its start, or is counted; one without effect has a warning."""
+    remarks = [" ".join(remark.split()) for _, remark in LANE.findall(text)]
+    starts = {summary.clock.time(fault.from_us) for fault in summary.effective_faults}
+    periods = {(fault.index, fault.from_us) for fault in summary.effective_faults}
+    untold = [start for start in starts if not any(start in remark for remark in remarks)]
+    repeats = len(periods) - len({index for index, _ in periods})
+    assert len(untold) <= counted(text, "fault") + repeats
+    if "idle-faults" in summary.outcome.concerns:
+        assert "did nothing" in " ".join(text.split()) or counted(text, "warning")
+
+
+def check_expectations(summary, words):
+    missed = [line for line in summary.expectations if not line.is_met]
+    steps = [line for line in missed if line.step]
+    shown = [line for line in steps if f" {line.step.source.split(', ')[-1]} " in words]
+    assert len(shown) + counted(words, "step") == len(steps)
+    limits = [line for line in missed if not line.step]
+    shown = [line for line in limits if f"{line.title}: wanted {line.shown.wanted}" in words]
+    assert len(shown) + counted(words, "expectation") == len(limits)
+
+
+def check_amounts(summary, words):
+    money, amounts = summary.money, []
+    for column in ("failed", "late"):
+        totals = [it for it in money.totals if it.part(column)]
+        # A row names two assets, and counts the others.
+        if totals:
+            parts = [(it.part(column), it.asset) for it in totals]
+            named = [wording.value(money, *part, is_exact=False) for part in parts]
+            amounts.append(rf" {column} ({'|'.join(map(re.escape, named))})")
+    if money.escapes:
+        amounts.append(rf" escaped {re.escape(wording.escaped_value(money))}")
+    for firm in summary.highlights.custody or ():
+        if firm.is_stranded:
+            first = firm.holdings[0]
+            worth = spoken(first.amount, first.asset, first.unit, money.details.decimals)
+            amounts.append(rf" stranded (on branch \w, )?{re.escape(worth)}")
+    assert sum(not re.search(row, words) for row in amounts) <= counted(words, "amount")
+
+
+@pytest.mark.usefixtures("shared_runs")
+@pytest.mark.filterwarnings("ignore:idle time on unreliable links")
+@pytest.mark.filterwarnings("ignore:.*sells the bill at face value")
+@pytest.mark.parametrize("seed", sized((5, 19), range(100)))
+def test_short_summary_fits_and_shows_or_counts_all_that_went_wrong(seed):
+    run = chainsim.run(load(strict_market(seed)))
+    summary, text = run.summary, brief(run.summary, run.scenario, encoding="ascii")
+    words = " ".join(text.split())
+    check_faults(summary, text)
+    check_expectations(summary, words)
+    check_amounts(summary, words)
+    if not (summary.fork or summary.outcome.violated or wording.defaulted(summary.money)):
+        assert fits_one_screen(summary, run.scenario), text
+        opening = text.split("\n", 1)[1].strip().split("\n  ")[0]
+        assert len(re.findall(r"\.(?:\s|$)", opening)) <= 2
