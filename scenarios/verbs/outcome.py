@@ -13,7 +13,7 @@ from nodes.ledger.issuance.offer_settlement import lapse_codes
 from nodes.ledger.outcomes.deals import ENDINGS, step_of, types_of
 from nodes.ledger.request_checks.references import first_result
 from nodes.ledger.transactions import Body, ValidatorUpdate, decode_body
-from nodes.ledger.values.codes import E_AMOUNT, E_DEADLINE, E_DUP, E_PAUSED, E_STATE, OK
+from nodes.ledger.values.codes import E_AMOUNT, E_DEADLINE, E_DUP, E_LATE, E_PAUSED, E_STATE, OK
 from nodes.ledger.values.receipts import Receipt
 from scenarios.verbs.register import REGISTERED_TYPES
 from scenarios.verbs.spec import Leftover, Purchase, Seat, Verb
@@ -153,8 +153,9 @@ def with_changes(
 
 
 def is_harmless(type_: str, code: str) -> bool:
-    """Whether a verb goes on after a refusal: the day already has a price, which stands."""
-    return (type_, code) == ("PRICE_FIX", E_DUP)
+    """Whether a verb goes on after a refusal: the day of its price has one already, or is over.
+    The ledger then values the mint at its latest price, or refuses it if a cap needs one."""
+    return type_ == "PRICE_FIX" and code in (E_DUP, E_LATE)
 
 
 def shows_trade_ended(type_: str, code: str) -> bool:

@@ -20,6 +20,7 @@ STEPS = (
     {"freeze": "mallory"},
     {"unfreeze": "mallory"},
     {"move": "gulf-fund", "to": "bank-a", "by": "regulator"},
+    {"move": "asia-fund", "to": "bank-b"},
     {"onboard": "east", "as": "exchange"},
     {"license": "east"},
     {"admit": "east"},

@@ -35,9 +35,8 @@ from chainsim.trace.records import (
 )
 from consensus.types import Committee, NodeId, Sequence
 from nodes.block import Block
-from nodes.ledger.values.codes import OK
+from nodes.ledger.values.codes import E_DUP, OK
 from scenarios.plan.probe import PROBE
-from scenarios.verbs.outcome import is_harmless
 
 MILESTONES: Final = (ACCEPTED, "prepared", COMMITTED)
 """The ``Reached`` events of normal voting."""
@@ -209,7 +208,7 @@ class ViewModel:
         for receipt in all_receipts(block):
             if not receipt.client:
                 self.receipts.append(notices.Business(at_us, "", receipt))
-            elif is_harmless(receipt.type, receipt.code):
+            elif (receipt.type, receipt.code) == ("PRICE_FIX", E_DUP):
                 continue  # An issue goes on at the day's existing price.
             elif receipt.postings or receipt.code != OK:
                 operation = block.batch.requests[receipt.index].operation

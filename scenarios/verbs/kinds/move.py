@@ -95,7 +95,7 @@ MOVE: Final = VerbKind(
     optional=("by",),
     example="",
     transactions=(
-        Sent(tx.AccountOpen, "to a custodian"),
+        Sent(tx.Transfer, "without `by`"),
         Sent(tx.ForcedTransfer, "with `by`"),
     ),
     owner=stated_actor,

@@ -208,3 +208,12 @@ def test_economics_claims_no_trade_whose_day_is_unknown():
 def test_economics_counts_only_the_sales_whose_coupon_was_paid():
     run = chainsim.run(market(SALE, SALE | {"at": THURSDAY}))
     assert economics(run).detail.startswith("1 of 2 sales compared")
+
+
+def test_an_issue_of_a_commodity_survives_a_night_without_its_vault():
+    step = {"at": WEDNESDAY, "issue": "50 oz GOLD", "to": "buyer", "price": 10}
+    document = market(step, down="vault")
+    document["genesis"]["parties"].append({"id": "vault", "role": "vault"})
+    document["genesis"]["series"].append({"id": "GOLD", "instrument": "commodity"})
+    codes = {row["type"]: row["code"] for row in chainsim.run(document).requests.rows()}
+    assert (codes["PRICE_FIX"], codes["COMMODITY_MINT"]) == ("E_LATE", "OK")
