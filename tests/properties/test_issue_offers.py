@@ -73,7 +73,7 @@ def test_another_firms_order_is_refused_and_not_said_to_have_missed_the_offer(sc
     assert "not allowed in the offer: E_CUSTODY" in run.settlements["reason"]
     assert not run.summary.money.missed_bids
     story = story_of(run.summary)
-    assert story.business[0].startswith("an issue settled on time")
+    assert story.business[0].startswith("1 item of business settled on time")
     (refused,) = events(run.summary)
     assert refused.endswith("by north: the rules on custodians did not allow it")
 
@@ -86,7 +86,7 @@ def test_an_issue_that_shares_its_offer_fails_and_says_what_arrived():
     run = chainsim.run(market([issue, order(5050, "ivo", "ivo/cash")]))
     assert run.exit_code != 0
     assert outcomes(run)[0].startswith(f"E_AMOUNT ({SHARED}")
-    assert story_of(run.summary).business[0].startswith("2 allotments settled on time")
+    assert story_of(run.summary).business[0].startswith("2 items of business settled on time")
     # Each buyer pays for half of its order, but the cash for all of it was reserved.
     needs = {row["party"]: row["used_minor"] for row in run.liquidity.rows()}
     assert needs == {"ida": 1000_00, "ivo": 1000_00}

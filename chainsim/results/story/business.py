@@ -2,21 +2,17 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Container, Iterable, Iterator
 from typing import Final
 
 from chainsim.results.fork.wording import scope
 from chainsim.results.money.summary import wording
-from chainsim.results.money.summary.obligations import Kind, Total
-from chainsim.results.money.summary.row_wording import is_exchange
-from chainsim.results.money.summary.setbacks import COLLECTIVE
+from chainsim.results.money.summary.obligations import Kind
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights, VerbBusiness
-from chainsim.support.text.prose import MAX_NAMED, listed
+from chainsim.support.text.prose import MAX_NAMED
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal
-from nodes.ledger.conventions.currencies import COMMODITY_UNITS
 from nodes.ledger.transactions import TRANSFERS
 from nodes.ledger.values.codes import E_CAP, E_DUP, E_FREE_BAL, E_FUNDS, E_NONCE, OK
 from scenarios.verbs.table import VERBS
@@ -38,7 +34,7 @@ NOUNS: Final[dict[Kind, str]] = {
     "payment": "queued payment",
     "transfer": "transfer",
 }
-"""The noun for each kind of business, in the order in which a sentence lists them."""
+"""The noun for each kind of business."""
 CASH_ISSUE: Final = "cash issue"
 
 STEP_NOUNS: Final = {
@@ -88,15 +84,15 @@ def _steps(types: list[str], summary: RunSummary) -> str:
     return counted(len(types), noun_of(types))
 
 
-def verb_noun(verbs: Container[VerbBusiness], kind: Kind, series: str, reference: str = "") -> str:
+def verb_noun(verbs: Container[VerbBusiness], kind: Kind, series: str) -> str:
     """The noun of the verb that asked for some settlements; empty unless verbs asked for all."""
-    is_verb = VerbBusiness(kind, series) in verbs or VerbBusiness(kind, series, reference) in verbs
     nouns = (verb.noun for verb in VERBS.values() if kind in verb.settlements)
-    return next(nouns, "") if is_verb else ""
+    return next(nouns, "") if VerbBusiness(kind, series) in verbs else ""
 
 
 def settled(summary: RunSummary, *, is_doubtful: bool) -> Iterator[str]:
-    """Yield clauses on what settled on time or, without settlements, on the requests."""
+    """Yield clauses on what settled on time or, without settlements, on the requests. The table
+    of settlements says what kinds of business these were."""
     money = summary.money
     work = summary.transactions
     if not money.totals and (offered := max(work.offered, work.submitted, work.final)):
@@ -104,9 +100,6 @@ def settled(summary: RunSummary, *, is_doubtful: bool) -> Iterator[str]:
     if not (count := money.count("on_time")):
         return
     totals = [total for total in money.details.totals if total.outcome == "on-time"]
-    what = _deals(summary, totals)
-    if rest := count - sum(total.count for total in totals):  # the summary keeps only so many
-        what.append(plural(rest, "other item" if what else "item"))
     cash = {line.asset: line.on_time for line in money.totals if line.asset not in money.units}
     worth = wording.in_assets(money, cash) or wording.values(money, "on_time", wording.MAX_ASSETS)
     if any(cash.values()) and any(not total.currency for total in totals):
@@ -118,7 +111,7 @@ def settled(summary: RunSummary, *, is_doubtful: bool) -> Iterator[str]:
     doubt = "by a record that may not stand, " if is_doubtful else ""
     if summary.fork:
         doubt = f"{scope(summary.fork)}, "
-    yield f"{doubt}{listed(what)} settled on time: {worth}"
+    yield f"{doubt}{plural(count, 'item')} of business settled on time: {worth}"
 
 
 def extended_sales(summary: RunSummary) -> Iterator[str]:
@@ -127,44 +120,6 @@ def extended_sales(summary: RunSummary) -> Iterator[str]:
     clauses = [auction.extension for auction in sales.auctions if auction.extension]
     clauses += map(str, sales.extended_offers or ())
     yield from clauses[:MAX_NAMED]
-
-
-def _deals(summary: RunSummary, totals: Iterable[Total]) -> list[str]:
-    auctions = Counter(auction.series for auction in summary.settlement.auctions)
-    every = summary.money.details.totals
-    sales = {(it.series, it.reference) for it in every if it.kind in ("allotment", "auction")}
-    offered = Counter(series for series, _ in sales) - auctions
-    troubled = {
-        ("allotment" if total.kind == "auction" else total.kind, total.series, total.reference)
-        for total in every
-        if total.outcome != "on-time"
-    }
-    highlights = summary.highlights or Highlights()
-    # Every allotment of a sale can be on time although its step's buyer got too little.
-    failed = highlights.failed_issues or ()
-    troubled |= {("allotment", series, id_) for series, id_ in sales if id_ in failed}
-    verbs = highlights.verb_business or ()
-    deals = Counter[str]()
-    for total in sorted(totals, key=lambda total: list(NOUNS).index(total.kind)):
-        noun = NOUNS[total.kind]
-        is_whole = total.kind in COLLECTIVE
-        if is_whole and (total.kind, total.series, total.reference) in troubled:
-            noun = "allotment" if total.kind == "allotment" else f"{noun} payment"
-            is_whole = False
-        elif verb := verb_noun(verbs, total.kind, total.series, total.reference):
-            noun = CASH_ISSUE if total.kind == "mint" and total.currency else verb
-            if total.kind in ("transfer", "burn") and not total.currency:
-                noun = f"{'commodity' if total.unit in COMMODITY_UNITS else 'securities'} {verb}"
-        elif total.kind == "allotment" and total.series not in offered:
-            noun = "auction"
-        elif is_exchange(total):
-            noun = "currency exchange"
-        elif total.unit in COMMODITY_UNITS:
-            noun = f"commodity {noun}"
-        elif total.kind in ("transfer", "burn") and not total.currency:
-            noun = f"securities {noun}"
-        deals[noun] += 1 if is_whole else total.count
-    return [counted(count, noun) for noun, count in deals.items()]
 
 
 def reversals(summary: RunSummary) -> Iterator[str]:

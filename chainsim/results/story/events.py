@@ -12,15 +12,22 @@ from chainsim.results.story.names import Names
 from chainsim.results.story.permissions import holdings, licence_template, seats_clause
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.act_values import RULINGS, Act
-from chainsim.results.summary_parts.highlight_values import Highlights, LicenceChange
+from chainsim.results.summary_parts.highlight_values import (
+    Highlights,
+    LicenceChange,
+    MembershipVote,
+)
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal
+from nodes.ledger.values.codes import OK
 from scenarios.values.client_ids import party_of
 from scenarios.verbs.table import VERBS
 
 MAX_ROWS: Final = 200
 """Later events are only counted."""
+
+_CHANGES: Final = {"add": "the admission of", "remove": "the removal of", "rotate": "a new key for"}
 
 _Timed = tuple[int | None, str, str]
 """The time of an event, if it is known, and the other cells of its row."""
@@ -38,6 +45,7 @@ def event_rows(summary: RunSummary, names: Names) -> list[EventRow]:
     """The events in the order of their times; those of unknown time come first."""
     highlights = summary.highlights or Highlights()
     events = [*_permissions(summary, names)]
+    events += (_contested_vote(vote, names) for vote in highlights.membership_votes or ())
     events += (_act(act, summary, names) for act in highlights.all_acts)
     if moved := [counted(count, NOUNS[kind]) for kind, count in highlights.moved.items()]:
         events.append((NEVER_US, "new holidays", f"moved {listed(moved)} to another business day"))
@@ -81,6 +89,20 @@ def _permissions(summary: RunSummary, names: Names) -> Iterator[_Timed]:
     if kept := [node.id for node in summary.nodes if node.id in revoked and not node.removed]:
         seat = "still had a validator's seat, despite the revocation"
         yield NEVER_US, "membership", f"{names.of(kept)} {seat}"
+
+
+def _contested_vote(vote: MembershipVote, names: Names) -> _Timed:
+    """A change of membership that Byzantine validators opposed, or had to sign."""
+    result = {OK: "accepted", "": "in no block"}.get(vote.code, f"refused ({vote.code})")
+    signatures = f"{plural(vote.honest_signatures, 'honest signature')} and {vote.needed} required"
+    parts = [f"{_CHANGES[vote.change]} {names.of([vote.validator])}: {result}, with {signatures}"]
+    if vote.refusers:
+        parts.append(f"{names.of(vote.refusers)} refused to sign")
+    if vote.needed_byzantine:
+        parts.append(
+            f"the run assumes that the Byzantine {names.of(vote.byzantine)} agreed to sign"
+        )
+    return vote.at_us, "contested vote", "; ".join(parts)
 
 
 def _act(act: Act, summary: RunSummary, names: Names) -> _Timed:

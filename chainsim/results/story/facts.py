@@ -22,7 +22,6 @@ from chainsim.results.story.attacks import delay, missing_attacks
 from chainsim.results.story.business import extended_sales, reversals, settled
 from chainsim.results.story.divergences import disputed_checkpoints, divergence_clauses
 from chainsim.results.story.faults import fault_clauses, moment, sole_absence, unreliable_links
-from chainsim.results.story.membership_votes import vote_clauses
 from chainsim.results.story.names import Names, party_names
 from chainsim.results.story.network import aftermath, defences
 from chainsim.results.story.parties import PartyTable, party_tables
@@ -141,7 +140,6 @@ def story_of(
     is_split = summary.fork and summary.fork.ledgers > 1
     doubts_holdings = summary.has_assets and "safety" in outcome.violated and not is_split
     events = [*fault_clauses(summary, names, scenario), *divergence_clauses(summary, names)]
-    events += vote_clauses(summary, names)
     events.sort(key=lambda event: event[0])
     # Without its time, an outage seems to follow from the fault that is told just before it.
     stopped_at = ""

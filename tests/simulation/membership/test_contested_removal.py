@@ -5,6 +5,7 @@ import pytest
 import chainsim
 from chainsim.results.story.facts import story_of
 from scenarios.plan.submissions import plan_of
+from tests.simulation.stories.event_table import events
 
 REMOVAL = {"kind": "remove-validator", "node": "v0", "at": "2s"}
 
@@ -39,15 +40,15 @@ def removed_and_story(scenario):
     summary = chainsim.run(scenario).summary
     removed = [node.id for node in summary.nodes if node.removed]
     story = story_of(summary, scenario)
-    return removed, ". ".join((*story.faults, *story.defences))
+    return removed, ". ".join((*story.faults, *story.defences, *events(summary, scenario)))
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_three_of_seven_survive_a_removal_by_not_signing(protocol):
     removed, story = removed_and_story(network(coalition(3), REMOVAL, protocol=protocol))
     assert not removed
-    assert "v1 and v2 refused to sign the removal of v0" in story
-    assert "only 4 of the 5 signatures required, so the ledger refused it" in story
+    vote = "the removal of v0: refused (E_QUORUM), with 4 honest signatures and 5 required"
+    assert f"{vote}; v1 and v2 refused to sign" in story
     assert "no attack" not in story
 
 
@@ -61,7 +62,7 @@ def test_a_refusal_to_sign_is_an_effect_of_the_fault():
 def test_two_of_seven_cannot_prevent_a_removal():
     removed, story = removed_and_story(network(coalition(2), REMOVAL))
     assert removed == ["v0"]
-    assert "enough signatures from the others, and the ledger accepted it" in story
+    assert "v0: accepted, with 5 honest signatures and 5 required; v1 refused to sign" in story
 
 
 @pytest.mark.parametrize(
@@ -75,9 +76,9 @@ def test_two_of_seven_cannot_prevent_a_removal():
 def test_the_story_says_if_a_removal_needed_byzantine_signatures(censors, is_needed):
     removed, story = removed_and_story(network(censors, REMOVAL))
     assert removed == ["v0"]
-    assert ("needed the signatures of Byzantine validators" in story) is is_needed
-    assert ("honest ones gave only 4 of the 5 required" in story) is is_needed
-    assert ("assumes that v1 and v2 agreed to sign" in story) is is_needed
+    assert ("contested vote" in story) is is_needed
+    assert ("accepted, with 4 honest signatures and 5 required" in story) is is_needed
+    assert ("assumes that the Byzantine v1 and v2 agreed to sign" in story) is is_needed
 
 
 def test_members_neither_send_nor_sign_a_scripted_removal():

@@ -8,6 +8,7 @@ from chainsim.results.story.wording import sentences_of
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
+from tests.simulation.stories.event_table import events
 
 NETWORK = """
 schema = 4
@@ -73,7 +74,7 @@ def test_a_faked_payment_that_reached_only_the_leader_stays_unpaid():
 
 def test_a_run_waits_for_a_faked_payment_that_honest_validators_hold():
     _, story = attack("fake-payment", 3, pay("b"), protocol="qbft")
-    assert "A transfer settled on time" in story
+    assert "1 item of business settled on time" in story
     assert "accepted a false confirmation of a transfer that had not been executed" in story
 
 
@@ -96,8 +97,10 @@ def test_money_is_spent_twice_as_far_as_the_payments_exceed_the_funds(amount, tw
 
 
 def test_a_blocked_removal_is_no_idle_fault():
-    summary, story = attack("veto", 3, pay("b", minute=2), fault=REMOVAL)
-    assert "v1 and v2 refused to sign the removal of v0" in story
+    summary, _ = attack("veto", 3, pay("b", minute=2), fault=REMOVAL)
+    (vote,) = (row for row in events(summary) if row.startswith("contested vote"))
+    assert "the removal of v0" in vote
+    assert vote.endswith("v1 and v2 refused to sign")
     assert "received no transaction" not in str(summary.faults[0].what_each_did(summary.clock))
 
 

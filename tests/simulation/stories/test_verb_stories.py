@@ -59,10 +59,10 @@ def told(summary):
     return " ".join(sentences_of(story_of(summary)))
 
 
-def test_verbs_keep_their_names_and_their_preliminary_steps_stay_out():
+def test_each_verb_counts_once_and_its_preliminary_steps_stay_out():
     wheat = '{ issue = "400 bushels WHEAT", to = "ann", price = 5 }'
     summary = run(ISSUE, wheat, SELL, PAY, '{ redeem = "1 bushel WHEAT", from = "ann" }')
-    assert "2 issues, a sale, a commodity withdrawal and a payment settled" in told(summary)
+    assert "5 items of business settled" in told(summary)
     assert events(summary) == []
     assert {"allotment", "mint", "burn"} < {total.kind for total in summary.money.details.totals}
     assert any(it.name.startswith("issue 400 bushels WHEAT to") for it in summary.expectations)

@@ -55,7 +55,7 @@ def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
             "From 09:30 to 11:30 on Monday 3 May, b and c were down. The network kept serving. "
             "For 2 h, b and c had no service, and their business waited up to 1 h 25 min."
         ),
-        "An allotment settled on time: 3.99 trillion IDR.",
+        "1 item of business settled on time: 3.99 trillion IDR.",
     )
     late = [f"refused bid | by {bank}: the request came after the close" for bank in "bc"]
     assert sorted(events(summary)) == late
