@@ -68,6 +68,8 @@ class VerbWaits:
         awaited = list(self._unfinished_before(run, step))
         if step is run.steps[0] and not run.is_overdue:
             awaited += self._governance_before(now_us, run)
+        elif step is run.steps[0]:
+            awaited += _unfinished_onboardings(run)
         if awaited:
             return self._wait_for_steps(now_us, run, step, awaited)
         self._fail_if_hopeless(now_us, run, step)
@@ -144,6 +146,14 @@ class VerbWaits:
             step.follow(provider)
             step.waited_for = provider.index
         return provider
+
+
+def _unfinished_onboardings(run: VerbRun) -> Iterator[DispatchStep]:
+    """Yield the ends of the onboardings that even an overdue verb waits for. They can't be recalled
+    any more, and the verb would otherwise fail as if they had."""
+    for other in run.prerequisites:
+        if other.verb.spec.onboard and other.unfinished and not other.failure:
+            yield other.steps[-1]
 
 
 def _needs_its_day(run: VerbRun, step: DispatchStep) -> bool:

@@ -217,3 +217,11 @@ def test_an_issue_of_a_commodity_survives_a_night_without_its_vault():
     document["genesis"]["series"].append({"id": "GOLD", "instrument": "commodity"})
     codes = {row["type"]: row["code"] for row in chainsim.run(document).requests.rows()}
     assert (codes["PRICE_FIX"], codes["COMMODITY_MINT"]) == ("E_LATE", "OK")
+
+
+def test_an_issue_to_a_newcomer_waits_for_an_onboarding_that_takes_more_than_a_day():
+    onboarding = {"at": june(8, 10), "onboard": "ann", "by": "buyer"}
+    document = market(onboarding, {"issue": "10 USD", "to": "ann"})
+    document["faults"] = [{"kind": "crash", "node": "buyer", "at": june(8, 9), "for": "30h"}]
+    codes = {row["type"]: row["code"] for row in chainsim.run(document).requests.rows()}
+    assert (codes["ACCOUNT_OPEN"], codes["CASH_MINT"]) == ("OK", "OK")
