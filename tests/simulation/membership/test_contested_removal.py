@@ -88,7 +88,7 @@ def test_members_neither_send_nor_sign_a_scripted_removal():
     assert (planned.party, planned.cosigners) == ("v4", ("v5", "v6"))
     removed, story = removed_and_story(scenario)
     assert not removed
-    assert "only 3 of the 5 signatures" in story
+    assert "with 3 honest signatures and 5 required" in story
 
 
 @pytest.mark.parametrize(
