@@ -259,7 +259,7 @@ def statements(result: RunResult) -> list[Statement]:
     outcome, code = outcome_of(result), int(result.exit_code)
     closing = f"{verdict.conclusion(outcome, code)}, exit code {code}; digest {result.digest[:8]}"
     closing += "; settled" if result.ended == "settled" else "; time is up"
-    phrases = [phrase.long for phrase in verdict.concerns(result)]
+    phrases = [phrase.text for phrase in verdict.concerns(result)]
     phrases += verdict.missed_aside(result)
     concerns = "; ".join((*verdict.money(result), *phrases, *verdict.proof(result)))
     first, *rest = filter(None, (closing, concerns) if code or result.fork else (concerns, closing))

@@ -110,7 +110,7 @@ def figures(summary: RunSummary, told: Container[str], gap: str) -> Iterator[Row
             yield Row("set aside", line.got, "warning")
     for phrase in warnings(summary):
         if phrase.topic == "liveness-not-judged" and phrase.topic not in told:
-            yield Row("warning", phrase.long, "warning", "yellow")
+            yield Row("warning", phrase.text, "warning", "yellow")
     yield from _losses(summary)
     for text in _warnings(summary, told):
         yield Row("warning", text, "warning", "yellow")
@@ -154,7 +154,7 @@ def _warnings(summary: RunSummary, told: Container[str]) -> Iterator[str]:
         # The timeline, the table of steps and the row "open" show these.
         is_shown = phrase.topic in ("outage", "short-outages", "unmet", "open")
         if not is_shown and phrase.topic not in told:
-            yield phrase.long
+            yield phrase.text
     yield from verb_warnings(summary)
     yield wording.extra(summary.money) if summary.money.count("extra") else ""
     yield from still_waiting(summary)

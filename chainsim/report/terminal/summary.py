@@ -172,7 +172,7 @@ def _short(
     parts: list[Sequence[RenderableType]] = [
         [_heading(summary)],
         [fork_view(story.fork, console)] if story.fork else [],
-        [Text(text)] if (text := sentences(phrase.long for phrase in phrases)) else [],
+        [Text(text)] if (text := sentences(phrase.text for phrase in phrases)) else [],
         list(timeline(summary, scenario, console)),
         *tables(labelled, names, {phrase.topic for phrase in phrases}, console),
         list(findings(summary, names, console)),

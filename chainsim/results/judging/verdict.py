@@ -1,10 +1,9 @@
-"""Puts the outcome of a run into a closing line, and lists what that line has no room for."""
+"""Puts the outcome of a run into a closing line, and lists the notes that follow that line."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from textwrap import shorten, wrap
 from typing import Final, Literal, NamedTuple
 
 from msgspec import UNSET
@@ -47,9 +46,8 @@ FAILURES: Final[dict[Failure, str]] = {
     "liveness": "the network stalls",
 }
 
-MAX_LINES: Final = 3
-LINE_WIDTH: Final = 80
-"""The closing line, with its mark, takes at most ``MAX_LINES`` lines of this width."""
+MAX_PHRASES: Final = 3
+"""The number of concerns and notes that the closing line has beside its result."""
 
 RESOURCES: Final = {"cpu": "CPU", "link": "link", "downlink": "downlink", "disk": "disk"}
 
@@ -61,26 +59,21 @@ MIN_LAG: Final = 3
 
 
 class Phrase(NamedTuple):
-    """A serious part of the closing line. The line falls back on its ``short`` form."""
+    """A concern in words. Its ``topic`` tells an output which concern it has shown already."""
 
     topic: Concern | Literal["alarm", "default", "blocked", "money", "stranded", "repair"]
-    short: str
-    explanation: str = ""
-
-    @property
-    def long(self) -> str:
-        return self.short + self.explanation
+    text: str
 
 
 def verdict(summary: RunSummary) -> str:
-    """The closing line of a run: its outcome, and the notes that fit beside it."""
+    """The closing line of a run: its outcome, and the first concerns and notes."""
     return "; ".join(_with_notes(summary)[0])
 
 
 def result_line(summary: RunSummary) -> str:
     """The closing line of the short summary: the result, the counts of checks, and any default."""
     result = f"{_result(summary)}: {_counts(summary, is_short=True)}"
-    default = (phrase.long for phrase in _money(summary) if phrase.topic == "default")
+    default = (phrase.text for phrase in _money(summary) if phrase.topic == "default")
     return "; ".join((result, *quorum_verdict(summary), *default))
 
 
@@ -89,14 +82,6 @@ def still_waiting(summary: RunSummary) -> Iterator[str]:
     oldest = summary.highlights and summary.highlights.oldest_open
     if oldest and oldest.wait_us >= LONG_OUTAGE_US:
         yield f"{oldest.type} of {oldest.party} still waited after {long_duration(oldest.wait_us)}"
-
-
-def kept_out(summary: RunSummary) -> Iterator[str]:
-    """Name the requests that attackers kept waiting, or the line would read as if all was well."""
-    if "censored" in outcome_of(summary).concerns:
-        yield _censorship(summary.faults).long
-    else:
-        yield from still_waiting(summary)
 
 
 def proof(run: RunResult | RunSummary) -> Iterator[str]:
@@ -112,37 +97,22 @@ def _result(summary: RunSummary) -> str:
 
 
 def headline(summary: RunSummary) -> tuple[str, ...]:
-    """The phrases that begin the closing line: the result, the most serious others that fit, and
-    the counts of checks if there is still room. Only a violation or a fork stands before the
-    money."""
-    result = _result(summary)
-    proven = (*quorum_verdict(summary), *proof(summary))
-    # Room is reserved for this phrase until its turn comes, or else it follows the result.
-    reserved = [] if summary.fork else list(kept_out(summary))
-    room = (MAX_LINES - 1) * LINE_WIDTH + LINE_WIDTH // 2 - len("; ".join((result, *proven)))
-    room = max(room, LINE_WIDTH // 2)
+    """The phrases that begin the closing line: the result with its counts, and the first concerns.
+    They precede the result, unless it is a violation or a fork, or outweighs them."""
     before, after = list[str](), list[str]()
-    for phrase in _serious(summary):
+    for place, phrase in enumerate(_serious(summary)):
+        # Without these two, the line would read as if all had been paid and served.
+        if place >= MAX_PHRASES and phrase.topic not in ("default", "censored"):
+            continue
         leads = {
             ExitCode.OK: phrase.topic != "repair",
             ExitCode.EXPECTATION: phrase.topic in ("default", "blocked", "money"),
         }.get(ExitCode(summary.exit_code))
-        leads = leads and not summary.fork
-        if phrase.topic == "default":  # never cut for length
-            (before if leads else after).append(phrase.long)
-            continue
-        long = phrase.long if before or after else shorten(phrase.long, room, placeholder=" ...")
-        if phrase.long in reserved:
-            (before if leads else after).append(reserved.pop())
-            continue
-        for words in (long, phrase.short):
-            line = ([*before, words], after) if leads else (before, [*after, words])
-            if _fits((*line[0], result, *line[1], *reserved, *proven)):
-                before, after = line
-                break
-    after += (*reserved, *proven)
-    with_counts = (*before, f"{result}: {_counts(summary)}", *after)
-    return with_counts if _fits(with_counts) else (*before, result, *after)
+        (before if leads and not summary.fork else after).append(phrase.text)
+    if "censored" not in outcome_of(summary).concerns and not summary.fork:
+        after += still_waiting(summary)
+    result = f"{_result(summary)}: {_counts(summary)}"
+    return (*before, result, *after, *quorum_verdict(summary), *proof(summary))
 
 
 def _serious(summary: RunSummary) -> Iterator[Phrase]:
@@ -151,19 +121,15 @@ def _serious(summary: RunSummary) -> Iterator[Phrase]:
     yield from (Phrase("repair", it.repair) for it in counted(summary) if it.judged and it.repair)
 
 
-def _fits(phrases: Iterable[str]) -> bool:
-    return len(wrap("ok " + "; ".join(phrases), LINE_WIDTH, break_on_hyphens=False)) <= MAX_LINES
-
-
 def notes(summary: RunSummary) -> list[str]:
     """All that a reader should know beyond the closing line, the most serious first."""
     return _with_notes(summary)[1]
 
 
 def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
-    """The phrases of the closing line, and the notes that it has no room for."""
+    """The phrases of the closing line, and the notes that follow it."""
     found = (
-        *(phrase.long for phrase in _serious(summary)),
+        *(phrase.text for phrase in _serious(summary)),
         on_branch(summary, wording.blocked(summary.money)),
         on_branch(summary, wording.late(summary.money)),
         on_branch(summary, still_due(summary.obligations)),
@@ -175,9 +141,8 @@ def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
     )
     line = list(headline(summary))
     rest = [it for it in dict.fromkeys(found) if it and it not in line]
-    while rest and _fits((*line, rest[0])):
-        line.append(rest.pop(0))
-    return line, rest
+    free = max(0, MAX_PHRASES + 1 - len(line))  # one phrase is the result
+    return line + rest[:free], rest[free:]
 
 
 def missed_aside(run: RunResult | RunSummary) -> Iterator[str]:
@@ -248,7 +213,7 @@ def conclusion(found: Outcome, exit_code: int) -> str:
 
 def money(run: RunResult | RunSummary) -> Iterator[str]:
     """Phrases on the money that failed, was late or went elsewhere, and on the cause."""
-    return (phrase.long for phrase in _money(run))
+    return (phrase.text for phrase in _money(run))
 
 
 def on_branch(run: RunResult | RunSummary, words: str) -> str:
@@ -258,7 +223,7 @@ def on_branch(run: RunResult | RunSummary, words: str) -> str:
 
 def _money(run: RunResult | RunSummary) -> Iterator[Phrase]:
     for phrase in _harms(run):
-        yield phrase._replace(short=on_branch(run, phrase.short))
+        yield phrase._replace(text=on_branch(run, phrase.text))
 
 
 def _harms(run: RunResult | RunSummary) -> Iterator[Phrase]:
@@ -287,7 +252,7 @@ def _harms(run: RunResult | RunSummary) -> Iterator[Phrase]:
         before, after = [changed], [*harms, waiting, *others]
     yield from (Phrase("money", words) for words in before if words)
     if causes:
-        yield Phrase("money", wording.main_cause(causes), outage_of(causes[0]))
+        yield Phrase("money", wording.main_cause(causes) + outage_of(causes[0]))
     if owed := credit_wording.overnight_explained(totals):
         yield Phrase("money", owed)
     if overflow := wording.queue_overflow(totals):
@@ -307,7 +272,7 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
                 who = listed(first_few(line.node for line in run.divergences))
                 is_noticed = any(line.noticed_us is not None for line in run.divergences)
                 ending = "" if is_noticed else ", and never noticed"
-                yield Phrase(concern, f"{who} miscalculated a balance", ending)
+                yield Phrase(concern, f"{who} miscalculated a balance{ending}")
         elif concern == "censored":
             yield _censorship(run.faults)
         elif concern == "untested-order":
@@ -316,16 +281,16 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             yield Phrase(concern, "a coalition blocked the removal of a member")
         elif concern == "unserved":
             who = listed(first_few(line.party for line in run.unserved))
-            yield Phrase(concern, f"{who} had no service", f", and {business_wait(run.unserved)}")
+            yield Phrase(concern, f"{who} had no service, and {business_wait(run.unserved)}")
         elif concern == "outage":
             worst = service.worst_outage(LONG_OUTAGE_US)
             assert worst is not None
             since = run.clock.at(worst.from_us) + while_closed(service, worst)
             outage = f"no service for {worst.length} from {since}{service.rank_of(worst)}"
-            yield Phrase(concern, outage, f" ({worst.explanation})")
+            yield Phrase(concern, f"{outage} ({worst.explanation})")
         elif concern == "liveness-not-judged":
             details = (check.detail for check in run.checks if check.name == "liveness")
-            yield Phrase(concern, "liveness is not judged", f": {next(details)}")
+            yield Phrase(concern, f"liveness is not judged: {next(details)}")
         elif concern == "short-outages":
             length, count = long_duration(service.time_us(*OUTAGE_STATES)), len(service.outages())
             yield Phrase(concern, f"no service for {length} in {count:,} short outages")
@@ -336,7 +301,7 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             yield from (Phrase(concern, line.doubt) for line in run.expectations if line.doubt)
         elif concern == "dropped":
             lost, why = plural(work.dropped, "transaction"), ", ".join(work.without_result)
-            yield Phrase(concern, f"{lost} got no result", f" ({why})")
+            yield Phrase(concern, f"{lost} got no result ({why})")
         elif concern == "held":
             steps = plural(work.held, "later transaction")
             yield Phrase(concern, f"{steps} still waited for an earlier one")
@@ -350,7 +315,7 @@ def unmet(run: RunResult | RunSummary) -> Phrase:
     """Count the missed expectations that don't fail the run, and name the first few."""
     missed = [line.title for line in run.expectations if line.missed]
     count = plural(len(missed), "expectation")
-    return Phrase("unmet", f"the run misses {count}", f": {listed(first_few(missed))}")
+    return Phrase("unmet", f"the run misses {count}: {listed(first_few(missed))}")
 
 
 def _censorship(faults: Sequence[FaultLine]) -> Phrase:
@@ -365,9 +330,7 @@ def _censorship(faults: Sequence[FaultLine]) -> Phrase:
     length = long_duration(max(entry.waited_us for entry in entries))
     if sum(entry.count for entry in entries) > 1:
         length = f"up to {length}"
-    return Phrase(
-        "censored", f"validators censored {types} of {parties}", f", which waited {length}"
-    )
+    return Phrase("censored", f"validators censored {types} of {parties}, which waited {length}")
 
 
 def business_wait(parties: Sequence[Unserved]) -> str:
@@ -387,7 +350,7 @@ def coming_stop(run: RunResult | RunSummary) -> Iterator[Phrase]:
             f" once its window of blocks is full: {plural(signers.able, 'validator')} can sign a "
             f"correct checkpoint, but a stable one needs {signers.needed}"
         )
-        yield Phrase("diverged", "the chain will stop", why)
+        yield Phrase("diverged", f"the chain will stop{why}")
 
 
 def while_closed(service: Service, outage: Outage) -> str:
@@ -402,7 +365,7 @@ def without_effect(faults: Iterable[FaultLine], max_reasons: int) -> Iterator[Ph
     idle = Counter((fault.kind, fault.no_effect) for fault in faults if fault.no_effect)
     named = idle.most_common(max_reasons)
     for (kind, reason), count in named:
-        yield Phrase("idle-faults", f"{plural(count, f'{kind} fault')} did nothing", f": {reason}")
+        yield Phrase("idle-faults", f"{plural(count, f'{kind} fault')} did nothing: {reason}")
     if others := idle.total() - sum(count for _, count in named):
         yield Phrase("idle-faults", f"{plural(others, 'other fault')} did nothing")
 

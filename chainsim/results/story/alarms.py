@@ -105,7 +105,7 @@ def caveats(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
         yield from _auctions(summary)
     if overflow := queue_overflow(summary.money):
         yield overflow
-    yield from (it.long for it in concerns(summary) if it.topic in ("doubt", "dropped", "held"))
+    yield from (it.text for it in concerns(summary) if it.topic in ("doubt", "dropped", "held"))
     if "liveness-not-judged" in outcome.concerns:
         yield "whether the network serves its users in time could not be judged"
     if summary.effective_faults and (idle := idle_faults(summary)):

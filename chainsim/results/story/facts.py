@@ -201,7 +201,7 @@ def story_of(
         caveats=tuple(caveats(summary, outcome)),
         fork=_fork(summary, names),
         hint=spared_standbys(summary, scenario),
-        coming_stop=next((phrase.long for phrase in coming_stop(summary)), ""),
+        coming_stop=next((phrase.text for phrase in coming_stop(summary)), ""),
     )
 
 

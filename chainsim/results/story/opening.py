@@ -43,7 +43,7 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
         is_worse = "outage" in story.outcome.concerns and phrases and phrases[0].topic == "unserved"
         phrases.insert(0 if is_worse else 1, _service(summary, story))
     phrases.append(_business(summary, story, is_calm=not (full_text or story.outcome.concerns)))
-    return full_text + [phrase for phrase in phrases if phrase.short][:MAX_SENTENCES]
+    return full_text + [phrase for phrase in phrases if phrase.text][:MAX_SENTENCES]
 
 
 def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
@@ -79,7 +79,7 @@ def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator
         yield Phrase("unmet", f"the run misses {plural(len(missed), 'expectation')}: {titles}")
     for phrase in warnings(summary):
         if phrase.topic not in ("outage", "short-outages"):  # the sentence on the service has them
-            yield phrase._replace(short=_LEAD_INS.get(phrase.topic, "") + phrase.short)
+            yield phrase._replace(text=_LEAD_INS.get(phrase.topic, "") + phrase.text)
     if not story.outcome.concerns:
         yield from (Phrase("stranded", clause) for clause in story.stranded)
 
@@ -95,7 +95,7 @@ def warnings(summary: RunSummary) -> list[Phrase]:
         Phrase("missed-bids", wording.missed_bids(money)),
         Phrase("extended", wording.extension(money)),
     )
-    phrases = [it._replace(short=on_branch(summary, it.short)) for it in of_money]
+    phrases = [it._replace(text=on_branch(summary, it.text)) for it in of_money]
     phrases += concerns(summary)
     return sorted((it for it in phrases if it.topic in found), key=lambda it: found.index(it.topic))
 

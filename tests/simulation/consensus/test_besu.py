@@ -172,7 +172,7 @@ def test_outage_outlasts_a_healed_partition_until_the_next_round_begins(transpor
     result = run(*settings)
     assert max(block_gaps(result)) == about(3 + 6 + 12 + 24 + 48 + 96 + 192)
     assert last_outage(result).reason.kind == "next-round"
-    assert "from 4 s (240 s of it no quorum" in next(concerns(result)).long
+    assert "from 4 s (240 s of it no quorum" in next(concerns(result)).text
     assert max(block_gaps(run(*settings, RESEND))) < 260 * SECOND
 
 

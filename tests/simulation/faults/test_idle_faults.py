@@ -167,7 +167,7 @@ def test_a_repeated_fault_that_had_an_effect_once_leaves_the_closing_line_green(
 
 def test_summary_explains_the_commonest_ineffective_faults_and_only_counts_the_rest() -> None:
     lines = [FaultLine(kind="pause", nodes=(), from_us=0, nothing=reason) for reason in "abbcd"]
-    assert [phrase.long for phrase in without_effect(lines, 2)] == [
+    assert [phrase.text for phrase in without_effect(lines, 2)] == [
         "2 pause faults did nothing: b",
         "1 pause fault did nothing: a",
         "2 other faults did nothing",

@@ -94,7 +94,7 @@ def test_a_default_goes_before_a_larger_failure_and_is_never_cut(monkeypatch):
     assert opening(summary).startswith("50,000.00 KZT missed its deadline and stayed unpaid")
     assert "ministry lacked the cash" in opening(summary)
     assert " ".join(sentences_of(story_of(summary))).count("stayed unpaid") == 1
-    monkeypatch.setattr(verdicts, "LINE_WIDTH", 10)
+    monkeypatch.setattr(verdicts, "MAX_PHRASES", 0)
     assert verdict(summary).startswith("the issuer of BILL defaulted on 50,000.00 KZT; ")
     assert "defaulted" in result_line(summary)
 
