@@ -15,16 +15,18 @@ from rich.padding import Padding
 from rich.text import Text
 
 from chainsim.report.terminal.layout import ASCII, MISSED, UNICODE, figure_rows, grid, shown_rows
+from chainsim.results.changes.wording import entry_failure
 from chainsim.results.fork.wording import scope, side
 from chainsim.results.judging.verdict import on_branch, remarks, still_waiting
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.story.cost import MIN_DELAY_US
 from chainsim.results.story.names import Names
 from chainsim.results.story.opening import warnings
+from chainsim.results.story.sites import failed_by_entry
 from chainsim.results.story.steps import failed_steps
 from chainsim.results.summary import OF_WORKLOAD, NodeLine, RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights
-from chainsim.support.text.names import fit_names
+from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import plural, seconds
 from chainsim.support.text.scales import spoken
@@ -116,6 +118,9 @@ def figures(summary: RunSummary, told: Container[str], gap: str) -> Iterator[Row
         yield Row("warning", text, "warning", "yellow")
     if summary.culprits and not summary.fork:
         yield Row("evidence", f"signed proof that {listed(first_few(summary.culprits))} cheated")
+    for client in failed_by_entry(summary):  # no lane shows why this party had no service
+        cause = entry_failure(client.entry_nodes or {})
+        yield Row("waited", f"{shown_node(client.id)}, because its {cause}")
     delays_us = [it.longest_us for it in summary.money.setbacks or () if it.result == "delayed"]
     if summary.effective_faults and max(delays_us, default=0) >= MIN_DELAY_US:
         yield Row("delayed", wording.delayed(summary.money))

@@ -6,5 +6,7 @@ into the short paragraphs with which the terminal and the pages begin. ``alarms`
 ``events`` lists it as the rows of a table. The macros in ``report/assets/story.html`` render the
 story, the table of parties and the recovery objectives.
 
+``opening`` has the first sentences of the short summary, and ``targets`` words its lanes.
+
 No sentence begins with a party's name, which may be an id that must not be capitalised.
 """

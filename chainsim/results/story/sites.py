@@ -74,7 +74,7 @@ def unserved(summary: RunSummary, names: Names) -> Iterator[str]:
     groups = list(alike.items())
     for length, lines in groups[:MAX_NAMED]:
         who, wait = names.of(line.party for line in lines), business_wait(lines)
-        if _failed_by_entry(summary):  # entry_failures gives the times
+        if failed_by_entry(summary):  # entry_failures gives the times
             yield f"as {who} had no service, {wait}"
         elif interruptions(summary):  # this time may lie before the stop, or after it
             yield f"while the network was serving, {who} had no service for {length}"
@@ -86,14 +86,15 @@ def unserved(summary: RunSummary, names: Names) -> Iterator[str]:
         yield f"likewise, {who} had no service, and {business_wait(rest)}"
 
 
-def _failed_by_entry(summary: RunSummary) -> list[ClientDowntime]:
+def failed_by_entry(summary: RunSummary) -> list[ClientDowntime]:
+    """The clients that their entry nodes kept from the network for a notable time."""
     return [client for client in summary.service.clients if (client.entry_us or 0) >= _NOTABLE_US]
 
 
 def entry_failures(summary: RunSummary, names: Names) -> Iterator[str]:
     """Yield a clause for the parties that lost the same time to the same entry nodes."""
     clients, end_us = summary.service.clients, summary.service.length_us
-    failed = _failed_by_entry(summary)
+    failed = failed_by_entry(summary)
     if not failed:
         return
     has_stopped = bool(interruptions(summary))

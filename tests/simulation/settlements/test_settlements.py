@@ -1,13 +1,12 @@
 """The table of settlements and the closing line, against amounts that are worked out by hand."""
 
 from datetime import date
-from textwrap import wrap
 
 import pytest
 
 import chainsim
 from chainsim.results.changes import wording
-from chainsim.results.judging.verdict import full_verdict, verdict
+from chainsim.results.judging.verdict import MAX_PHRASES, full_verdict, headline, verdict
 from chainsim.results.money.rows import requested
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
@@ -34,7 +33,7 @@ def down(nodes, hour, until=None):
 def run(workloads, *settings):
     scenario = load_text(MARKET + workloads, overrides=settings)
     summary = summarise(scenario, build(scenario, memoise=True).run(), 0)
-    assert len(wrap(f"! {verdict(summary)}", 80)) <= 3
+    assert len(headline(summary)) <= MAX_PHRASES + 1
     return summary
 
 

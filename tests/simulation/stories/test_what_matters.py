@@ -11,7 +11,7 @@ from chainsim.dashboard.model.scene import statements
 from chainsim.report.terminal.queues import queue_rows
 from chainsim.report.terminal.summary import print_summary
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.judging.verdict import verdict
+from chainsim.results.judging.verdict import full_verdict, verdict
 from chainsim.results.money.summary import wording
 from chainsim.results.summary import from_json, to_json
 from chainsim.runs.build import build
@@ -68,7 +68,7 @@ def test_a_wait_without_an_end_is_told_as_such():
 def test_a_wait_that_ended_is_not_merged_into_one_that_did_not():
     payments = script(pay("3m", "a", "b"), pay("6m", "c", "b"))
     summary, _ = run(payments, down("a", "2m", "8m"), down("c", "5m"))
-    assert "a and c had no service, and their business waited up to 5 min" in verdict(summary)
+    assert "a and c had no service, and their business waited up to 5 min" in full_verdict(summary)
 
 
 def test_an_extended_auction_is_told():

@@ -171,7 +171,7 @@ def test_summary_tells_a_long_outage_and_names_who_is_down(
     done = chainsim("run", "--fault", "crash v2,v3", "--set", "duration=21s")
     assert "exchange-a, exchange-b down" in done.stdout
     done = chainsim("run", "--fault", "partition for=10s", "--set", "duration=30s")
-    assert "Service stopped for 10." in " ".join(done.stdout.split())
+    assert "service stopped for 10." in " ".join(done.stdout.split())
 
 
 def test_programme_trades_past_a_late_fault_and_pauses_before_it(chainsim: Chainsim) -> None:
