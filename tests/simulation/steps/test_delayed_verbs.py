@@ -4,7 +4,7 @@ import pytest
 
 import chainsim
 from chainsim.testing import cluster
-from tests.simulation.steps.test_move import (
+from tests.simulation.steps.moving_market import (
     BY_ORDER,
     MOVE,
     MOVED,

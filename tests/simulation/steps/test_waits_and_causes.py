@@ -289,7 +289,6 @@ def roots(run):
     [
         "",
         'validators = 4\nfaults = [{ kind = "crash", node = "lionx", at = "09:00" }]',
-        'faults = [{ kind = "crash", node = "owner:lionx", at = "09:00", for = "27h" }]',
     ],
 )
 def test_payment_to_a_party_that_an_absent_firm_did_not_onboard_blames_that_firm(text):
@@ -297,14 +296,21 @@ def test_payment_to_a_party_that_an_absent_firm_did_not_onboard_blames_that_firm
     assert roots(run) == [("absent", "lionx", "PARTY_REGISTER")] * 2
     (setback,) = run.summary.money.setbacks
     assert (setback.ground, setback.cause.kind, setback.cause.party) == (
-        "not-sent",
+        "not-received",
         "absent",
         "lionx",
     )
-    assert list(run.settlements["reason"]) == ["never sent"]
+    assert list(run.settlements["outcome"]) == ["unpaid"]
     story = " ".join(sentences_of(story_of(run.summary, scenario=run.scenario)))
-    assert story.startswith("1.00 million USD failed to settle (a payment), because LionX was down")
+    assert "stayed unpaid (a payment), because LionX was down" in story
     assert [row for row in events(run.summary) if row.startswith("refused")] == []
+
+
+def test_payment_that_waited_27_hours_for_an_onboarding_is_late_because_of_that_firm():
+    run = ghana('faults = [{ kind = "crash", node = "owner:lionx", at = "09:00", for = "27h" }]')
+    (setback,) = run.summary.money.setbacks
+    assert (setback.cause.kind, setback.cause.party) == ("absent", "lionx")
+    assert list(run.settlements["outcome"]) == ["late"]
 
 
 def test_scripted_registration_is_the_root_of_its_partys_steps():
