@@ -33,9 +33,10 @@ def check_faults(summary, text):
     """Each fault has a lane with its start, or is counted; one without effect has a warning."""
     remarks = [" ".join(remark.split()) for _, remark in LANE.findall(text)]
     starts = {summary.clock.time(fault.from_us) for fault in summary.effective_faults}
-    periods = {(fault.index, fault.from_us) for fault in summary.effective_faults}
     untold = [start for start in starts if not any(start in remark for remark in remarks)]
-    repeats = len(periods) - len({index for index, _ in periods})
+    # A lane with several periods gives only the first start, and the number of the periods.
+    counts = re.findall(r"(twice|\d+) (?:times )?within", " ".join(remarks))
+    repeats = sum(1 if count == "twice" else int(count) - 1 for count in counts)
     assert len(untold) <= counted(text, "fault") + repeats
     if "idle-faults" in summary.outcome.concerns:
         assert "did nothing" in " ".join(text.split()) or counted(text, "warning")

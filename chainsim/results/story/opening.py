@@ -71,6 +71,8 @@ def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator
     """Yield what leads if no settlement went wrong, the worst first."""
     if summary.money.blocked and not summary.ok:  # that explains the failed steps
         yield Phrase("blocked", wording.blocked(summary.money))
+    if "open" in story.outcome.concerns:  # the steps that wait have no amount
+        yield Phrase("open", wording.still_open(summary.money))
     for clause in step_clauses(summary, names):
         yield Phrase("unmet", clause)
     missed = [line for line in summary.expectations if not (line.is_met or line.clause)]

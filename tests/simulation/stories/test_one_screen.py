@@ -116,6 +116,13 @@ def test_finality_explains_a_wait_that_outlasts_the_outage():
     assert float(outage) < float(part) <= float(slowest)
 
 
+def test_money_that_still_waits_opens_the_summary_before_its_unfinished_steps():
+    run = chainsim.run(loader.load("programme", ["--fault=crash node=bank-a at=3s"]))
+    words = " ".join(brief(run.summary, run.scenario).split())
+    assert re.search(r"seed 1 [\d.]+ million USD remained open", words)
+    assert "Bank A was absent (no result)" in words
+
+
 def test_a_row_names_the_missed_expectations_that_an_added_fault_set_aside(tmp_path):
     path = tmp_path / "network.toml"
     path.write_text(NETWORK + "expect = { min_height = 9999, max_view_changes = 0 }")
