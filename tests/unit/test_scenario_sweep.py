@@ -153,7 +153,7 @@ def test_table_row_reports_whether_the_sometimes_events_occurred() -> None:
     assert Row("explore-base", {1: seen}).sometimes == "names nothing"
     assert Row("primary-crash", {}).sometimes == ""
     console = Console(file=io.StringIO(), width=100)
-    console.print(scenarios.tables.table([Row("primary-crash", {})]))  # nothing done yet
+    console.print(scenarios.table([Row("primary-crash", {})]))  # nothing done yet
     assert list(complaints([Row("quick", {1: seen})], ())) == []
 
 

@@ -151,11 +151,18 @@ def _own(story: Story, group: Sequence[Setback]) -> str:
         return words
     if group[0].cause:
         words += f", {_because(story, group)}"
-    elif group[0].ground == "not-sent" and story.cause_of_steps:
+    elif story.cause_of_steps and _waited_for_steps(story, group[0]):
         words += f", because {story.cause_of_steps}"
     elif reason := ledger_reason(story.money, *group):
         words += f": {reason}"
     return words
+
+
+def _waited_for_steps(story: Story, setback: Setback) -> bool:
+    """Whether a setback is that of verbs which were dropped, or which still wait at the end."""
+    if setback.ground == "not-received" and setback.result == "unpaid":
+        return all(verb_noun(story.verb_business, it.kind, it.series) for it in setback.business)
+    return setback.ground == "not-sent"
 
 
 def _caused(story: Story, group: Sequence[Setback]) -> Iterator[str]:

@@ -131,8 +131,8 @@ def test_the_opening_is_one_sentence_and_dependent_steps_follow_their_cause(is_c
     more += 'expect.beside = "undisturbed"' * is_compared
     summary = api.run(week(*steps, text="\n" + more + WEEK.replace("= 5\n", "= 6\n"))).summary
     assert opening(summary) == (
-        "5.00 KZT failed to settle (a payment), because falcon was down from 09:00 on Monday "
-        "1 March onwards."
+        "5.00 KZT missed its deadline and stayed unpaid (a payment), because falcon was down from "
+        "09:00 on Monday 1 March onwards."
     )
     root, dependent = failed_steps(summary, Names(summary))
     assert (root.text, root.is_dependent) == ("onboard ama", False)
