@@ -19,7 +19,7 @@ from chainsim.explore.sweep.effect import Goal
 from chainsim.explore.sweep.executors import LOCAL
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import as_begun
-from chainsim.explore.sweep.outcome import judges
+from chainsim.explore.sweep.outcome import judges, why_unspecified
 from chainsim.explore.sweep.strategies import DEFAULT, OFFERED, STRATEGIES, WORST
 from chainsim.results.money.valuation import Valuation
 from chainsim.runs.baseline import is_comparison
@@ -174,6 +174,11 @@ def specified(base: Scenario) -> tuple[str, ...]:
     found = judges(base)
     if not found:
         runs = base.consensus.protocol
+        if why_unspecified(base) == "quorum":
+            raise Refused(
+                f"--spec: the specification has PBFT's own quorum, and {base.name} sets "
+                "consensus.quorum"
+            )
         if note := lost_checks_note(runs):
             raise Refused(f"--spec: {note}")
         raise Refused(f'--spec: the specification is of PBFT, and {base.name} runs "{runs}"')

@@ -5,7 +5,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Callable, Iterator
 from itertools import accumulate, count
-from typing import Final
+from typing import Final, Literal
 
 from msgspec.structs import replace
 
@@ -42,6 +42,10 @@ ATTACKER_TURNS: Final = (0, 0, 1, None, None)
 """The place of a Byzantine node after the first proposer; None for any place. An attacker can do
 most as the leader, and runs are too short to wait for its turn."""
 
+Undirected = Literal["no-decision", "no-isolation"]
+"""Why a seed makes no directed runs: the protocol decided nothing while it was studied, or the
+fault model has no way to cut off a node."""
+
 
 class Runs:
     """The runs of one seed. They share what they learn about the protocol."""
@@ -51,18 +55,27 @@ class Runs:
         self._model: Final = model
         self._seed: Final = seed
         self._profile: Final = ProtocolProfile()
+        self.undirected: Undirected | None = None
+        """Why ``within`` makes no directed runs; None if it does, or has not finished its study."""
 
     def within(self, events: int) -> Iterator[Finished]:
         """Study the protocol, and then make runs until they have cost these events."""
         yield from self.study()
+        self.undirected = self._why_undirected()
         blind_events = events * self._blind_percent() // 100
         yield from _until(self.blind, blind_events)
         yield from _until(self.directed, events - blind_events)
 
-    def _blind_percent(self) -> int:
+    def _why_undirected(self) -> Undirected | None:
         # A directed run needs a decision, and a way to cut off the node that makes it.
-        can_cut_off = "secret" in allowed_moves(self._base, self._model, is_byzantine=False)
-        if not (self._profile.decides and can_cut_off):
+        if not self._profile.decides:
+            return "no-decision"
+        if "secret" not in allowed_moves(self._base, self._model, is_byzantine=False):
+            return "no-isolation"
+        return None
+
+    def _blind_percent(self) -> int:
+        if self.undirected:
             return 100
         if not self._profile.allows_trials:
             return BLIND_PERCENT_WITHOUT_TRIALS

@@ -1,19 +1,21 @@
-"""Finds the lines of a user's ``Node`` and of its helper modules that no run executes."""
+"""Finds the lines of a user's ``Node`` or replica, and of its helpers, that no run executes."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import lru_cache
-from inspect import getmodule
+from inspect import getattr_static, getmodule
 from typing import Any, Final
 
 from chainsim.explore.sweep.probes import FLAGS, ProbedFile, probing
 from chainsim.protocols.external.imports import EXAMPLES
-from chainsim.protocols.external.node import Node
 from chainsim.protocols.external.protocol_code import files_of_class
 from consensus.external import command_of
-from consensus.protocol import find_protocol, is_external
+from consensus.protocol import PROTOCOLS, find_protocol
+
+Classes = tuple[type, ...]
+"""A protocol's class and its bases, in the order in which Python looks for a method."""
 
 _probed_file: Final = lru_cache(maxsize=64)(ProbedFile)
 """Compiles each version of a file once, since the variants of a protocol share most files."""
@@ -29,30 +31,31 @@ class NodeLines:
 
     @contextmanager
     def watch(self, protocol: str) -> Iterator[None]:
-        """Watch a block inside ``gc_disabled``, if the protocol is a ``Node``."""
-        if not is_external(protocol) or command_of(protocol) is not None:
+        """Watch a block inside ``gc_disabled``, if the protocol is a user's Python code."""
+        if protocol in PROTOCOLS or command_of(protocol) is not None:
             yield
             return
-        node_class: Any = find_protocol(protocol)
-        files = _authors_files(protocol, node_class)
+        # A function may stand in for the class of a replica. The classes are then unknown.
+        classes: Classes = getattr(find_protocol(protocol), "__mro__", ())
+        files = _cached_files(protocol, classes) if classes else _authors_files(protocol)
         with probing(files):
             yield
         at_import = _called_at_import(files)
-        own_modules = _own_modules(node_class, files)
+        own_modules = _own_modules(protocol, classes, files)
         for file in files:
             if FLAGS in file.namespace:
                 # A package may import modules that have nothing to do with the protocol.
                 if file.module in own_modules or any(file.namespace[FLAGS]):
-                    self._add(file, node_class, at_import)
+                    self._add(file, classes, at_import)
             elif file.namespace:  # a run has imported it
                 self.unwatched.update(f"{file.name}:{name}" for name in file.statements)
 
-    def _add(self, file: ProbedFile, node_class: type, at_import: set[str]) -> None:
+    def _add(self, file: ProbedFile, classes: Classes, at_import: set[str]) -> None:
         for name, lines in file.statements.items():
             outermost = name.partition(".<locals>")[0]
             left = sorted(line for line in lines if not file.namespace[FLAGS][line])
             is_entered = len(left) < len(lines)
-            if is_entered or _is_expected(outermost, file.namespace, node_class, at_import):
+            if is_entered or _is_expected(outermost, file.namespace, classes, at_import):
                 if outermost in file.missed:
                     self.unwatched.add(f"{file.name}:{name}")
                 else:
@@ -60,8 +63,12 @@ class NodeLines:
 
 
 @lru_cache(maxsize=1)
-def _authors_files(protocol: str, _node_class: type) -> list[ProbedFile]:
-    """The files to watch. The class is part of the cache's key, since a reload replaces it."""
+def _cached_files(protocol: str, _classes: Classes) -> list[ProbedFile]:
+    """The files to watch. The classes are part of the cache's key, since a reload replaces them."""
+    return _authors_files(protocol)
+
+
+def _authors_files(protocol: str) -> list[ProbedFile]:
     files: list[ProbedFile] = []
     for module, path in files_of_class(protocol).items():
         if path is None or (module.startswith(EXAMPLES) and not protocol.startswith(EXAMPLES)):
@@ -74,9 +81,9 @@ def _authors_files(protocol: str, _node_class: type) -> list[ProbedFile]:
     return files
 
 
-def _own_modules(node_class: type, files: list[ProbedFile]) -> set[str]:
+def _own_modules(protocol: str, classes: Classes, files: list[ProbedFile]) -> set[str]:
     """The modules that define the class and its bases, and those from which they import."""
-    defining = {base.__module__ for base in node_class.__mro__}
+    defining = {base.__module__ for base in classes} or {protocol.partition(":")[0]}
     modules = set(defining)
     for file in files:
         if file.module in defining:
@@ -95,15 +102,17 @@ def _called_at_import(files: list[ProbedFile]) -> set[str]:
 
 
 def _is_expected(
-    function: str, namespace: dict[str, Any], node_class: type, at_import: set[str]
+    function: str, namespace: dict[str, Any], classes: Classes, at_import: set[str]
 ) -> bool:
     """Whether runs should call a function. Any other is listed only once a run has entered it."""
     class_name, _, name = function.rpartition(".")
     if name.endswith("__"):  # Python may have called it during the import
         return False
     owner = namespace.get(class_name)
-    if owner in node_class.__mro__:
-        subclasses = node_class.__mro__[: node_class.__mro__.index(owner)]
+    if owner in classes:
+        subclasses = classes[: classes.index(owner)]
         return not any(name in vars(subclass) for subclass in subclasses)
-    is_other_protocol = isinstance(owner, type) and issubclass(owner, Node)
+    # Reading the attribute would make a ``Node`` derive its declaration, which can fail.
+    is_protocol = getattr_static(owner, "DECLARATION", None) is not None
+    is_other_protocol = is_protocol and bool(classes)
     return not (is_other_protocol or name in at_import or name.startswith("test_"))

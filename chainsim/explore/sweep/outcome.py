@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from hashlib import sha256
 from pathlib import PurePath
-from typing import Final
+from typing import Final, Literal
 
 import msgspec
 
@@ -34,6 +34,7 @@ from chainsim.runs.build import Simulation, build
 from chainsim.runs.digest_guard import ForeignDigest
 from chainsim.runs.patience import NoProgress, impatient
 from chainsim.runs.users_errors import origin_of
+from chainsim.runs.variants import lost_checks_note
 from chainsim.simulation.status import Progress, messages
 from chainsim.support.guard import EndlessLoop
 from chainsim.support.stopping import Abandoned, checkpoint
@@ -188,6 +189,9 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
 
 Runner = Callable[[Scenario], Outcome]
 Listen = Callable[[Recorder], None]
+Unspecified = Literal["protocol", "subclass", "quorum", "disabled"]
+"""Why the specification doesn't judge a sweep: the protocol isn't PBFT, or is a subclass that
+doesn't declare PBFT's rules, or has another quorum; or the user has turned the check off."""
 
 
 def run_scenario(
@@ -414,11 +418,19 @@ def property_kinds(scenario: Scenario) -> tuple[str, ...]:
     return tuple(kind for kind in PROPERTY_KINDS if kind != "money" or has_assets(scenario))
 
 
+def why_unspecified(scenario: Scenario) -> Unspecified | None:
+    """Why the specification can't judge a scenario; None if it can."""
+    protocol = scenario.consensus.protocol
+    if not declaration_of(protocol).specified:
+        return "subclass" if lost_checks_note(protocol) else "protocol"
+    if scenario.consensus.quorum is not None:  # the specification has PBFT's own quorum built in
+        return "quorum"
+    return None
+
+
 def judges(scenario: Scenario) -> tuple[str, ...]:
     """Return the optional checks for a sweep: the specification, if the protocol has one."""
-    if scenario.consensus.quorum is not None:  # the specification has PBFT's own quorum built in
-        return ()
-    return (SPECIFICATION,) if declaration_of(scenario.consensus.protocol).specified else ()
+    return () if why_unspecified(scenario) else (SPECIFICATION,)
 
 
 def judges_of(scenario: Scenario, check: str) -> tuple[str, ...]:

@@ -52,7 +52,8 @@ def run_schedules(job: Job, seed: int, base: Scenario) -> Outcome:
     budget = EVENTS if command_of(base.consensus.protocol) is None else PIPE_EVENTS
     outcomes: list[Outcome] = []
     events, reach = 0, Reach()
-    for finished in Runs(base, job.model, seed).within(budget):
+    runs = Runs(base, job.model, seed)
+    for finished in runs.within(budget):
         checkpoint()
         events += finished.kernel.events
         reach += reach_of(finished.kernel)
@@ -61,6 +62,8 @@ def run_schedules(job: Job, seed: int, base: Scenario) -> Outcome:
         outcomes.append(_confirmed(finished, outcome) if outcome.found else outcome)
         if outcome.found:
             break
+    if runs.undirected:
+        reach += Reach(undirected={runs.undirected: 1})
     return replace(
         of_series(outcomes, seed),
         deliveries=sum(outcome.deliveries for outcome in outcomes),

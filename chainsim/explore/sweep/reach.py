@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 from collections import Counter
+from typing import TypeVar
 
 import msgspec
 
+from chainsim.explore.protocol.schedules import Undirected
 from chainsim.explore.sweep.node_lines import NodeLines
 from chainsim.protocols.protocol_run.kernel import Kernel
+
+_Key = TypeVar("_Key", int, Undirected)
 
 
 class Reach(msgspec.Struct, frozen=True, kw_only=True):
@@ -29,6 +33,8 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
     """Each ``FILE:FUNCTION`` whose lines are unknown."""
     uncopyable: tuple[str, ...] = ()
     """The attributes that kept trials from copying a node, each with its type."""
+    undirected: dict[Undirected, int] = {}
+    """The reason for making no directed runs -> seeds."""
 
     @property
     def runs(self) -> int:
@@ -52,6 +58,7 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
             watched_seeds=self.watched_seeds + other.watched_seeds,
             unwatched=tuple(sorted(unwatched)),
             uncopyable=tuple(sorted({*self.uncopyable, *other.uncopyable})),
+            undirected=_sum(self.undirected, other.undirected),
         )
 
     def with_lines(self, lines: NodeLines, seeds: int) -> Reach:
@@ -66,7 +73,7 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
         )
 
 
-def _sum(one: dict[int, int], other: dict[int, int]) -> dict[int, int]:
+def _sum(one: dict[_Key, int], other: dict[_Key, int]) -> dict[_Key, int]:
     return dict(sorted((Counter(one) + Counter(other)).items()))
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from chainsim.explore.protocol.schedules import Undirected
 from chainsim.explore.sweep.reach import Reach
 from chainsim.support.text.quantities import plural
 from scenarios.support.short_lists import listed
@@ -14,6 +15,14 @@ NO_ROUNDS: Final = (
     "no message had a round, so the search could not treat rounds differently. Name the field "
     "round, view, term or ballot, or pass term= to send (in an external process: the field term)"
 )
+UNDIRECTED: Final[dict[Undirected, str]] = {
+    "no-decision": (
+        "the protocol decided nothing in the run from which the search learns it. There, all nodes "
+        "time out together, which can split the votes of every election, as in Raft. Random "
+        "schedules ran instead"
+    ),
+    "no-isolation": "they need one of the fault kinds isolate and partition",
+}
 _NO_CLAIMS: Final = (
     "the protocol made no claim, so a double vote shows only if it ends in a fork. Add "
     "{} where a node records its own vote (after {}), not beside the send, so that a boot repeats "
@@ -30,11 +39,10 @@ def reach_lines(reach: Reach, runs: int, seeds: int, *, is_node: bool) -> Iterat
     if reach.runs < runs:
         older = plural(runs - reach.runs, "run")
         yield f"sizes, decisions and rounds are unknown for {older} from an older journal"
-    if not reach.runs:
-        return
-    sizes = ", ".join(f"{count:,} with {size}" for size, count in reach.runs_by_size.items())
-    yield f"runs of the protocol alone: {sizes} validators; {_depth(reach)}"
-    if is_node:
+    if reach.runs:
+        sizes = ", ".join(f"{count:,} with {size}" for size, count in reach.runs_by_size.items())
+        yield f"runs of the protocol alone: {sizes} validators; {_depth(reach)}"
+    if is_node and (reach.runs or reach.watched_seeds):
         yield _unexecuted(reach, seeds)
     if reach.unwatched:
         yield f"not watched (imported late, edited or rewritten): {first_listed(reach.unwatched)}"

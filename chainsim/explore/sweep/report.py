@@ -8,7 +8,12 @@ from chainsim.checks.suite import SPECIFICATION
 from chainsim.explore.sweep.coverage import OWN_CHECK
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
-from chainsim.explore.sweep.outcome import PROPERTY_KINDS, property_kinds
+from chainsim.explore.sweep.outcome import (
+    PROPERTY_KINDS,
+    Unspecified,
+    property_kinds,
+    why_unspecified,
+)
 from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.runner import Sweep, rounded_rate
 from chainsim.explore.sweep.strategies import STRATEGIES
@@ -109,11 +114,27 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     nothing_decided: bool = False
     """Whether no run decided anything and none failed, so that the sweep has tested nothing."""
     reach: Reach | None = None
-    """How far the runs of the protocol alone got; None if there were none, or none recorded it."""
+    """How far the runs of the protocol alone got, and the lines that no run executed; None if
+    neither was recorded."""
     is_piped: bool = False
     """Whether the protocol is an external command."""
     own_checks: dict[str, int] = {}
     """For each of ``expect.checks``, the number of seeds in which it reached a verdict."""
+    unspecified: Unspecified | None = None
+    """Why the specification didn't judge the runs on a network; None if it did, or if the strategy
+    makes no such runs."""
+
+    def ran_like(self, other: SweepReport) -> bool:
+        """Whether two sweeps are known to have made the same runs."""
+        # A run that raised an exception, or was given up, has no digest to compare.
+        if not self.runs or self.failures_by_kind.get("error") or self.undecided_seeds:
+            return False
+        # The digest covers only milestones, so the other messages are compared by their counts.
+        return (
+            self.digest == other.digest
+            and self.coverage == other.coverage
+            and self.median_deliveries == other.median_deliveries
+        )
 
     @property
     def title(self) -> str:
@@ -172,10 +193,17 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         strategies_not_tried=strategies_not_tried(job, found),
         never_claimed=never_claimed(job, found),
         attacks_not_made=attacks_not_made(job, found),
-        reach=found.reach if found.reach.runs else None,
+        reach=found.reach if found.reach.runs or found.reach.watched_seeds else None,
         is_piped=command_of(job.base.consensus.protocol) is not None,
         own_checks={name: found.coverage[OWN_CHECK + name] for name in expect.checks or ()},
+        unspecified=_unspecified(job),
     )
+
+
+def _unspecified(job: Job) -> Unspecified | None:
+    if SPECIFICATION in job.further or not STRATEGIES[job.strategy].has_network:
+        return None
+    return why_unspecified(job.base) or "disabled"
 
 
 def exit_code(found: Sweep) -> ExitCode:

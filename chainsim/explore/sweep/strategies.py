@@ -77,8 +77,8 @@ class Strategy(msgspec.Struct, frozen=True):
     has_ledger: bool = True
     mixes: bool = False
     """Whether its seeds run other strategies."""
-    lists_lines: bool = False
-    """Whether a sweep lists the lines of a user's ``Node`` that no run executed."""
+    lists_lines: bool = True
+    """Whether a sweep lists the lines of a user's protocol that no run executed."""
     is_long: bool = False
     """Whether seeds are handed out singly, so that an interruption loses little."""
     feedback: Callable[[Job], Feedback[Any]] | None = None
@@ -163,7 +163,7 @@ def _run_with_states(job: Job, seed: int, scenario: Scenario) -> Outcome:
 
 STRATEGIES: Final[dict[str, Strategy]] = {
     "random": Strategy(timed.random, hits_all_nodes=True),
-    DEFAULT: Strategy(timed.swarm, _run_swarm, hits_all_nodes=True, mixes=True, lists_lines=True),
+    DEFAULT: Strategy(timed.swarm, _run_swarm, hits_all_nodes=True, mixes=True),
     TWINS: Strategy(twins, kinds=lambda _base, _model: ("mangle", BYZANTINE), crashes=False),
     BYZZFUZZ: Strategy(byzzfuzz, kinds=byzzfuzz_kinds, crashes=False),
     "pct": Strategy(pct, kinds=pct_kinds),
@@ -186,11 +186,16 @@ STRATEGIES: Final[dict[str, Strategy]] = {
         lambda base, _model, seed: ledger(base, seed),
         _run_ledger,
         has_network=False,
+        lists_lines=False,
     ),
-    PROTOCOL: Strategy(
-        protocol_base, run_schedules, has_network=False, has_ledger=False, lists_lines=True
+    PROTOCOL: Strategy(protocol_base, run_schedules, has_network=False, has_ledger=False),
+    WORST: Strategy(
+        lambda base, _model, _seed: base,
+        run_attack,
+        lists_lines=False,
+        is_long=True,
+        feedback=Search,
     ),
-    WORST: Strategy(lambda base, _model, _seed: base, run_attack, is_long=True, feedback=Search),
 }
 """The strategies by name."""
 OFFERED: Final = tuple(name for name in STRATEGIES if name != WORST)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from typing import Final
 
 from rich.console import Group as Lines
 from rich.console import RenderableType
@@ -15,12 +16,13 @@ from chainsim.explore.sweep import determinism
 from chainsim.explore.sweep.chunks import BUCKET
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.failures import Group
-from chainsim.explore.sweep.outcome import ALONE
+from chainsim.explore.sweep.outcome import ALONE, Unspecified
 from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.reach_wording import (
     NO_CLAIMS,
     NO_PIPE_CLAIMS,
     NO_ROUNDS,
+    UNDIRECTED,
     first_listed,
     reach_lines,
 )
@@ -38,6 +40,12 @@ from scenarios.support.short_lists import listed
 
 GROUPS_SHOWN = 12
 UNSEEN_SHOWN = 24
+UNSPECIFIED: Final[dict[Unspecified, str]] = {
+    "protocol": "chainsim has one only for PBFT",
+    "subclass": "a subclass of PBFT's replica gets it only with DECLARATION = Replica.DECLARATION",
+    "quorum": "it has PBFT's own quorum, and the scenario sets consensus.quorum",
+    "disabled": "it is turned off, and --spec turns it on",
+}
 
 
 def render(
@@ -48,6 +56,7 @@ def render(
     parts: list[RenderableType] = []
     if len(reports) > 1:
         parts.append(_worst_table(reports) if reports[0].worst else _table(reports))
+        parts += (Text(remark, "yellow") for remark in _like_the_first(reports))
     for number, one in enumerate(reports):
         remarks = (one.late, one.not_judged, one.undecided_seeds, one.excluded_features)
         is_cut = one.lost or one.interrupted_seeds or one.seeds_left
@@ -57,16 +66,25 @@ def render(
         else:
             parts.append(Text(one.title))
             parts += _scope(one)
-    unjudged = [
-        one.title
-        for one in reports
-        if STRATEGIES[one.strategy].has_network and not (one.specification or one.opaque)
-    ]
-    if unjudged:
-        which = f" of {'; '.join(unjudged)}" if len(reports) > 1 else ""
-        remark = f"No specification judged the runs{which}; chainsim has one only for PBFT."
-        parts.append(Text(f"  {remark}", "dim"))
+    parts += (Text(f"  {remark}", "dim") for remark in _without_specification(reports))
     return Lines(*parts)
+
+
+def _like_the_first(reports: Sequence[SweepReport]) -> Iterator[str]:
+    """One line for each row of ``--vary`` whose values changed no run."""
+    first, *others = reports
+    for one in others:
+        if one.ran_like(first):
+            yield f"{one.title} ran exactly like the first row: no run shows the difference"
+
+
+def _without_specification(reports: Sequence[SweepReport]) -> Iterator[str]:
+    """One line for each reason why the specification didn't judge some of the sweeps."""
+    for reason, wording in UNSPECIFIED.items():
+        titles = [one.title for one in reports if one.unspecified == reason and not one.opaque]
+        if titles:
+            which = f" of {'; '.join(titles)}" if len(reports) > 1 else ""
+            yield f"No specification judged the runs{which}; {wording}."
 
 
 def _varied_grid(paths: Sequence[str], *figures: str) -> Table:
@@ -202,7 +220,10 @@ def caveats(one: SweepReport) -> Iterator[str]:
             "Without trials on copies, the search finds fewer bugs. Use module-level functions "
             "and classes, or define __getstate__ and __setstate__"
         )
-    if one.reach and not one.reach.runs_by_round and not one.failures:
+    if one.reach:
+        for why, count in one.reach.undirected.items():
+            yield f"no directed runs in {plural(count, 'seed')}, because {UNDIRECTED[why]}"
+    if one.reach and one.reach.runs and not one.reach.runs_by_round and not one.failures:
         yield NO_ROUNDS
     if len(one.never_claimed) == len(RULES) and not one.failures:
         yield NO_PIPE_CLAIMS if one.is_piped else NO_CLAIMS

@@ -10,6 +10,7 @@ import pytest
 from chainsim.checks import SPECIFICATION
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import judges, judges_of
+from consensus.pbft.replica import Replica
 from scenarios.loader import load
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.explore.support import QUICK
@@ -18,6 +19,10 @@ WEAK = Planted("tests.mutants", 2)
 """Quorums of 2f: each run prepares on too few votes, and few of them fork."""
 OTHER = "consensus.protocol=chainsim.examples.two_phase:TwoPhase"
 UNJUDGED = "No specification judged the runs; chainsim has one only for PBFT."
+
+
+class Derived(Replica):
+    """A subclass that doesn't declare PBFT's rules."""
 
 
 @pytest.fixture
@@ -61,13 +66,29 @@ def test_a_specification_only_failure_is_saved_replayed_and_shrunk(
 def test_a_sweep_without_the_specification_says_so_in_its_output(
     chainsim: Chainsim, base: str
 ) -> None:
-    assert UNJUDGED not in chainsim(*asked(base)).stdout
-    assert UNJUDGED in chainsim(*asked(base, "--no-spec")).stdout
+    assert "No specification" not in chainsim(*asked(base)).stdout
+    assert "judged the runs; it is turned off" in chainsim(*asked(base, "--no-spec")).stdout
     done = chainsim(*asked(base, "--set", OTHER, "--no-shrink"))
     assert UNJUDGED in done.stdout
     refused = chainsim(*asked(base, "--set", OTHER, "--spec"))
     assert refused.returncode == 2
     assert "the specification is of PBFT" in " ".join(refused.stderr.split())
+
+
+@pytest.mark.parametrize(
+    ("setting", "reason"),
+    [
+        ("consensus.quorum=3", "sets consensus.quorum"),
+        (f"consensus.protocol={__name__}:Derived", "DECLARATION = Replica.DECLARATION"),
+    ],
+)
+def test_a_changed_pbft_gets_the_true_reason_for_having_no_specification(
+    chainsim: Chainsim, base: str, setting: str, reason: str
+) -> None:
+    command = asked(base, "--set", setting, "--sizes", "4", "--strategy", "random")
+    remark = " ".join(chainsim(*command).stdout.split()).partition("No specification judged")[2]
+    assert reason in remark
+    assert reason in " ".join(chainsim(*command, "--spec").stderr.split())
 
 
 def test_a_resumed_sweep_keeps_its_original_spec_setting(chainsim: Chainsim, base: str) -> None:

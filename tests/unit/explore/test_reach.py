@@ -19,6 +19,7 @@ from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.terminal import caveats, render
 from scenarios.loader import load
+from tests.unseen.raft import Raft
 
 
 @dataclass(frozen=True)
@@ -48,14 +49,18 @@ class Labelled(Idle):
         self.send(self.peers, Vote(1), term=3)
 
 
+class Elections(Raft):
+    """Its candidates split the vote if they time out together."""
+
+
 @pytest.fixture(autouse=True)
 def short_seeds(monkeypatch):
     monkeypatch.setattr(protocol_runs, "EVENTS", 500)
 
 
-def swept(name, change=lambda chunk: chunk):
+def swept(name, change=lambda chunk: chunk, kinds=()):
     base = load("explore-protocol", [f"consensus.protocol={__name__}:{name}", "explore.sizes=[3]"])
-    job = Job(base=base, strategy="protocol", model=model_of(base))
+    job = Job(base=base, strategy="protocol", model=replace(model_of(base), kinds=kinds))
     found = Sweep()
     found.merge(change(msgspec.json.decode(msgspec.json.encode(run_chunk(job, 0, 1)), type=Chunk)))
     return report(job, 0, {}, found)
@@ -79,10 +84,24 @@ def test_a_green_sweep_names_sizes_rounds_and_the_only_line_that_cannot_run():
         "test_reach.py:Idle.on_message"
     ]
     assert not {NO_ROUNDS, NO_CLAIMS} & set(caveats(result))
+    assert not result.reach.undirected
 
 
 def test_a_protocol_without_rounds_or_claims_is_told_so():
     assert {NO_ROUNDS, NO_CLAIMS} <= set(caveats(swept("Idle")))
+
+
+@pytest.mark.parametrize(
+    ("name", "kinds", "reason", "words"),
+    [
+        ("Elections", (), "no-decision", "the protocol decided nothing"),
+        ("Labelled", ("crash",), "no-isolation", "they need one of the fault kinds"),
+    ],
+)
+def test_a_sweep_without_directed_runs_says_why(name, kinds, reason, words):
+    result = swept(name, kinds=kinds)
+    assert (result.reach + result.reach).undirected == {reason: 2}
+    assert f"no directed runs in 1 seed, because {words}" in shown(result)
 
 
 def test_runs_from_an_older_journal_are_unknown_and_raise_no_warning_about_rounds():
