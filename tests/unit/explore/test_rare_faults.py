@@ -9,18 +9,20 @@ import msgspec
 import pytest
 
 from chainsim.explore.generate.faults import rare_faults
-from chainsim.explore.generate.faults.rare_faults import INTRUDER, RARE
-from chainsim.explore.generate.model import FaultModel, hostile_in, model_of
+from chainsim.explore.generate.faults.draw import Draw
+from chainsim.explore.generate.faults.rare_faults import INTRUDER, LINGERING, RARE, with_outsider
+from chainsim.explore.generate.model import FaultModel, cast_of, hostile_in, model_of
 from chainsim.explore.shrink.passes import fewer_validators
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.simulation.swaps import swapped
 from consensus.types import max_faulty
 from nodes.hostile_clients import ATTACKS
-from scenarios.faults import Fault
+from scenarios.faults import FAULTS, Fault
 from scenarios.faults.outsider import FORMER_KEYS
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
 from scenarios.validation.rules import problems
 from tests.cases import sized
 from tests.mutants import further
@@ -55,6 +57,18 @@ def test_former_keys_vote_in_the_seeds_that_retire_a_key(kind: str) -> None:
     faults = drawn("random", 0, FaultModel(kinds=(kind, "outsider"), sizes=(6,))).faults
     assert kind in {fault.kind for fault in faults}
     assert any(map(has_former_keys, faults)) == (kind != "crash")
+
+
+def test_former_keys_vote_after_each_retirement_but_not_through_idle_hours() -> None:
+    week = load("sovereign-week")
+    cast = cast_of(week)
+    hour_us, lingering_us = 3_600_000_000, LINGERING * cast.timeout_us
+    times_us = (hour_us, hour_us + 1, 30 * hour_us)
+    rotations = tuple(FAULTS["rotate-key"](node="sbp", at=at_us) for at_us in times_us)
+    draw = Draw(Stream(0, "test"), cast, FaultModel())
+    faults = with_outsider(draw, msgspec.structs.replace(week, faults=rotations)).faults
+    periods = [(fault.at, fault.for_) for fault in faults if has_former_keys(fault)]
+    assert periods == [(hour_us, lingering_us + 1), (30 * hour_us, lingering_us)]
 
 
 @pytest.mark.parametrize("strategy", DRAWING)

@@ -13,7 +13,7 @@ import msgspec
 
 from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.model import FaultModel, cast_of
+from chainsim.explore.generate.model import Cast, FaultModel, cast_of
 from consensus.protocol import CLOCK_DRIFT_US
 from nodes.hostile_clients import ATTACKS
 from nodes.ledger.compliance.claims import SUPERVISORS
@@ -84,6 +84,9 @@ RARE: Final = (*CLOCKS, *ATTACKS, DIVERGE, OUTSIDER)
 """All kinds that are drawn here."""
 RETIRING: Final = ("remove-validator", "revoke-licence", "rotate-key", "proactive-recovery")
 """The faults after which a key may no longer vote."""
+LINGERING: Final = 32
+"""The most time-outs for which a retired key goes on voting. Each attempt interrupts the skipping
+of idle time, and later ones are too far apart to meet an open proposal."""
 
 
 def rare_kinds(model: FaultModel) -> tuple[str, ...]:
@@ -122,12 +125,25 @@ def with_outsider(draw: Draw, faulty: Scenario) -> Scenario:
     if _is_drawn(draw, OUTSIDER):
         name = draw.stream.pick((None, "primary"))
         faults.append(Outsider(impersonates=name, at=draw.moment_us(), for_=draw.length_us()))
-    times_us = [fault.at or 0 for fault in faults if fault.kind in RETIRING]
-    if times_us and OUTSIDER in rare_kinds(draw.model):
-        at_us = min(times_us)
-        end_us = max(*times_us, draw.cast.busy_us) + AFTERMATH * draw.cast.timeout_us
-        faults.append(Outsider(impersonates=FORMER_KEYS, at=at_us, for_=end_us - at_us))
+    if OUTSIDER in rare_kinds(draw.model):
+        times_us = sorted(fault.at or 0 for fault in faults if fault.kind in RETIRING)
+        for at_us, end_us in _periods_of_former_keys(times_us, draw.cast):
+            faults.append(Outsider(impersonates=FORMER_KEYS, at=at_us, for_=end_us - at_us))
     return msgspec.structs.replace(faulty, faults=tuple(faults))
+
+
+def _periods_of_former_keys(times_us: list[int], cast: Cast) -> list[tuple[int, int]]:
+    """The beginning and end of each period in which keys vote that retire at ``times_us``, which
+    are in order. It lasts until the business is over, but at most ``LINGERING`` time-outs."""
+    periods: list[tuple[int, int]] = []
+    for at_us in times_us:
+        over_us = max(times_us[-1], cast.busy_us) + AFTERMATH * cast.timeout_us
+        end_us = min(over_us, at_us + LINGERING * cast.timeout_us)
+        if periods and at_us <= periods[-1][1]:
+            periods[-1] = (periods[-1][0], end_us)
+        else:
+            periods.append((at_us, end_us))
+    return periods
 
 
 def _is_drawn(draw: Draw, kind: str) -> bool:
