@@ -117,6 +117,8 @@ def _session_settings(tmp_path_factory: pytest.TempPathFactory) -> Generator[Non
         patch.setattr(tempfile, "tempdir", root)
         # Results are saved after a time limit, however slow the machine is.
         patch.setattr("chainsim.support.stopping.GRACE_S", 600.0)
+        # Workers wouldn't see what a test has patched, so only --jobs starts them in this process.
+        patch.setattr("chainsim.explore.sweep.executors.available_cores", lambda: 1)
         yield
 
 

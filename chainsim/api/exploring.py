@@ -61,7 +61,8 @@ def explore(
         ]
         scenarios = [job.base for job in jobs]
         drawn = [name for job in jobs for name in job.model.behaviours]
-        require_importable(scenarios, plan.jobs, drawn)
+        if plan.jobs is not None:
+            require_importable(scenarios, plan.jobs, drawn)
         for scenario in scenarios:  # failing runs are saved only after the sweep
             require_room(plan.out, scenario.name, max(plan.last, LONG_SEED))
         done: list[tuple[Job, SweepReport, Sweep]] = []

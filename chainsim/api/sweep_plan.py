@@ -46,7 +46,8 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
     last: int
     strategy: str
     out: Path
-    jobs: int = 1
+    jobs: int | None = 1
+    """None: as many as the local cores allow."""
     where: str = LOCAL
     twice: bool = False
     limit_s: float | None = None

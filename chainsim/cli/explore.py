@@ -13,7 +13,6 @@ import rich_click as click
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load
 from chainsim.protocols.external.commands import flag
-from chainsim.support.cores import available_cores
 from chainsim.support.exit_codes import ExitCode, Refused, decisive
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting, split_values
@@ -48,7 +47,7 @@ class StrategyChoice(click.Choice[str]):
     default="1000",
     help="Seeds 0 to N-1, or N to M-1.  [default: 1000]",
 )
-@options.jobs
+@options.jobs_per_core("Worker processes; --twice doubles them, so it halves the default.")
 @options.executor("seeds")
 @click.option("--twice", is_flag=True, help="Run each seed again in another process, and compare.")
 @click.option(
@@ -131,7 +130,6 @@ def command(
     from chainsim.cli.junit_file import collecting
     from chainsim.cli.progress import interruptible
     from chainsim.cli.sweeping import Terminal
-    from chainsim.explore.sweep.executors import LOCAL
 
     with collecting(junit, scenario) as suites:
         first, last = seed_range(seeds)
@@ -145,10 +143,8 @@ def command(
         )
         points = [list(map("=".join, row.items())) for row in rows]
         bases = [load(scenario, (*overrides, *point), to_run=True) for point in points]
-        cores = available_cores() if plan.jobs == 1 and plan.where == LOCAL else 1
-        terminal = Terminal(possible_jobs=cores // 2 if plan.twice else cores)
         with interruptible():
-            done = explore(list(zip(rows, bases, strict=True)), plan, terminal)
+            done = explore(list(zip(rows, bases, strict=True)), plan, Terminal())
         reports = [report for _, report in done]
         names = [
             ", ".join((scenario, f"worst {plan.worst}" if plan.worst else plan.strategy, *point))

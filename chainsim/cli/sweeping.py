@@ -17,11 +17,6 @@ from chainsim.support.text.quantities import plural
 
 _display = partial(display, line_ns=LINE_NS, estimate=True)
 
-LONG_SWEEP_S = 30
-"""The expected duration from which a sweep suggests ``--jobs``."""
-FORECAST_S = 3
-"""The time after which a sweep's duration is forecast, since its first seeds are slow."""
-
 
 @contextmanager
 def watching_sweep(
@@ -89,21 +84,4 @@ class Terminal(Observer):
     note = staticmethod(output.note)
     invocation = staticmethod(output.invocation)
     watching_shrink = staticmethod(watching_shrink)
-
-    def __init__(self, possible_jobs: int = 1) -> None:
-        """If ``possible_jobs`` is above 1, the first long sweep suggests that many."""
-        self._possible_jobs = possible_jobs
-
-    @contextmanager
-    def watching_sweep(self, title: str, total: int, /) -> Iterator[Callable[[Sweep], None]]:
-        def on_progress(found: Sweep) -> None:
-            show(found)
-            elapsed_s = found.wall_ns / 1e9
-            expected_s = elapsed_s * (total - found.resumed) / max(1, found.runs - found.resumed)
-            jobs = min(self._possible_jobs, total - found.runs)
-            if jobs > 1 and elapsed_s >= FORECAST_S and expected_s >= LONG_SWEEP_S:
-                self._possible_jobs = 1
-                self.note(f"This sweep has one job. --jobs {jobs} gives the same results sooner.")
-
-        with watching_sweep(title, total) as show:
-            yield on_progress
+    watching_sweep = staticmethod(watching_sweep)

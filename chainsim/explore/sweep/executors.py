@@ -8,13 +8,14 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Collection, Iterable, Iterator
 from concurrent.futures import Executor, Future
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from typing import Any, Final
 
 from chainsim.explore.sweep.cluster import PREFIX, NoCluster, dask_executor
 from chainsim.explore.sweep.determinism import Twice
-from chainsim.explore.sweep.pools import WithoutMain, Workers, executor_for
+from chainsim.explore.sweep.pools import OnDemand, WithoutMain, Workers, executor_for
 from chainsim.protocols.external import hash_seed
+from chainsim.support.cores import available_cores
 from chainsim.support.exit_codes import Refused
 from consensus.external import command_of
 from scenarios.schema import Scenario
@@ -47,7 +48,7 @@ class Processes(Workers):
 
 @contextmanager
 def workers(
-    jobs: int,
+    jobs: int | None,
     where: str = LOCAL,
     *,
     twice: bool = False,
@@ -57,17 +58,24 @@ def workers(
 ) -> Iterator[tuple[Executor, int]]:
     """Open the executor ``local`` or ``dask:ADDRESS``, and yield it with its number of workers.
 
+    If ``jobs`` is None, local work uses every core, once a sweep proves long (``OnDemand``).
     ``twice`` repeats each chunk and compares digests, under two hash seeds unless the protocol may
     rely on a fixed one. A cluster's workers must have the user's code in ``scenarios`` and among
     the ``drawn`` behaviours; ``say`` reports those that are rejected. Raises ``Refused``.
     """
     scenarios = tuple(scenarios)
     seed = hash_seed.of(*(scenario.consensus.protocol for scenario in scenarios))
+    is_automatic = jobs is None
+    if jobs is None:
+        jobs = _default_jobs(where, code_in(scenarios, drawn), twice=twice)
     # Scripts and notebooks have no ``__main__`` guard, so local processes must not execute them.
     if where == LOCAL and twice:
         one, other = HASH_SEEDS if seed is None else (str(seed), str(seed))
         with Processes(jobs, one) as first, Processes(jobs, other) as second:
             yield WithoutMain(Twice(first, second)), jobs
+    elif is_automatic and jobs > 1:
+        with ExitStack() as pools:
+            yield OnDemand(lambda: WithoutMain(pools.enter_context(Workers(jobs)))), jobs
     elif where == LOCAL:
         with executor_for(jobs) as pool:
             yield (WithoutMain(pool) if jobs > 1 else pool), jobs
@@ -84,6 +92,14 @@ def workers(
                 yield (Twice(cluster, cluster) if twice else cluster), count
         except NoCluster as error:
             raise Refused(f"--executor: {error}") from None
+
+
+def _default_jobs(where: str, code: UsersCode, *, twice: bool) -> int:
+    """The number of jobs that keeps every local core busy, if workers can import ``code``."""
+    if where != LOCAL or any(name.startswith("__main__:") for name in code):
+        return 1
+    processes_per_job = 2 if twice else 1
+    return max(1, available_cores() // processes_per_job)
 
 
 def _for_cluster(code: UsersCode) -> tuple[str, ...]:

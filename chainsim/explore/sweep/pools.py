@@ -9,17 +9,23 @@ import sys
 import threading
 from collections.abc import Callable
 from concurrent.futures import Executor, Future, ProcessPoolExecutor
+from contextlib import suppress
 from importlib.machinery import ModuleSpec
 from multiprocessing import get_context, parent_process
 from typing import Any, Final
 
 from chainsim.protocols.external.commands import allowed, call_allowing
-from chainsim.support import standard_streams
+from chainsim.support import standard_streams, wall_clock
 from chainsim.support.guard import outgoing
 from chainsim.support.stopping import Abandoned, signals_postponed
 from chainsim.support.system.children import MAX_WORKERS
 from chainsim.support.system.signals import sigint_blocked
 
+FORECAST_S: Final = 2.0
+"""The time from which a forecast counts, since the first seeds are slow."""
+LONG_WORK_S: Final = 8.0
+"""The expected duration from which workers save more than the second or two that they need to
+start."""
 _MAIN_LOCK: Final = threading.Lock()
 
 
@@ -84,6 +90,29 @@ class WithoutMain(Executor):
                 return self._pool.submit(fn, *args, **kwargs)
             finally:
                 main.__spec__ = before
+
+
+class OnDemand(Executor):
+    """Runs tasks in this process until the work proves long enough to pay for starting workers."""
+
+    def __init__(self, start_workers: Callable[[], Executor]) -> None:
+        self._start_workers: Final = start_workers
+        self._start_ns: Final = wall_clock.now_ns()
+        self._current: Executor = Here()
+        self.has_workers = False
+
+    def expect(self, remaining_s: float) -> None:
+        """Take a forecast of the work that remains, and start the workers if they are worth it."""
+        elapsed_s = wall_clock.seconds_since(self._start_ns)
+        if self.has_workers or elapsed_s < FORECAST_S or elapsed_s + remaining_s < LONG_WORK_S:
+            return
+        # Nobody asked for workers, so a system without semaphores just goes on in this process.
+        with suppress(OSError, NotImplementedError):
+            self._current = self._start_workers()
+            self.has_workers = True
+
+    def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
+        return self._current.submit(fn, *args, **kwargs)
 
 
 def _prepare_worker() -> None:

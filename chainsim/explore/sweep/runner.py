@@ -28,6 +28,7 @@ from chainsim.explore.sweep.failures import Findings
 from chainsim.explore.sweep.feedback import Feedback
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal
+from chainsim.explore.sweep.pools import OnDemand
 from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.support import wall_clock
@@ -265,10 +266,22 @@ class _Dispatcher:
         is_quick = found.busy_ns * CHUNK < found.runs * LONG_CHUNK_NS
         return self._always_singly or not (self._on_progress is None or is_quick)
 
+    def _current_capacity(self) -> int:
+        """The number of chunks that may be pending: one, as long as they run in this process."""
+        executor, found = self._executor, self._sweep
+        if not isinstance(executor, OnDemand):
+            return self._capacity
+        fresh = found.runs - found.resumed
+        if fresh > 0 and self._due is not None:
+            seed_s = wall_clock.seconds_since(self._start_ns) / fresh
+            executor.expect(min(left_s(), seed_s * (self._total - found.runs)))
+        return self._capacity if executor.has_workers else 1
+
     def _fill_queue(self) -> bool:
         """Submit batches of seeds until the queue is full; False if none can be submitted now."""
         search = self._search
-        while len(self._pending) < self._capacity:
+        capacity = self._current_capacity()
+        while len(self._pending) < capacity:
             if self._stopped:
                 return False
             span = self._due

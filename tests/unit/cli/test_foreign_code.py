@@ -4,11 +4,9 @@ import json
 
 import pytest
 
-from chainsim.cli.sweeping import Terminal
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep import protocol_runs
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.protocols.external import commands, wire
 from consensus.external import command_of, declaration_in
@@ -93,16 +91,6 @@ def test_the_name_of_an_external_process_keeps_the_feature_diskless():
     hello = wire.Greeting(1, "crash", "ordered", ("diskless",), resilience="3f+1")
     name = commands.name_with("./node", hello)
     assert (command_of(name), declaration_in(name).has_disk) == ("./node", False)
-
-
-@pytest.mark.parametrize(("cores", "seeds", "notes"), [(4, 100, 1), (4, 20, 0), (1, 100, 0)])
-def test_a_long_sweep_with_spare_cores_suggests_jobs_once(capsys, cores, seeds, notes):
-    so_far = Sweep()
-    so_far.runs, so_far.wall_ns = 10, 5 * 10**9
-    with Terminal(cores).watching_sweep("base", seeds) as show:
-        show(so_far)
-        show(so_far)
-    assert capsys.readouterr().err.count(f"--jobs {cores}") == notes
 
 
 def test_a_run_that_raises_counts_its_faults_and_deliveries():
