@@ -38,7 +38,7 @@ class OnNodes(Primitive, frozen=True, kw_only=True):
 class OnLinks(Primitive, frozen=True, kw_only=True):
     """Base of primitives on links. A subclass's ``IDLE`` is reported only if a message was sent."""
 
-    IDLE = "no message went over its lines"
+    IDLE = "no message went over its links"
 
 
 class Directed(OnLinks, frozen=True, kw_only=True):
@@ -154,7 +154,7 @@ class Clog(Directed, frozen=True, kw_only=True):
 class Flap(Directed, frozen=True, kw_only=True):
     """Alternately cuts links for ``down_us`` and restores them for ``up_us``."""
 
-    IDLE = "its lines were up whenever a message went over them"
+    IDLE = "its links were up whenever a message went over them"
 
     down_us: int
     up_us: int

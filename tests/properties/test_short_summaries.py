@@ -6,6 +6,8 @@ import pytest
 
 import chainsim
 from chainsim.results.money.summary import wording
+from chainsim.results.story.recovery import interruptions
+from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import spoken
 from tests.cases import sized
 from tests.properties.site_relations import load
@@ -34,12 +36,19 @@ def check_faults(summary, text):
     remarks = [" ".join(remark.split()) for _, remark in LANE.findall(text)]
     starts = {summary.clock.time(fault.from_us) for fault in summary.effective_faults}
     untold = [start for start in starts if not any(start in remark for remark in remarks)]
-    # A lane with several periods gives only the first start, and the number of the periods.
-    counts = re.findall(r"(twice|\d+) (?:times )?within", " ".join(remarks))
-    repeats = sum(1 if count == "twice" else int(count) - 1 for count in counts)
+    # A lane with over two periods gives only the first start, and the number of the periods.
+    repeats = sum(int(count) - 1 for count in re.findall(r"(\d+) times within", " ".join(remarks)))
     assert len(untold) <= counted(text, "fault") + repeats
     if "idle-faults" in summary.outcome.concerns:
         assert "did nothing" in " ".join(text.split()) or counted(text, "warning")
+
+
+def check_service(summary, text):
+    """The lane of the service has the length of all outages, even after a fork."""
+    if outages := interruptions(summary):
+        length = long_duration(sum(outage.length_us for outage in outages))
+        remark = " ".join(dict(LANE.findall(text))["service"].split())
+        assert re.search(rf", down for (at least )?{length}$", remark)
 
 
 def check_expectations(summary, words):
@@ -61,6 +70,12 @@ def check_amounts(summary, words):
             parts = [(it.part(column), it.asset) for it in totals]
             named = [wording.value(money, *part, is_exact=False) for part in parts]
             amounts.append(rf" {column} ({'|'.join(map(re.escape, named))})")
+            if money.is_compared and summary.effective_faults:
+                is_caused = any(it.caused(column) for it in totals)
+                share = (
+                    "due to the faults|of it (because|only)" if is_caused else "but not|and later"
+                )
+                amounts[-1] += rf"[^()]*\(\d+ settlements?\), [^()]*?({share})"
     if money.escapes:
         amounts.append(rf" escaped {re.escape(wording.escaped_value(money))}")
     for firm in summary.highlights.custody or ():
@@ -80,6 +95,7 @@ def test_short_summary_fits_and_shows_or_counts_all_that_went_wrong(seed):
     summary, text = run.summary, brief(run.summary, run.scenario, encoding="ascii")
     words = " ".join(text.split())
     check_faults(summary, text)
+    check_service(summary, text)
     check_expectations(summary, words)
     check_amounts(summary, words)
     if not (summary.fork or summary.outcome.violated or wording.defaulted(summary.money)):

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Container, Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from rich.console import Console, RenderableType
 from rich.padding import Padding
@@ -17,9 +17,19 @@ from rich.text import Text
 from chainsim.report.terminal.layout import ASCII, MISSED, UNICODE, figure_rows, grid, shown_rows
 from chainsim.results.changes.wording import entry_failure
 from chainsim.results.fork.wording import scope, side
-from chainsim.results.judging.verdict import on_branch, remarks, still_waiting
+from chainsim.results.judging.outcome import idle_faults, outcome_of
+from chainsim.results.judging.verdict import (
+    business_wait,
+    on_branch,
+    remarks,
+    still_waiting,
+    uncounted_wait,
+)
 from chainsim.results.money.summary import credit_wording, wording
+from chainsim.results.money.summary.values import Breach
+from chainsim.results.service.periods import OUTAGE_STATES, spans_of
 from chainsim.results.story.cost import MIN_DELAY_US
+from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
 from chainsim.results.story.opening import warnings
 from chainsim.results.story.sites import failed_by_entry
@@ -28,7 +38,7 @@ from chainsim.results.summary import OF_WORKLOAD, NodeLine, RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights
 from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import first_few, listed
-from chainsim.support.text.quantities import plural, seconds
+from chainsim.support.text.quantities import long_duration, plural, seconds
 from chainsim.support.text.scales import spoken
 from consensus.protocol import known
 from nodes.ledger.values.codes import OK
@@ -39,6 +49,8 @@ STEP_LINES: Final = 4
 """The most of them that steps and limits take."""
 NAME_CELLS: Final = 24
 """The room for the names of the nodes in one state."""
+SHOWN_ELSEWHERE: Final = ("outage", "short-outages", "unmet", "open", "unserved", "idle-faults")
+"""The concerns that the timeline, the table of steps or rows of their own show."""
 
 
 class Row(NamedTuple):
@@ -102,7 +114,7 @@ def unexpected(summary: RunSummary, names: Names, fails: str) -> Iterator[Row]:
 
 
 def figures(summary: RunSummary, told: Container[str], gap: str) -> Iterator[Row]:
-    """The three rows that every run has, then losses, warnings and notes. Some have no text."""
+    """The three rows that every run has, then costs, warnings and notes. Some have no text."""
     yield Row("blocks", _blocks(summary))
     yield Row("finality", _finality(summary, gap))
     yield Row("settled", _settled(summary))
@@ -114,37 +126,70 @@ def figures(summary: RunSummary, told: Container[str], gap: str) -> Iterator[Row
         if phrase.topic == "liveness-not-judged" and phrase.topic not in told:
             yield Row("warning", phrase.text, "warning", "yellow")
     yield from _losses(summary)
+    yield from _lost_service(summary)
+    yield Row("validators", gap.join(_states(summary, summary.nodes)))
+    if summary.unserved and "unserved" not in told:
+        who = listed(first_few(line.party for line in summary.unserved))
+        yield Row("waited", f"{who}: {business_wait(summary.unserved)}", "warning", "yellow")
     for text in _warnings(summary, told):
         yield Row("warning", text, "warning", "yellow")
     if summary.culprits and not summary.fork:
         yield Row("evidence", f"signed proof that {listed(first_few(summary.culprits))} cheated")
-    for client in failed_by_entry(summary):  # no lane shows why this party had no service
-        cause = entry_failure(client.entry_nodes or {})
-        yield Row("waited", f"{shown_node(client.id)}, because its {cause}")
     delays_us = [it.longest_us for it in summary.money.setbacks or () if it.result == "delayed"]
     if summary.effective_faults and max(delays_us, default=0) >= MIN_DELAY_US:
         yield Row("delayed", wording.delayed(summary.money))
-    yield Row("validators", gap.join(_states(summary, summary.nodes)))
     yield Row("observers", gap.join(_states(summary, summary.observers)))
+    for fault in idle_faults(summary) if "idle-faults" in outcome_of(summary).concerns else ():
+        who = f" of {fit_names(fault.places or fault.nodes, NAME_CELLS)}" if fault.nodes else ""
+        when = f" at {moment(summary, fault.from_us)}" if fault.began else ""
+        text = f"the {fault.kind} fault{who}{when} did nothing: {fault.no_effect}"
+        yield Row("warning", text, "warning", "yellow")
     for sale in sorted(summary.settlement.auctions, key=lambda sale: -sale.differing):
         if sale.compared:
             share = f"{sale.compared - sale.differing} of {sale.compared}"
             yield Row("auction", f"{sale.series}: {share} figures as published")
     yield from (Row("credit", text) for text in credit_wording.totals(summary.money))
     yield Row("refused", _refused(summary, gap))
-    yield from (Row("note", text) for text in remarks(summary))
+    yield from (Row("note", text) for text in (*remarks(summary), *uncounted_wait(summary)))
+
+
+def _lost_service(summary: RunSummary) -> Iterator[Row]:
+    """The time that parties lost while the network served the others, the longest first."""
+    service, by_entry = summary.service, failed_by_entry(summary)
+    served = ~service.spans(*OUTAGE_STATES)
+    alike: dict[tuple[int, str, str], list[str]] = {}
+    for client in service.clients:
+        absent = spans_of(client.absences or ())
+        lost_us = (absent & served).within(0, service.length_us)
+        if lost_us < MIN_DELAY_US and client not in by_entry:
+            continue
+        # A party that always had some entry node was still served, but late.
+        label, length_us = ("no service", lost_us) if lost_us else ("waited", client.entry_us or 0)
+        words = long_duration(length_us)
+        if lost_us < absent.within(0, service.length_us):
+            words += " beyond the outage"
+        if client in by_entry:  # no lane shows why
+            words += f"; {entry_failure(client.entry_nodes or {})}"
+        alike.setdefault((length_us, label, words), []).append(shown_node(client.id))
+    for (_, label, words), ids in sorted(alike.items(), reverse=True):
+        yield Row(label, f"{fit_names(ids, NAME_CELLS, ' and {} more')}: {words}", "warning")
 
 
 def _losses(summary: RunSummary) -> Iterator[Row]:
     money = summary.money
     if escaped := wording.escaped_value(money):
         yield Row("escaped", on_branch(summary, escaped), "amount", "yellow")
-    for column in ("failed", "late", "open"):
+    columns: list[Literal[Breach, "open"]] = ["failed", "late", "open"]
+    if not any(it.caused("failed") for it in money.totals):  # what the faults cost comes first
+        columns.sort(key=lambda it: it != "late" or not money.has_harm_by_faults)
+    for column in columns:
         if count := money.count(column):
             worth = wording.values(money, column, wording.MAX_ASSETS)
             text = f"{worth} ({plural(count, 'settlement')})"
+            if column != "open" and money.is_compared and summary.effective_faults:
+                text = wording.attributed(money, text, column, ", due to the faults")
             if column == "failed" and money.blocked:
-                text += f", of which {wording.blocked(money)}"
+                text += f"; of the total, {wording.blocked(money)}"
             yield Row(wording.heading(column, summary.is_cut_short), text, "amount")
     for firm in (summary.highlights or Highlights()).custody or ():
         if firm.is_stranded:
@@ -156,9 +201,7 @@ def _losses(summary: RunSummary) -> Iterator[Row]:
 
 def _warnings(summary: RunSummary, told: Container[str]) -> Iterator[str]:
     for phrase in warnings(summary):
-        # The timeline, the table of steps and the row "open" show these.
-        is_shown = phrase.topic in ("outage", "short-outages", "unmet", "open")
-        if not is_shown and phrase.topic not in told:
+        if phrase.topic not in SHOWN_ELSEWHERE and phrase.topic not in told:
             yield phrase.text
     yield from verb_warnings(summary)
     yield wording.extra(summary.money) if summary.money.count("extra") else ""
@@ -226,11 +269,12 @@ def _states(summary: RunSummary, nodes: Sequence[NodeLine]) -> Iterator[str]:
     top = max((node.height for node in summary.nodes), default=0)
     states: dict[str, list[str]] = {}
     for node in nodes:
-        state = "down" if not node.up else "behind" if node.height < top else ""
+        is_behind = node.height < top and not side(summary, node)  # a fork's drawing has the sides
+        state = "down" if not node.up else "behind" if is_behind else ""
         if node.up and summary.is_muted(node):
             state = "no longer voting"
         state = "unknown" if node.untraced else node.standing or state
-        if state := side(summary, node) or ("removed" if node.removed else state):
+        if state := "removed" if node.removed else state:
             states.setdefault(state, []).append(node.id)
     for state, ids in states.items():
         is_all = len(ids) == len(nodes) > 1

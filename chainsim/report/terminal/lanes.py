@@ -17,6 +17,8 @@ from rich.text import Text
 from chainsim.report.terminal.layout import shown_rows
 from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.story.faults import EVENTS, by_deed
+from chainsim.results.story.opening import outage_length
+from chainsim.results.story.recovery import Recovery
 from chainsim.results.story.targets import Targets
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.support.text.names import fit_names
@@ -24,8 +26,8 @@ from chainsim.support.text.prose import times
 from chainsim.support.text.quantities import plural
 from scenarios.schema import Scenario
 
-MAX_LINES: Final = 5
-"""The lines for faults. If there are too many faults, the last line counts the rest."""
+MAX_LINES: Final = 6
+"""The lines of all lanes. If there are too many faults, the last line counts the rest."""
 NAME_CELLS: Final = 18
 MIN_CELLS: Final = 12
 """The least length of a strip; a remark that leaves less room takes a second line."""
@@ -71,7 +73,9 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
     return sorted(lanes, key=gravity, reverse=True)
 
 
-def timeline(summary: RunSummary, scenario: Scenario | None, console: Console) -> Iterator[Text]:
+def timeline(
+    summary: RunSummary, recovery: Recovery, scenario: Scenario | None, console: Console
+) -> Iterator[Text]:
     """The axis and the lanes; nothing for a calm run."""
     service, end_us = summary.service, summary.service.length_us
     lanes = fault_lanes(summary, scenario)
@@ -79,11 +83,13 @@ def timeline(summary: RunSummary, scenario: Scenario | None, console: Console) -
         return
     indent = max(cell_len(name) for name in ("service", *(it.name for it in lanes))) + 4
     room = max(console.width - indent - MIN_CELLS - 2, MIN_CELLS)
-    lanes = _worst(lanes, [len(_remark(lane, room)) for lane in lanes])
     uptime = f"uptime {summary.measured.get('uptime_ppm') or 'unknown'}"
     if service.hours and service.outages():
         uptime += " of open hours"
-    lanes.insert(0, Lane("service", uptime, "", ()))
+    down = f"down for {outage_length(summary, recovery)}" if recovery.outages else ""
+    top = Lane("service", uptime, down, ())
+    heights = [len(_remark(lane, room)) for lane in lanes]
+    lanes = [top, *_worst(lanes, heights, MAX_LINES - len(_remark(top, room)))]
     remarks = [_remark(lane, room) for lane in lanes]
     longest = max(cell_len(line) for lines in remarks for line in lines)
     cells = max(MIN_CELLS, console.width - indent - longest - 2)
@@ -111,9 +117,9 @@ def _remark(lane: Lane, width: int) -> list[str]:
     return lines + wrap(lane.when, width, break_on_hyphens=False)
 
 
-def _worst(lanes: list[Lane], heights: list[int]) -> list[Lane]:
+def _worst(lanes: list[Lane], heights: list[int], max_lines: int) -> list[Lane]:
     """The first lanes in the order of their times, and one that counts and draws the others."""
-    count = shown_rows(heights, MAX_LINES)
+    count = shown_rows(heights, max_lines)
     shown = sorted(lanes[:count], key=lambda lane: lane.periods[0].from_us)
     if rest := lanes[count:]:
         periods = [period for lane in rest for period in lane.periods]
@@ -139,6 +145,8 @@ def _time(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
 
 
 def _when(summary: RunSummary, periods: Sequence[FaultLine]) -> str:
+    if len(periods) == 2:  # one may lie inside the other
+        return " and ".join(dict.fromkeys(_when(summary, [period]) for period in periods))
     from_us = periods[0].from_us
     until_us = max(_span(summary, period)[1] for period in periods)
     start = _time(summary, from_us)
@@ -146,6 +154,9 @@ def _when(summary: RunSummary, periods: Sequence[FaultLine]) -> str:
         words = f"{start} to the end"
     elif start == _time(summary, until_us):
         words = f"at {start}"
+    elif not periods[1:] and any(it.last_us == until_us for it in periods[0].deeds or ()):
+        # These are the times of a cheat's acts; its fault may have begun earlier.
+        words = f"first at {start}, last at {_time(summary, until_us, from_us)}"
     else:
         words = f"{start} to {_time(summary, until_us, from_us)}"
     return f"{times(len(periods))} within {words}" if periods[1:] else words

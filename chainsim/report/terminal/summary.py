@@ -173,9 +173,9 @@ def _short(
         [_heading(summary)],
         [fork_view(story.fork, console)] if story.fork else [],
         [Text(text)] if (text := sentences(phrase.text for phrase in phrases)) else [],
-        list(timeline(summary, scenario, console)),
+        list(timeline(summary, story.recovery, scenario, console)),
         *tables(labelled, names, {phrase.topic for phrase in phrases}, console),
-        list(findings(summary, names, console)),
+        list(findings(summary, console)),
         [
             _verdict(summary, marks, result_line(labelled)),
             Text(f"  {digest}--verbose prints everything", style="dim"),

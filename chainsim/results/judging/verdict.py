@@ -74,6 +74,8 @@ def result_line(summary: RunSummary) -> str:
     """The closing line of the short summary: the result, the counts of checks, and any default."""
     result = f"{_result(summary)}: {_counts(summary, is_short=True)}"
     default = (phrase.text for phrase in _money(summary) if phrase.topic == "default")
+    if summary.fork and summary.fork.inquiry == "diverged" and not outcome_of(summary).violated:
+        result += "; a fork that an injected bug explains is no violation"
     return "; ".join((result, *quorum_verdict(summary), *default))
 
 
@@ -136,6 +138,7 @@ def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
         on_branch(summary, wording.delayed(summary.money)),
         *missed_aside(summary),
         *(line.note for line in summary.expectations if line.note),
+        *uncounted_wait(summary),
         *remarks(summary),
         *(f"warning: {it}" for it in summary.warnings),
     )
@@ -370,12 +373,15 @@ def without_effect(faults: Iterable[FaultLine], max_reasons: int) -> Iterator[Ph
         yield Phrase("idle-faults", f"{plural(others, 'other fault')} did nothing")
 
 
-def losses(summary: RunSummary) -> Iterator[str]:
-    """Notes on harm to users that no check, obligation or figure of finality shows."""
-    figures = summary.measured
-    waited, counted_us = figures.get("longest_wait"), summary.finality_us.max or 0
+def uncounted_wait(summary: RunSummary) -> Iterator[str]:
+    """Explain why the longest wait exceeds the slowest finality, if it does by much."""
+    waited, counted_us = summary.measured.get("longest_wait"), summary.finality_us.max or 0
     if waited and waited.value - counted_us >= LONG_OUTAGE_US and summary.service.clients:
         yield f"the longest wait was {waited}: finality leaves out users' own downtime"
+
+
+def losses(summary: RunSummary) -> Iterator[str]:
+    """Notes on harm to users that no check, obligation or figure of finality shows."""
     if unsent := summary.figures.get("transactions_never_sent"):
         yield f"{plural(unsent, 'transaction')} could never be sent"
     if summary.settlements is None:

@@ -67,7 +67,11 @@ def explained(story: Story, setbacks: Sequence[Setback]) -> str:
         return ""
     if setbacks[0].origin == "faults":
         return f"{_what(story, setbacks)}, {_because(story, setbacks)}"
-    return _own(story, setbacks)
+    # Without a known cause, only its payer lets a reader relate a setback to a fault.
+    payers = {setback.payers for setback in setbacks}
+    is_named = setbacks[0].origin == "unknown" and not setbacks[0].cause and len(payers) == 1
+    payer = setbacks[0].payers
+    return _own(story, setbacks, payer.largest[0] if is_named and payer.count == 1 else "")
 
 
 def defaults(story: Story) -> Iterator[str]:
@@ -141,8 +145,8 @@ def _is_default(group: Sequence[Setback]) -> bool:
     return any(setback.defaults for setback in group)
 
 
-def _own(story: Story, group: Sequence[Setback]) -> str:
-    words = _what(story, group)
+def _own(story: Story, group: Sequence[Setback], payer: str = "") -> str:
+    words = _what(story, group, payer)
     if group[0].is_extra:
         words += ", and does not settle at all without the faults"
     elif group[0].origin == "anyway" and not group[0].order:
@@ -294,10 +298,11 @@ def _rest(groups: Sequence[Sequence[Setback]]) -> str:
     return f"{plural(count, 'further settlement')} did not settle on time" if count else ""
 
 
-def _what(story: Story, group: Sequence[Setback]) -> str:
+def _what(story: Story, group: Sequence[Setback], payer: str = "") -> str:
     """A clause such as "5.00 EUR failed to settle (2 transfers)"."""
     value = wording.in_assets(story.money, wording.by_asset(group))
-    return f"{value} {_result(story, group)} ({_business(story, group)})"
+    business = _business(story, group) + (f", due from {payer}" if payer else "")
+    return f"{value} {_result(story, group)} ({business})"
 
 
 def _result(story: Story, group: Sequence[Setback]) -> str:

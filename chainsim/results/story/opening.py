@@ -1,12 +1,12 @@
 """Chooses the sentences with which the short summary opens: the worst concern, and the service.
 
-Violations and defaults keep their full text. Any other run gets at most two sentences, which name
-no fault, because each fault has a lane in the timeline.
+It has at most two, unless the full text of violations and defaults is longer. They name no fault,
+because each fault has a lane in the timeline.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from msgspec.structs import replace
@@ -14,11 +14,13 @@ from msgspec.structs import replace
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.judging.verdict import Phrase, concerns, on_branch
 from chainsim.results.money.summary import credit_wording, wording
+from chainsim.results.money.summary.orders import Escape
+from chainsim.results.money.summary.setback_values import Setback
 from chainsim.results.story import cost
 from chainsim.results.story.facts import Story
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
-from chainsim.results.story.recovery import interruptions
+from chainsim.results.story.recovery import Recovery, interruptions
 from chainsim.results.story.steps import step_clauses
 from chainsim.results.summary import RunSummary
 from chainsim.support.text.prose import first_few, listed, times
@@ -37,34 +39,45 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
     if story.fork or story.is_cut_short or "safety" in story.outcome.violated:
         return full_text  # every amount is in doubt
     story = replace(story, absences={})  # the lane has the times of an absence
-    phrases = [*_losses(summary, story), *_other_concerns(summary, story, names)][:1]
+    found = [*_losses(summary, story), *_other_concerns(summary, story, names)]
+    phrases, is_long = found[:1], "outage" in story.outcome.concerns
+    if not (is_long or story.money.is_compared):
+        # No cause of a loss is known, and a party's long wait says more than a brief stop.
+        phrases += (phrase for phrase in found[1:] if phrase.topic == "unserved")
     if story.faults or story.recovery.outages:
-        # A party that had no service is a lesser concern than an outage of the whole network.
-        is_worse = "outage" in story.outcome.concerns and phrases and phrases[0].topic == "unserved"
-        phrases.insert(0 if is_worse else 1, _service(summary, story))
+        is_worse = is_long and phrases and phrases[0].topic == "unserved"
+        phrases.insert(0 if is_worse else len(phrases), _service(summary, story))
     phrases.append(_business(summary, story, is_calm=not (full_text or story.outcome.concerns)))
-    return full_text + [phrase for phrase in phrases if phrase.text][:MAX_SENTENCES]
+    full_text = [phrase for phrase in full_text if phrase.text]
+    room = max(0, MAX_SENTENCES - len(full_text))
+    return full_text + [phrase for phrase in phrases if phrase.text][:room]
 
 
 def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
-    """A phrase for each kind of loss, the worst first, but money before ounces and tonnes."""
+    """A phrase for each kind of loss, the worst first. But what the faults may have caused comes
+    before what happens anyway, and then money before ounces and tonnes."""
     money = story.money
-    losses: list[tuple[Phrase, list[str]]] = []
+    losses: list[tuple[tuple[bool, bool], Phrase]] = []
+
+    def add(phrase: Phrase, parts: Sequence[Escape | Setback]) -> None:
+        is_anyway = all(isinstance(it, Setback) and it.origin == "anyway" for it in parts)
+        is_commodity = all(wording.is_commodity(money, it.asset) for it in parts)
+        losses.append(((is_anyway, is_commodity), phrase))
+
     if money.escapes:
         clause = wording.escaped(money) if money.escapes[1:] else next(cost.escapes(story))
-        losses.append((Phrase("escaped", clause), [escape.asset for escape in money.escapes]))
+        add(Phrase("escaped", clause), money.escapes)
     found = story.outcome.concerns
     is_told = wording.defaulted(money) and wording.is_only_default(money)
     if ("unpaid" in found or "failed" in found) and not is_told:
         failures = [it for it in cost.breaches(story, "failed") if not it.is_rightly_blocked]
         clause = cost.explained(story, failures) or wording.failed(summary.money)
-        losses.append((Phrase("failed", clause), [it.asset for it in failures]))
+        add(Phrase("failed", clause), failures)
     if "late" in found:
         late = cost.breaches(story, "late")
         clause = cost.explained(story, late) or wording.late(summary.money)
-        losses.append((Phrase("late", clause), [it.asset for it in late]))
-    losses.sort(key=lambda loss: all(wording.is_commodity(money, asset) for asset in loss[1]))
-    return [phrase for phrase, _ in losses]
+        add(Phrase("late", clause), late)
+    return [phrase for _, phrase in sorted(losses, key=lambda loss: loss[0])]
 
 
 def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator[Phrase]:
@@ -80,7 +93,8 @@ def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator
         titles = listed(first_few(line.title for line in missed))
         yield Phrase("unmet", f"the run misses {plural(len(missed), 'expectation')}: {titles}")
     for phrase in warnings(summary):
-        if phrase.topic not in ("outage", "short-outages"):  # the sentence on the service has them
+        # The sentence on the service has the outages, and each fault without effect has a row.
+        if phrase.topic not in ("outage", "short-outages", "idle-faults"):
             yield phrase._replace(text=_LEAD_INS.get(phrase.topic, "") + phrase.text)
     if not story.outcome.concerns:
         yield from (Phrase("stranded", clause) for clause in story.stranded)
@@ -102,6 +116,12 @@ def warnings(summary: RunSummary) -> list[Phrase]:
     return sorted((it for it in phrases if it.topic in found), key=lambda it: found.index(it.topic))
 
 
+def outage_length(summary: RunSummary, recovery: Recovery) -> str:
+    """The length of all outages together."""
+    length = long_duration(sum(outage.length_us for outage in interruptions(summary)))
+    return f"at least {length}" if recovery.is_presumed or not recovery.is_over else length
+
+
 def _service(summary: RunSummary, story: Story) -> Phrase:
     """One sentence on all outages."""
     recovery = story.recovery
@@ -112,10 +132,7 @@ def _service(summary: RunSummary, story: Story) -> Phrase:
             return Phrase("outage", "")
         is_sure = not recovery.is_presumed
         return Phrase("outage", "the network kept serving" if is_sure else "no outage was seen")
-    outages = interruptions(summary)
-    length = long_duration(sum(outage.length_us for outage in outages))
-    if recovery.is_presumed or not recovery.is_over:
-        length = f"at least {length}"
+    outages, length = interruptions(summary), outage_length(summary, recovery)
     if recovery.outages > 1:
         words = f"service stopped {times(recovery.outages)}, for {length} in all"
     else:

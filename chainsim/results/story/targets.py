@@ -11,12 +11,15 @@ from chainsim.results.story.faults import EVENTS, moment
 from chainsim.results.story.names import Names
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights
-from chainsim.support.text.names import shown_node
+from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import first_few, listed
 from scenarios.faults import traits_of
 from scenarios.plan.newcomers import newcomers
 from scenarios.schema import Scenario
 from scenarios.values.client_ids import party_of
+
+ID_CELLS: Final = 18
+"""The room for the ids of a site's validators."""
 
 
 class Targets(Names):
@@ -51,6 +54,10 @@ class Targets(Names):
             template = "{who} cut off"
         template = (template or traits_of(fault.kind).PHRASE).replace(" {was}", "")
         nodes = _hit(fault)
+        sites = [node.removeprefix("city:") for node in nodes if node.startswith("city:")]
+        if sites:  # a partition names only the cities of its sides
+            nodes = [node for node in nodes if not node.startswith("city:")]
+            nodes += self._validators_in(sites, fault)
         kinds = Counter(self._kind(node, fault.from_us) for node in nodes)
         leader = ""
         if with_leader and fault.leader in nodes:
@@ -59,8 +66,13 @@ class Targets(Names):
         words = []
         for kind, count in kinds.items():
             noun = kind if count == 1 else f"{count} {kind}s"
-            words.append(noun + leader if kind == "validator" else noun)
-        who = listed(words)
+            if kind == "validator" and (sites or fault.places):  # the label has only the cities
+                ids = [node for node in nodes if self._kind(node, fault.from_us) == kind]
+                role = f"; leader {fault.leader}" if count > 1 else ", leader"
+                words.append(f"{noun} ({fit_names(ids, ID_CELLS)}{role if leader else ''})")
+            else:
+                words.append(noun + leader if kind == "validator" else noun)
+        who = listed(["sites" if sites[1:] else "site", *words] if sites else words)
         return template.format(who=who or "network", kind=fault.kind)
 
     def standby(self, periods: Sequence[FaultLine]) -> str:
@@ -73,9 +85,15 @@ class Targets(Names):
                     return f"; standby{who} at {moment(self._summary, move.at_us, fault.from_us)}"
         return ""
 
+    def _validators_in(self, cities: Sequence[str], fault: FaultLine) -> list[str]:
+        """The validators that ran in these cities when a fault began."""
+        places = {node.id: node.city for node in self._summary.nodes if node.id in fault.nodes}
+        for move in self._highlights.moves or ():
+            if move.node in places and move.at_us <= fault.from_us:
+                places[move.node] = move.city
+        return [node for node, city in places.items() if city in cities]
+
     def _kind(self, node: str, at_us: int) -> str:
-        if node.startswith("city:"):
-            return "site"
         for change in reversed(self._highlights.reconfigurations):
             if change.at_us <= at_us and node in (*change.joined, *change.left):
                 return "validator" if node in change.joined else "former validator"

@@ -48,7 +48,7 @@ def test_summary_keeps_the_height_when_all_validators_are_down():
     assert re.search(r"validators +all 4 down", text)
     assert text.isascii()
     (service, uptime), (nodes, remark) = lanes(text).values()
-    assert uptime == "uptime 50.00 %"
+    assert uptime == "uptime 50.00 %, down for at least 10 s"
     assert remark == "4 validators (leader v0) down, 00:00:10 to the end"
     half = len(service) // 2
     assert service == nodes == "=" * half + "X" * (len(service) - half)
@@ -106,7 +106,7 @@ def test_lane_of_an_attack_ends_with_its_last_act(calm):
     )
     strip, remark = lanes(brief(replace(calm, faults=(attack,)), encoding="ascii"))["v0"]
     assert (strip[0], strip[-1]) == ("~", "=")
-    assert remark.endswith("00:00 to 00:00:05")
+    assert remark.endswith("first at 00:00, last at 00:00:05")
 
 
 def test_finality_explains_a_wait_that_outlasts_the_outage():

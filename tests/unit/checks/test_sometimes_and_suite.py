@@ -58,7 +58,7 @@ ELSE: list[Record] = [
     Signed(4, "alice", "request", 0, 0, 9, D),
     TimerExpired(2, "v0", "status"),
     FaultChanged(1, "", 0, "partition", True),
-    FaultTouched(3, "", 0, "partition", 1, {}, "no message went over its lines"),
+    FaultTouched(3, "", 0, "partition", 1, {}, "no message went over its links"),
 ]
 
 

@@ -45,7 +45,8 @@ def test_the_first_screen_has_sides_culprits_and_balances(bond: Run, brief: bool
     assert "prove Exchange A and Exchange B guilty" in screen
     assert re.search(r"elm/bonds +1,000,000.00 EUR of BILL +0.00 EUR of BILL", screen)
     assert "measured on branch A" in " ".join(screen.split())
-    assert re.search(r"central-bank.* on branch B", text)
+    # The short summary has the sides only once, in the drawing.
+    assert bool(re.search(r"central-bank.* on branch B", text)) != brief
     assert not re.search("caught up|no proof against|…", text)
 
 

@@ -87,11 +87,12 @@ def is_commodity(summary: Settlements, asset: str) -> bool:
 
 
 def in_assets(summary: Settlements, sums: Mapping[str, Sum], limit: int | None = MAX_ASSETS) -> str:
-    """List rounded values by asset, money first; those after ``limit`` are only counted."""
+    """List rounded values by asset, money first; those after ``limit`` have no amount."""
     assets = sorted((it for it in sums if sums[it]), key=lambda it: is_commodity(summary, it))
     words = [value(summary, sums[asset], asset, is_exact=False) for asset in assets]
     if limit is not None and words[limit:]:
-        words[limit:] = [plural(len(words) - limit, "other asset")]
+        last, *others = assets[limit:]
+        words[limit:] = [plural(len(words) - limit, "other asset") if others else f"some {last}"]
     return listed(words)
 
 
@@ -122,7 +123,7 @@ def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
     if unsold and unsold == summary.count("failed"):
         series = first_few(it.series for it in summary.details.totals if it.outcome == "unsold")
         words = f"{values(summary, 'failed', MAX_ASSETS)} of {listed(series)}"
-        return _attributed(summary, f"{words} (face value) stayed unsold", "failed")
+        return attributed(summary, f"{words} (face value) stayed unsold", "failed")
     verb = "failed to settle" + " or stayed unsold" * bool(unsold)
     failures = [setback for setback in summary.setbacks or () if setback.result in FAILURES]
     if failures and all(setback.order for setback in failures):
@@ -222,11 +223,11 @@ def _harm(summary: Settlements, part: Breach, verb: str) -> str:
     what = f"{count:,} of {plural(summary.count('due'), 'settlement')}"
     if len(totals) == 1:
         what = _described(totals[0])
-    return _attributed(summary, f"{values(summary, part, MAX_ASSETS)} {verb} ({what})", part)
+    return attributed(summary, f"{values(summary, part, MAX_ASSETS)} {verb} ({what})", part)
 
 
-def _attributed(summary: Settlements, words: str, part: Breach) -> str:
-    """Complete a phrase on ``part`` with the faults' share in it, unless they caused all."""
+def attributed(summary: Settlements, words: str, part: Breach, if_all: str = "") -> str:
+    """Complete a phrase on ``part`` with the faults' share in it, or with ``if_all``."""
     caused = {line.asset: line.caused(part) for line in summary.totals}
     if part == "late" and _is_later_still(summary):
         if any(caused.values()):
@@ -236,7 +237,7 @@ def _attributed(summary: Settlements, words: str, part: Breach) -> str:
         return f"{words}, but not because of the faults"
     if any(caused[line.asset] != line.part(part) for line in summary.totals):
         return f"{words}, only {in_assets(summary, caused)} of it because of the faults"
-    return words
+    return words + if_all
 
 
 def _is_later_still(summary: Settlements) -> bool:
