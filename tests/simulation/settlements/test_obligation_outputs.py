@@ -118,7 +118,7 @@ def test_wheat_is_shown_and_exported_in_plain_units(tmp_path: Path) -> None:
     print_summary(console, summary)
     for text in (console.export_text(), page(observe(scenario, Path(summary.run_dir)))):
         assert "for 1.500 units" in text
-        assert "commodity sale" in text
+        assert "1 allotment in o" in text
         assert "fine ounces" not in text
 
 

@@ -40,5 +40,5 @@ def test_code_reads_every_meaning_and_compares_no_schema_number():
     )
     lines = [line for path in files for line in path.read_text("utf-8").splitlines()]
     assert [line for line in lines if "schema" in line and COMPARISON.search(line)] == []
-    read = re.findall(r"(?:meanings|Meanings\.of\(\w+\))\.(\w+)", "\n".join(lines))
+    read = re.findall(r"(?:meanings|Meanings\.of\([\w.]+\))\.(\w+)", "\n".join(lines))
     assert set(FLAGS) <= set(read)
