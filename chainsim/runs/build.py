@@ -122,7 +122,9 @@ class Simulation(Setup):
             scheme,
         )
         self.measurement.listen(recorder)
-        connect_dispatcher(self, self.context, self.measurement.service.absences.users.add)
+        connect_dispatcher(
+            self, self.context, recorder, self.measurement.service.absences.users.add
+        )
         if self.world.faults.standbys.hosts:
             self.world.faults.standbys.availability = self.context.availability(
                 self.world.faults.fault

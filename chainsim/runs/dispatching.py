@@ -14,6 +14,7 @@ from chainsim.simulation.dispatch.censored import Censored
 from chainsim.simulation.dispatch.dispatcher import Dispatcher
 from chainsim.simulation.dispatch.permissions import Permissions
 from chainsim.simulation.dispatch.steps import DispatchStep
+from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Offered
 from consensus.types import NodeId
 from scenarios.verbs.register import Register
@@ -79,7 +80,7 @@ def schedule_plan(setup: Setup) -> None:
 
 
 def connect_dispatcher(
-    setup: Setup, context: CheckContext, add_user: Callable[[NodeId], None]
+    setup: Setup, context: CheckContext, recorder: Recorder, add_user: Callable[[NodeId], None]
 ) -> None:
     """Lets the dispatcher start newcomers, and follow the ledger. It follows the network too if any
     step has an order. ``add_user`` is as in ``Joining``."""
@@ -88,13 +89,14 @@ def connect_dispatcher(
     world.dispatch.on_access = setup.nodes.set_access
     if not setup.FOLLOWS_PLAN:
         return
+    # With real processes, only the run's ``recorder`` gets all records, not the world's.
     if any(setup.places):
         availability = context.availability(world.faults.fault)
         world.dispatch.keep_order(
             availability,
             Censored(availability.voting, world.faults.fault, setup.plan, context.clients),
-            world.recorder,
+            recorder,
             context.block_limit,
             world.faults.interpreter.count_withheld,
         )
-    world.dispatch.follow_ledger(new_dispatcher(setup, context), context.honest, world.recorder)
+    world.dispatch.follow_ledger(new_dispatcher(setup, context), context.honest, recorder)

@@ -17,14 +17,19 @@ from chainsim.checks.base import Stall
 from chainsim.checks.suite import RANKS
 from chainsim.report.terminal.layout import ASCII, UNICODE, grid
 from chainsim.report.terminal.stall import observations
+from chainsim.results.fork.values import Fork
+from chainsim.results.fork.wording import contrast, guilt
 from chainsim.results.judging.verdict import counted
 from chainsim.results.story.alarms import BROKEN
+from chainsim.results.story.names import Names
 from chainsim.results.summary import CheckLine, RunSummary
 from chainsim.support.text.names import fit_names, shown_node
+from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural
 
 MAX_FAILURES: Final = 3
 """The number of failed checks that the table explains."""
+MAX_BRANCHES: Final = 4
 NAME_CELLS: Final = 40
 """The room for a list of validators."""
 _BUILT_IN: Final = {check.name for check in RANKS} - {"claims", "invariant"}
@@ -34,8 +39,8 @@ Entry = tuple[str, str]
 """The label and the text of a row."""
 
 
-def findings(summary: RunSummary, console: Console) -> Iterator[RenderableType]:
-    """Yield what is known of a stall, and the table of the failed checks."""
+def findings(summary: RunSummary, names: Names, console: Console) -> Iterator[RenderableType]:
+    """Yield what is known of a stall, and the table of the fork and the failed checks."""
     violation = summary.first_violation
     if violation and violation.stall and violation.stall.observations:
         # The cause of an opaque protocol's stall is often unknown, and these are the only clues.
@@ -44,7 +49,7 @@ def findings(summary: RunSummary, console: Console) -> Iterator[RenderableType]:
     table = grid("", "", header=False)
     table.columns[0].style, table.columns[0].no_wrap = "bold red", True
     table.columns[1].overflow = "fold"
-    for label, words in _Findings(summary, console).entries():
+    for label, words in _Findings(summary, names, console).entries():
         table.add_row(label, Text(words))
     if table.rows:
         yield Padding(table, (0, 0, 0, 2))
@@ -53,11 +58,61 @@ def findings(summary: RunSummary, console: Console) -> Iterator[RenderableType]:
 class _Findings:
     """The rows of the table."""
 
-    def __init__(self, summary: RunSummary, console: Console) -> None:
+    def __init__(self, summary: RunSummary, names: Names, console: Console) -> None:
         self._summary: Final = summary
+        self._names: Final = names
         self._fails: Final = f"{(ASCII if console.options.ascii_only else UNICODE).bad} FAILS"
 
-    def entries(self) -> Iterator[Entry]:
+    def entries(self) -> list[Entry]:
+        return [*self._fork(), *self._checks()]
+
+    def _listed(self, ids: Sequence[str]) -> str:
+        """Lists validators by their full names if all of those fit, and otherwise by their ids."""
+        names = listed([self._names.party(id_) for id_ in ids])
+        return names if len(names) <= NAME_CELLS else fit_names(ids, NAME_CELLS)
+
+    def _fork(self) -> Iterator[Entry]:
+        fork = self._summary.fork
+        if not fork:
+            return
+        yield "fork", f"at {self._summary.clock.at(fork.at_us)}, into {len(fork.branches)} branches"
+        held_first = sorted(fork.branches, key=lambda branch: not branch.validators)
+        for branch in held_first[:MAX_BRANCHES]:
+            nodes = self._listed(branch.validators or branch.abandoned_by)
+            if branch.behind:
+                nodes += f" ({len(branch.behind):,} of them behind)"
+            verb = "held" if branch.validators else "abandoned"
+            yield f"branch {branch.name}", f"up to block {branch.height:,}, {verb} by {nodes}"
+        if omitted := held_first[MAX_BRANCHES:]:
+            yield "", f"and {len(omitted):,} more"
+        finding, *caveats = guilt(fork, (), str)
+        if fork.culprits:
+            finding = f"signed votes prove {self._listed(fork.culprits)} guilty"
+        yield "culprits", "; ".join((finding, *caveats))
+        if self._summary.has_assets:
+            yield "disputed", self._largest_dispute(fork)
+
+    def _largest_dispute(self, fork: Fork) -> str:
+        differences = fork.differences
+        if differences is None:
+            return "unknown: the recorded blocks don't show which balances differ"
+        when = f"as of block {differences.height:,}"
+        if not differences.balances:
+            return "; ".join((f"no balance differs {when}", *contrast(differences, fork)))
+        balance, *others = differences.balances
+        account = self._names.account(balance.account)
+        if balance.partition != "free":
+            account += f" ({balance.partition})"
+        extremes = []
+        for minor in (max(balance.amounts), min(balance.amounts)):
+            branch = differences.branches[balance.amounts.index(minor)]
+            extremes.append(f"{differences.units.text(minor, balance.asset)} on branch {branch}")
+        rank = "the only difference"
+        if others:
+            rank = f"the largest of {len(differences.balances):,} differences"
+        return f"{account} has {' but '.join(extremes)}: {rank} {when}"
+
+    def _checks(self) -> Iterator[Entry]:
         failed = [check for check in counted(self._summary) if not check.ok]
         explained = _main_failures(failed, is_forked=bool(self._summary.fork))[:MAX_FAILURES]
         for check in explained:

@@ -175,7 +175,7 @@ def _short(
         [Text(text)] if (text := sentences(phrase.text for phrase in phrases)) else [],
         list(timeline(summary, story.recovery, scenario, console)),
         *tables(labelled, names, {phrase.topic for phrase in phrases}, console),
-        list(findings(summary, console)),
+        list(findings(summary, names, console)),
         [
             _verdict(summary, marks, result_line(labelled)),
             Text(f"  {digest}--verbose prints everything", style="dim"),

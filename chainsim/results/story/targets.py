@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
+from string import Formatter
 from typing import Final
 
 from chainsim.results.measuring.spans import NEVER_US
@@ -52,7 +53,7 @@ class Targets(Names):
     def fault(self, fault: FaultLine, template: str = "", *, with_leader: bool = False) -> str:
         if fault.kind == "partition":
             template = "{who} cut off"
-        template = (template or traits_of(fault.kind).PHRASE).replace(" {was}", "")
+        template = template or traits_of(fault.kind).PHRASE
         nodes = _hit(fault)
         sites = [node.removeprefix("city:") for node in nodes if node.startswith("city:")]
         if sites:  # a partition names only the cities of its sides
@@ -73,7 +74,7 @@ class Targets(Names):
             else:
                 words.append(noun + leader if kind == "validator" else noun)
         who = listed(["sites" if sites[1:] else "site", *words] if sites else words)
-        return template.format(who=who or "network", kind=fault.kind)
+        return _without_verb(template).format(who=who or "network", kind=fault.kind)
 
     def standby(self, periods: Sequence[FaultLine]) -> str:
         """A remark on the first node that resumed at its other site while the fault went on."""
@@ -109,3 +110,14 @@ def _hit(fault: FaultLine) -> Sequence[str]:
     if fault.groups[1:]:  # the others are cut off from the largest side
         return [node for side in sorted(fault.groups, key=len)[:-1] for node in side]
     return fault.groups[0] if fault.groups else fault.nodes
+
+
+def _without_verb(template: str) -> str:
+    """A fault's template without its field ``was``, since a lane says only "validator down"."""
+    parts = []
+    for literal, field, _, _ in Formatter().parse(template):
+        if field == "was":
+            parts.append(literal.rstrip())
+        else:
+            parts.append(f"{literal}{{{field}}}" if field else literal)
+    return "".join(parts)
