@@ -1,1 +1,1 @@
-"""What all stages share: shipped files, randomness and keys, and the user's files and shell."""
+"""Utilities for shipped data, seeded randomness and keys, users' files, and shell quoting."""

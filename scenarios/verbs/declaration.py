@@ -1,4 +1,4 @@
-"""What each module of ``kinds`` declares about its verb, and what it may use to expand it."""
+"""Defines ``VerbKind``, which declares a verb, and the arguments of its expansion."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ if TYPE_CHECKING:
     from scenarios.verbs.surroundings import Surroundings
 
 Subject = Literal["AMOUNT", "PARTY", "EXCHANGE", "NAME", "CANDIDATE", "VALIDATOR"]
-"""What follows a verb, as the prompt's help shows it. A ``PARTY`` may also be an account."""
+"""The kind of a verb's argument, as the prompt's help names it. ``PARTY`` includes accounts."""
 
 _AMOUNT_FIELDS: Final = ("for_",)
 """The fields, apart from a subject, that are amounts."""
 
 
 class Planning(NamedTuple):
-    """What the planner of a run knows when it expands a verb."""
+    """The planner's state, from which a verb's transactions are built."""
 
     surroundings: Surroundings
     names: Names
@@ -58,7 +58,7 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
     name: str
     """Its key in a step, which is also a field of ``Verb``."""
     noun: str
-    """What a summary calls it, such as "payment"."""
+    """The noun for the verb in summaries, such as "payment"."""
     subject: Subject
     required: tuple[str, ...]
     """The fields of ``Verb`` that it needs."""
@@ -79,7 +79,7 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
     """The kinds of settlement that a summary calls by this noun, if only verbs made them. Each
     kind has one verb at most, so a variant of ``pay`` states none, and counts as a payment."""
     as_placeholder: str = ""
-    """What the field ``as`` means, as the prompt's help shows it."""
+    """The placeholder for the value of ``as`` in the prompt's help, such as "ROLE"."""
 
     @property
     def fields(self) -> tuple[str, ...]:

@@ -114,8 +114,8 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     nothing_decided: bool = False
     """Whether no run decided anything and none failed, so that the sweep has tested nothing."""
     reach: Reach | None = None
-    """How far the runs of the protocol alone got, and the lines that no run executed; None if
-    neither was recorded."""
+    """The progress of the runs without a ledger, and the lines of the user's code that no run
+    executed. None if the sweep recorded neither."""
     is_piped: bool = False
     """Whether the protocol is an external command."""
     own_checks: dict[str, int] = {}

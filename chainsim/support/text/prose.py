@@ -33,7 +33,7 @@ def sentences(clauses: Iterable[str]) -> str:
 
 
 def times(count: int) -> str:
-    """How often something happened: ``once``, ``twice`` or ``3 times``."""
+    """Words a number of occurrences as ``once``, ``twice`` or ``3 times``."""
     return {1: "once", 2: "twice"}.get(count, f"{count:,} times")
 
 
