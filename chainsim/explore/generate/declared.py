@@ -6,7 +6,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.faults.drawing import COSTLY, NEED_CRASH, drawn_kinds
-from chainsim.explore.generate.faults.rare_faults import DIVERGE, OUTSIDER, rare_kinds
+from chainsim.explore.generate.faults.rare_faults import CHANGE_VIEW, DIVERGE, OUTSIDER, rare_kinds
 from chainsim.explore.generate.fixed_set import has_fixed_set
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, possible
 from consensus.declaration import Declaration
@@ -35,6 +35,8 @@ def excluded_kinds(protocol: Declaration) -> dict[str, str]:
     if not protocol.speaks_pbft_or_qbft:
         excluded[DIVERGE] = "only PBFT and QBFT are held to compare their states"
         excluded[OUTSIDER] = "an outsider can forge only the messages of PBFT and QBFT"
+    if not protocol.leaves_on_request:
+        excluded[CHANGE_VIEW] = "it doesn't change its leader on request"
     if not protocol.has_disk:
         rebooting = [kind for kind, fault in FAULTS.items() if fault.REBOOTS and kind != "crash"]
         excluded |= dict.fromkeys((*rebooting, *NEED_CRASH), "it has no disk")

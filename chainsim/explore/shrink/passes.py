@@ -21,8 +21,9 @@ from scenarios.faults import Fault
 from scenarios.market.genesis import has_assets, make_genesis
 from scenarios.market.implied import with_workloads
 from scenarios.plan.submissions import of_workload, plan_of
-from scenarios.schema import Consensus, ConsensusLimits, Disk, Scenario, declared
+from scenarios.schema import Consensus, ConsensusLimits, Disk, Scenario, conduct, declared
 from scenarios.support.keys import Keys
+from scenarios.tables.qbft_spec import Qbft
 from scenarios.values.units import HOUR_US
 from scenarios.workload.base import Workload
 from scenarios.workload.log import Log
@@ -201,6 +202,18 @@ def default_limits(scenario: Scenario) -> Iterator[Scenario]:
         yield replace(scenario, genesis=replace(scenario.genesis, policies=policies))
 
 
+def default_rules(scenario: Scenario) -> Iterator[Scenario]:
+    """Yield copies of the scenario that set fewer of ``[consensus.qbft]``."""
+    consensus = scenario.consensus
+    if consensus.qbft is None:
+        return
+    options = msgspec.structs.asdict(consensus.qbft).items()
+    given = [(name, value) for name, value in options if value != getattr(Qbft(), name)]
+    for kept in without_parts(given):
+        rules = Qbft(**dict(kept)) if kept else None
+        yield replace(scenario, consensus=replace(consensus, qbft=rules))
+
+
 def default_settings(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of a scenario without assets in which one group of settings is reset: the tags
     and ``[explore]``, the disk, or the consensus parameters."""
@@ -209,7 +222,8 @@ def default_settings(scenario: Scenario) -> Iterator[Scenario]:
         return
     yield replace(scenario, tags=(), explore=None)
     yield replace(scenario, disk=Disk())
-    if own.limits is None:  # they are drawn to fit the window
+    # Limits are drawn to fit the window, and the time for building a block to fit its interval.
+    if own.limits is None and conduct(scenario).max_build_us is None:
         kept = {name: getattr(own, name) for name in ("protocol", "signatures", "tuning", "qbft")}
         yield replace(scenario, consensus=Consensus(**kept))
 
@@ -219,6 +233,7 @@ PASSES: Final[dict[str, Pass]] = {
     "less work": drop_workload,
     "fewer validators": fewer_validators,
     "default limits": default_limits,
+    "default rules": default_rules,
     "less time": shorten,
     "simpler faults": simpler_faults,
     "fewer views": fewer_views,

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 import msgspec
 import pytest
 
+from chainsim.explore.generate.declared import excluded_in
 from chainsim.explore.generate.faults import rare_faults
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.rare_faults import INTRUDER, LINGERING, RARE, with_outsider
@@ -47,9 +48,15 @@ def has_former_keys(fault: Fault) -> bool:
     return getattr(fault, "impersonates", None) == FORMER_KEYS
 
 
+def is_held(fault: Fault) -> bool:
+    """Whether a fault holds messages, which timed draws do only across a requested view change."""
+    return fault.kind == "mangle" and bool(fault.hold or fault.hold_until)
+
+
 def others(scenario: Scenario) -> list[Fault]:
     """The faults that are not rare. Former keys follow from those, and not from chance."""
-    return [fault for fault in scenario.faults if fault.kind not in RARE or has_former_keys(fault)]
+    common = [fault for fault in scenario.faults if not is_held(fault)]
+    return [fault for fault in common if fault.kind not in RARE or has_former_keys(fault)]
 
 
 @pytest.mark.parametrize("kind", ["remove-validator", "rotate-key", "proactive-recovery", "crash"])
@@ -95,7 +102,7 @@ def test_rare_faults_are_temporary_valid_and_within_the_budget(strategy: str) ->
             scenario = drawn(strategy, seed)
             assert len(hostile_in(scenario)) <= max_faulty(len(scenario.validators))
             for fault in scenario.faults:
-                assert fault.kind not in RARE or fault.for_ or fault.kind == "diverge"
+                assert fault.kind not in RARE or fault.length_us() or fault.kind == "diverge"
             assert problems(scenario) == []
     assert load_text(resolved_toml(scenario)) == scenario
 
@@ -104,7 +111,7 @@ def test_only_a_minority_of_seeds_has_rare_faults() -> None:
     with_some = sum(
         len(others(s)) < len(s.faults) for s in (shipped_draw("random", i) for i in range(300))
     )
-    assert 20 < with_some < 100
+    assert 30 < with_some < 130  # five independent chances of 10 % give at most 123 on average
 
 
 def test_fault_model_with_only_rare_kinds_generates_them_in_every_seed() -> None:
@@ -112,6 +119,30 @@ def test_fault_model_with_only_rare_kinds_generates_them_in_every_seed() -> None
     for seed in range(10):
         kinds = {fault.kind for fault in drawn("swarm", seed, model).faults}
         assert kinds == {"skew", "flood"}
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_requested_view_changes_are_drawn_while_messages_are_held(protocol: str) -> None:
+    base = load("explore-base", [f"consensus.protocol={protocol}"])
+    model = FaultModel(kinds=("mangle", "change-view"))
+    releases = set()
+    with chance(1_000_000):
+        for seed in range(15):
+            faults = STRATEGIES["random"].draw(base, model, seed).faults
+            requests = [fault for fault in faults if fault.kind == "change-view"]
+            assert requests
+            for hold in filter(is_held, faults):
+                assert any(hold.at < (it.at or 0) < hold.at + hold.for_ for it in requests)
+                releases.add("at the end" if hold.hold else "by a vote")
+    assert releases == {"at the end", "by a vote"}
+
+
+def test_no_view_change_is_requested_of_a_protocol_that_takes_no_request() -> None:
+    base = load("explore-base", ["consensus.protocol=raft"])
+    assert "change-view" in excluded_in(base)
+    with chance(1_000_000):
+        faults = STRATEGIES["random"].draw(base, FaultModel(), 0).faults
+    assert "change-view" not in {fault.kind for fault in faults}
 
 
 def test_rare_fault_kinds_outside_the_fault_model_are_never_generated() -> None:

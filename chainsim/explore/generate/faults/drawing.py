@@ -136,7 +136,6 @@ DRAWERS: Final[dict[str, Callable[[Draw], dict[str, Any]]]] = {
 
 NO_DRAWER: Final = {
     BYZANTINE: "the module byzantine draws it, within the fault budget",
-    "change-view": "other faults cause view changes, and only some protocols take this one",
     "priorities": "only the strategy pct draws it",
     "stage": "the module schedules draws whole sequences of them",
 }

@@ -80,8 +80,9 @@ CLOCKS: Final[dict[str, Callable[[Draw], dict[str, Any]]]] = {
 }
 DIVERGE: Final = "diverge"
 OUTSIDER: Final = "outsider"
-RARE: Final = (*CLOCKS, *ATTACKS, DIVERGE, OUTSIDER)
-"""All kinds that are drawn here."""
+CHANGE_VIEW: Final = "change-view"
+RARE: Final = (*CLOCKS, *ATTACKS, DIVERGE, OUTSIDER, CHANGE_VIEW)
+"""All kinds that are drawn here, and the one that ``view_changes`` draws in the same way."""
 RETIRING: Final = ("remove-validator", "revoke-licence", "rotate-key", "proactive-recovery")
 """The faults after which a key may no longer vote."""
 LINGERING: Final = 32
@@ -111,7 +112,7 @@ def draw_rare(draw: Draw, scenario: Scenario) -> list[Fault]:
 
 def with_divergence(draw: Draw, base: Scenario, faulty: Scenario) -> Scenario:
     """Occasionally let one validator of ``faulty`` diverge, if the budget of ``base`` allows it."""
-    if not _is_drawn(draw, DIVERGE):
+    if not is_drawn(draw, DIVERGE):
         return faulty
     fault = Diverge(node=draw.stream.pick(draw.cast.ids), at=draw.moment_us())
     diverged = msgspec.structs.replace(faulty, faults=(*faulty.faults, fault))
@@ -122,7 +123,7 @@ def with_outsider(draw: Draw, faulty: Scenario) -> Scenario:
     """Occasionally add an outsider, and always one that goes on voting with any retired keys.
     Neither takes anything from the fault budget."""
     faults = list(faulty.faults)
-    if _is_drawn(draw, OUTSIDER):
+    if is_drawn(draw, OUTSIDER):
         name = draw.stream.pick((None, "primary"))
         faults.append(Outsider(impersonates=name, at=draw.moment_us(), for_=draw.length_us()))
     if OUTSIDER in rare_kinds(draw.model):
@@ -146,7 +147,7 @@ def _periods_of_former_keys(times_us: list[int], cast: Cast) -> list[tuple[int, 
     return periods
 
 
-def _is_drawn(draw: Draw, kind: str) -> bool:
+def is_drawn(draw: Draw, kind: str) -> bool:
     """Whether a seed gets a fault of a rare kind; always, if the model has only rare kinds."""
     is_named = kind in draw.model.kinds and set(draw.model.kinds) <= set(RARE)
     return kind in rare_kinds(draw.model) and draw.stream.chance(PPM if is_named else CHANCE)

@@ -20,6 +20,7 @@ from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import draw_faults, drawn_kinds
 from chainsim.explore.generate.faults.fault_changes import changed_fault
 from chainsim.explore.generate.faults.rare_faults import (
+    CHANGE_VIEW,
     CLOCKS,
     DIVERGE,
     OUTSIDER,
@@ -38,8 +39,8 @@ from scenarios.faults.process import Crash
 from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
 
-NO_ATTACKS: Final = (*sorted(LASTING), *ATTACKS, DIVERGE, OUTSIDER)
-"""Fault kinds that change the validator set or the parties, or that are nobody's choice."""
+NO_ATTACKS: Final = (*sorted(LASTING), *ATTACKS, DIVERGE, OUTSIDER, CHANGE_VIEW)
+"""Fault kinds that change the validator set or the parties, or that no attacker chooses."""
 MAX_FAULTS: Final = 4
 OVERRUN: Final = 6
 """A sustained fault outlasts the workload by this many time-outs."""

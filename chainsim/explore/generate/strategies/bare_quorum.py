@@ -68,7 +68,7 @@ def draw_bare_quorum(base: Scenario, model: FaultModel, seed: int) -> Scenario |
         faults = with_minimal_deviations(faults, scenario, model, losses=False)
     faulty = with_faults(_with_growing_chain(draw, scenario, desertion_us), faults)
     # If the base can't take the added load, no fault fits.
-    return with_drawn_cap(with_drawn_rules(faulty)) if faulty.faults else None
+    return with_drawn_cap(with_drawn_rules(faulty, model)) if faulty.faults else None
 
 
 def _is_allowed(base: Scenario, model: FaultModel) -> bool:

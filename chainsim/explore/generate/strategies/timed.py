@@ -30,6 +30,7 @@ from chainsim.explore.generate.faults.rare_faults import (
 )
 from chainsim.explore.generate.faults.reconfiguration import with_joiner, with_licences
 from chainsim.explore.generate.faults.recovery import draw_recovery
+from chainsim.explore.generate.faults.view_changes import draw_view_changes
 from chainsim.explore.generate.limits import slows_transfers
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, cast_of, drawn_as
 from chainsim.explore.generate.options import with_drawn_rules
@@ -120,7 +121,8 @@ def _drawn(
 
     faults = [*faults, *outages, *crashes]
     faults += draw_double_departures(with_own_stream(draw, seed, "double-departures", full), faults)
-    faulty = with_drawn_rules(with_faults(scenario, faults, complete))
+    faults += draw_view_changes(with_own_stream(draw, seed, "view-changes", full))
+    faulty = with_drawn_rules(with_faults(scenario, faults, complete), full)
     if budget.earliest_us:  # further nodes would change the run before then
         return faulty
     wider = draw_other_nodes(with_own_stream(draw, seed, "other-nodes", full), scenario, faulty)

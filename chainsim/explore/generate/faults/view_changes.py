@@ -1,0 +1,67 @@
+"""Draws requested view changes, and messages that are held back across them.
+
+A time-out ends a view only after everything in it has stopped. A request ends it at any step, so
+that the old view's messages meet those of the new one. These are the test kit's ``change_view``
+and ``hold``.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from chainsim.explore.generate.faults.draw import Draw
+from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.faults.rare_faults import CHANGE_VIEW, is_drawn
+from scenarios.faults import Fault
+from scenarios.faults.network import Mangle
+from scenarios.faults.process import ChangeView
+from scenarios.support.rng import PPM
+
+MAX_REQUESTS: Final = 3
+"""The largest number of requests in a row; a later one may interrupt the change itself."""
+HOLD_CHANCE: Final = 750_000
+"""Probability (ppm) that messages are held across the requests."""
+
+
+def draw_view_changes(draw: Draw) -> list[Fault]:
+    """Occasionally tell validators to leave their view, mostly while some messages are held."""
+    stream, protocol = draw.stream, draw.cast.protocol
+    if not protocol.leaves_on_request or not is_drawn(draw, CHANGE_VIEW):
+        return []
+    if stream.chance(PPM // 4):  # at a step of the protocol, which a drawn time would miss
+        return [ChangeView(nodes=_callers(draw), when=draw.trigger({}))]
+    held = None
+    if "mangle" in drawn_kinds(draw.model) and stream.chance(HOLD_CHANCE):
+        held = stream.pick((*protocol.agreement, *protocol.moves))
+    return requests_across_hold(draw, held)
+
+
+def requests_across_hold(draw: Draw, held: str | None) -> list[Fault]:
+    """Draw requests for a view change. Messages of the type ``held``, if there is one, are kept
+    from some validators from before the first request until after the last."""
+    stream, cast = draw.stream, draw.cast
+    at_us = start_us = draw.moment_us()
+    faults: list[Fault] = []
+    for _ in range(stream.between(1, MAX_REQUESTS)):
+        at_us += _gap_us(draw)
+        faults.append(ChangeView(nodes=_callers(draw), at=at_us))
+    if held is None:
+        return faults
+    receivers = stream.pick((cast.ids, draw.some(len(cast.ids))))
+    release: dict[str, Any] = {"hold": True}
+    if cast.protocol.votes and stream.chance(PPM // 3):  # once the receiver votes in a later view
+        release = {"hold_until": stream.pick(cast.protocol.agreement[1:])}
+    length_us = at_us + _gap_us(draw) - start_us
+    return [Mangle(type=held, to=receivers, at=start_us, for_=length_us, **release), *faults]
+
+
+def _callers(draw: Draw) -> tuple[str, ...]:
+    """Draw one validator, which nobody follows, or just enough to be followed, or all."""
+    ids = draw.cast.ids
+    count = draw.stream.pick((1, draw.cast.f + 1, draw.cast.f + 1, len(ids)))
+    return draw.ordered(draw.stream.sample(ids, count))
+
+
+def _gap_us(draw: Draw) -> int:
+    """Draw 1/16 of a time-out to a whole one, so that most requests precede any time-out."""
+    return max(1, draw.cast.timeout_us >> draw.stream.below(5))
