@@ -12,7 +12,7 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.results.judging.outcome import Tone
+from chainsim.results.judging.outcome import Tone, outcome_of
 from chainsim.results.measuring.window import labelled
 from chainsim.results.summary import RunSummary
 from chainsim.support.text.quantities import seconds
@@ -58,6 +58,12 @@ def shown_rows(heights: Sequence[int], max_lines: int) -> int:
 def section(title: str, body: RenderableType) -> RenderableType:
     """A bold title below an empty line, and its indented body."""
     return Group(Text(f"\n{title}", style="bold"), Padding(body, (0, 0, 0, 2)))
+
+
+def verdict_line(summary: RunSummary, marks: Marks, words: str) -> Text:
+    """The words of a verdict, with the symbol and the colour of the run's outcome."""
+    tone = outcome_of(summary).tone
+    return Text(f"{marks.of(tone)} {words}", f"bold {COLOURS[tone]}")
 
 
 def figure_rows(summary: RunSummary, gap: str) -> dict[str, str]:
