@@ -48,7 +48,28 @@ def check_service(summary, text):
     if outages := interruptions(summary):
         length = long_duration(sum(outage.length_us for outage in outages))
         remark = " ".join(dict(LANE.findall(text))["service"].split())
-        assert re.search(rf", down for (at least )?{length}$", remark)
+        assert re.search(rf", down for (at least )?{length}( while closed| \(.*\))?$", remark)
+        uptime, window = re.match(r"uptime (\S+) % of (.*) open,", remark).groups()
+        open_us = summary.service.counted_us(0, summary.service.length_us)
+        down_us = sum(summary.service.counted_us(it.from_us, it.until_us) for it in outages)
+        assert window == long_duration(open_us)
+        assert float(uptime) == pytest.approx(100 * (1 - down_us / open_us), abs=0.02)
+
+
+def check_standbys(summary, words):
+    for move in (summary.highlights.moves or ())[:3]:
+        pattern = rf"took over for [^.]*?{summary.clock.time(move.at_us)}"
+        assert re.search(pattern, words)
+
+
+def check_opening(words):
+    """An amount with which the summary opens is that of its row."""
+    opening, _, rows = words.partition(" blocks ")
+    for verb, label in (("failed to settle", "failed"), ("settled .*?late", "late")):
+        told = re.search(rf"([\d,.]+ EUR)(?: and [^(]*?)? {verb}", opening)
+        shown = re.search(rf" {label} ([\d,.]+ EUR)", rows)
+        if told and shown and "default" not in words:
+            assert told[1] == shown[1]
 
 
 def check_expectations(summary, words):
@@ -96,6 +117,8 @@ def test_short_summary_fits_and_shows_or_counts_all_that_went_wrong(seed):
     words = " ".join(text.split())
     check_faults(summary, text)
     check_service(summary, text)
+    check_standbys(summary, words)
+    check_opening(words)
     check_expectations(summary, words)
     check_amounts(summary, words)
     if not (summary.fork or summary.outcome.violated or wording.defaulted(summary.money)):

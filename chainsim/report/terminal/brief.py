@@ -43,10 +43,12 @@ from chainsim.support.text.scales import spoken
 from consensus.protocol import known
 from nodes.ledger.values.codes import OK
 
-TABLE_LINES: Final = 9
-"""The lines of both tables together."""
+SHARED_LINES: Final = 16
+"""The lines of the timeline and both tables together."""
 STEP_LINES: Final = 4
-"""The most of them that steps and limits take."""
+"""The most lines that steps and limits take."""
+FIGURE_LINES: Final = range(5, 10)
+"""The least and the most lines for the rows of figures."""
 NAME_CELLS: Final = 24
 """The room for the names of the nodes in one state."""
 SHOWN_ELSEWHERE: Final = ("outage", "short-outages", "unmet", "open", "unserved", "idle-faults")
@@ -63,15 +65,16 @@ class Row(NamedTuple):
 
 
 def tables(
-    summary: RunSummary, names: Names, told: Container[str], console: Console
+    summary: RunSummary, names: Names, told: Container[str], timeline_lines: int, console: Console
 ) -> Iterator[list[RenderableType]]:
     """Yield the two tables. ``told`` has the topics of the opening, which no warning repeats."""
     marks = ASCII if console.options.ascii_only else UNICODE
     steps = list(unexpected(summary, names, f"{marks.bad} FAILS"))
-    table, height = _table(steps, STEP_LINES, console)
+    free_lines = SHARED_LINES - timeline_lines
+    table, height = _table(steps, min(STEP_LINES, free_lines - FIGURE_LINES[0]), console)
     yield table
     rows = [row for row in figures(summary, told, f" {marks.dot} ") if row.text]
-    yield _table(list(dict.fromkeys(rows)), TABLE_LINES - height, console)[0]
+    yield _table(list(dict.fromkeys(rows)), min(FIGURE_LINES[-1], free_lines - height), console)[0]
 
 
 def _table(rows: list[Row], max_lines: int, console: Console) -> tuple[list[RenderableType], int]:
@@ -126,6 +129,9 @@ def figures(summary: RunSummary, told: Container[str], gap: str) -> Iterator[Row
         if phrase.topic == "liveness-not-judged" and phrase.topic not in told:
             yield Row("warning", phrase.text, "warning", "yellow")
     yield from _losses(summary)
+    delays_us = [it.longest_us for it in summary.money.setbacks or () if it.result == "delayed"]
+    if summary.effective_faults and max(delays_us, default=0) >= MIN_DELAY_US:
+        yield Row("delayed", wording.delayed(summary.money), "amount")
     yield from _lost_service(summary)
     yield Row("validators", gap.join(_states(summary, summary.nodes)))
     if summary.unserved and "unserved" not in told:
@@ -135,9 +141,6 @@ def figures(summary: RunSummary, told: Container[str], gap: str) -> Iterator[Row
         yield Row("warning", text, "warning", "yellow")
     if summary.culprits and not summary.fork:
         yield Row("evidence", f"signed proof that {listed(first_few(summary.culprits))} cheated")
-    delays_us = [it.longest_us for it in summary.money.setbacks or () if it.result == "delayed"]
-    if summary.effective_faults and max(delays_us, default=0) >= MIN_DELAY_US:
-        yield Row("delayed", wording.delayed(summary.money))
     yield Row("observers", gap.join(_states(summary, summary.observers)))
     for fault in idle_faults(summary) if "idle-faults" in outcome_of(summary).concerns else ():
         who = f" of {fit_names(fault.places or fault.nodes, NAME_CELLS)}" if fault.nodes else ""

@@ -1,7 +1,8 @@
 """The timeline of the short summary: a lane for the service, and one for each fault.
 
 A lane names its nodes, and its remark says what they are, what happened to them, and when. A fault
-that repeats has one lane, and so have like faults that begin and end together.
+that repeats has one lane, and so have like faults that begin and end together. The moves to standby
+sites have a lane of their own, because a run doesn't record which fault made a node move.
 """
 
 from __future__ import annotations
@@ -18,15 +19,16 @@ from chainsim.report.terminal.layout import shown_rows
 from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.story.faults import EVENTS, by_deed
 from chainsim.results.story.opening import outage_length
-from chainsim.results.story.recovery import Recovery
+from chainsim.results.story.recovery import Recovery, interruptions
 from chainsim.results.story.targets import Targets
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.support.text.names import fit_names
-from chainsim.support.text.prose import times
-from chainsim.support.text.quantities import plural
+from chainsim.support.text.prose import first_few, times
+from chainsim.support.text.quantities import long_duration, plural
 from scenarios.schema import Scenario
+from scenarios.values.client_ids import party_of
 
-MAX_LINES: Final = 6
+MAX_LINES: Final = 8
 """The lines of all lanes. If there are too many faults, the last line counts the rest."""
 NAME_CELLS: Final = 18
 MIN_CELLS: Final = 12
@@ -37,6 +39,7 @@ MARKS: Final = {
     "serving": ("━", "=", "green"),
     "closed": ("·", ".", "dim"),
     "unknown": ("?", "?", "dim"),
+    "blank": (" ", " ", ""),
     **dict.fromkeys(("saturated", "impaired"), ("~", "~", "yellow")),
     **dict.fromkeys((*OUTAGE_STATES, "absent"), ("╳", "X", "red")),  # noqa: RUF001
 }
@@ -44,12 +47,12 @@ MARKS: Final = {
 
 
 class Lane(NamedTuple):
-    """A line of the timeline. That of the service has no ``periods``."""
+    """A line of the timeline. Only the lanes of faults have ``periods``."""
 
     name: str
     what: str
     when: str
-    periods: Sequence[FaultLine]
+    periods: Sequence[FaultLine] = ()
 
 
 def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
@@ -57,8 +60,8 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
     targets, outages = Targets(summary, scenario), summary.service.outages()
     lanes = []
     for (nodes, deed), periods in by_deed(summary, targets, scenario, targets.shown).items():
-        when = _when(summary, periods) + targets.standby(periods)
-        lanes.append(Lane(fit_names(nodes, NAME_CELLS), deed, when, periods))
+        what = " ".join(deed.split())  # The phrase has a gap in the place of its verb.
+        lanes.append(Lane(fit_names(nodes, NAME_CELLS), what, _when(summary, periods), periods))
 
     def gravity(lane: Lane) -> tuple[bool, int, bool, int]:
         first, spans = lane.periods[0], [_span(summary, period) for period in lane.periods]
@@ -83,13 +86,9 @@ def timeline(
         return
     indent = max(cell_len(name) for name in ("service", *(it.name for it in lanes))) + 4
     room = max(console.width - indent - MIN_CELLS - 2, MIN_CELLS)
-    uptime = f"uptime {summary.measured.get('uptime_ppm') or 'unknown'}"
-    if service.hours and service.outages():
-        uptime += " of open hours"
-    down = f"down for {outage_length(summary, recovery)}" if recovery.outages else ""
-    top = Lane("service", uptime, down, ())
-    heights = [len(_remark(lane, room)) for lane in lanes]
-    lanes = [top, *_worst(lanes, heights, MAX_LINES - len(_remark(top, room)))]
+    top, standbys = _service_lane(summary, recovery), list(_standby_lane(summary))
+    free_lines = MAX_LINES - sum(len(_remark(lane, room)) for lane in (top, *standbys))
+    lanes = [top, *_worst(lanes, room, free_lines), *standbys]
     remarks = [_remark(lane, room) for lane in lanes]
     longest = max(cell_len(line) for lines in remarks for line in lines)
     cells = max(MIN_CELLS, console.width - indent - longest - 2)
@@ -99,7 +98,7 @@ def timeline(
     for lane, (first, *further) in zip(lanes, remarks, strict=True):
         line = Text.assemble((f"  {lane.name}", "dim"))
         line.pad_right(indent - line.cell_len)
-        states = _strip(summary, lane.periods, cells) if lane.periods else service.strip(cells)
+        states = service.strip(cells) if lane is top else _strip(summary, lane.periods, cells)
         for symbol, plain, style in (MARKS[state] for state in states):
             line.append(plain if console.options.ascii_only else symbol, style)
         yield line.append(f"  {first}")
@@ -107,23 +106,53 @@ def timeline(
             yield Text(" " * (indent + cells + 2) + rest)
 
 
+def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
+    """The uptime, and the length of all outages."""
+    service, outages = summary.service, interruptions(summary)
+    down = f"down for {outage_length(summary, recovery)}" if outages else ""
+    uptime = summary.measured.get("uptime_ppm")
+    if uptime and service.lengthened_from_us:
+        # Uptime leaves out the added time in service, so it is no share of this strip.
+        return Lane("service", down or "no outage", "")
+    share = f"uptime {uptime or 'unknown'}"
+    if service.hours and outages:
+        share += f" of {long_duration(service.counted_us(0, service.length_us))} open"
+        open_us = sum(service.counted_us(outage.from_us, outage.until_us) for outage in outages)
+        if open_us < sum(outage.length_us for outage in outages):
+            down += f" ({long_duration(open_us)} while open)" if open_us else " while closed"
+    return Lane("service", share, down)
+
+
+def _standby_lane(summary: RunSummary) -> Iterator[Lane]:
+    """Yield a lane that says when nodes resumed at their other sites, if any did."""
+    together: dict[str, list[str]] = {}
+    for move in (summary.highlights and summary.highlights.moves) or ():
+        node = f"client {party_of(move.node)}" if move.is_client else move.node
+        together.setdefault(_time(summary, move.at_us), []).append(node)
+    moves = (f"{fit_names(nodes, NAME_CELLS)} at {when}" for when, nodes in together.items())
+    if together:
+        yield Lane("standby", f"took over for {'; '.join(first_few(moves))}", "")
+
+
 def _remark(lane: Lane, width: int) -> list[str]:
     """The lines of a lane's remark. Its times stay together."""
     if not lane.when:
-        return [lane.what]
+        return wrap(lane.what, width, break_on_hyphens=False)
     lines = wrap(f"{lane.what},", width, break_on_hyphens=False)
     if cell_len(f"{lines[-1]} {lane.when}") <= width:
         return [*lines[:-1], f"{lines[-1]} {lane.when}"]
     return lines + wrap(lane.when, width, break_on_hyphens=False)
 
 
-def _worst(lanes: list[Lane], heights: list[int], max_lines: int) -> list[Lane]:
+def _worst(lanes: list[Lane], room: int, max_lines: int) -> list[Lane]:
     """The first lanes in the order of their times, and one that counts and draws the others."""
-    count = shown_rows(heights, max_lines)
+    count = shown_rows([len(_remark(lane, room)) for lane in lanes], max_lines)
     shown = sorted(lanes[:count], key=lambda lane: lane.periods[0].from_us)
     if rest := lanes[count:]:
         periods = [period for lane in rest for period in lane.periods]
-        shown.append(Lane("others", plural(len(rest), "more fault"), "", periods))
+        what = f"{plural(len(rest), 'more fault')}: "
+        kinds = list(dict.fromkeys(period.kind for period in periods))
+        shown.append(Lane("others", what + fit_names(kinds, room - len(what)), "", periods))
     return shown
 
 
@@ -165,7 +194,7 @@ def _when(summary: RunSummary, periods: Sequence[FaultLine]) -> str:
 def _strip(summary: RunSummary, periods: Sequence[FaultLine], cells: int) -> list[str]:
     """The state of each cell. However short a period is, it takes a cell; an absence is on top."""
     length_us = max(summary.service.length_us, 1)
-    states = ["serving"] * cells
+    states = ["serving" if periods else "blank"] * cells
     for period in sorted(periods, key=lambda period: period.kind in ABSENCES):
         from_us, until_us = _span(summary, period)
         last_us = min(max(from_us, until_us - 1), length_us - 1)

@@ -45,12 +45,13 @@ def short_summary(
     phrases = opening(labelled, story, names)
     has_failed = story.fork or story.outcome.violated
     digest = "" if has_failed else f"digest {summary.digest[:16]} {marks.dot} "
+    lanes = list(timeline(summary, story.recovery, scenario, console))
     parts: list[Sequence[RenderableType]] = [
         [_heading(summary)],
         [fork_view(story.fork, console)] if story.fork else [],
         [Text(text)] if (text := sentences(phrase.text for phrase in phrases)) else [],
-        list(timeline(summary, story.recovery, scenario, console)),
-        *tables(labelled, names, {phrase.topic for phrase in phrases}, console),
+        lanes,
+        *tables(labelled, names, {phrase.topic for phrase in phrases}, len(lanes), console),
         list(findings(summary, names, console)),
         [
             verdict_line(summary, marks, result_line(labelled)),

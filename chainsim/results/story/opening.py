@@ -12,7 +12,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.judging.verdict import Phrase, concerns, on_branch
+from chainsim.results.judging.verdict import Phrase, business_wait, concerns, on_branch
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.orders import Escape
 from chainsim.results.money.summary.setback_values import Setback
@@ -27,8 +27,6 @@ from chainsim.support.text.prose import first_few, listed, times
 from chainsim.support.text.quantities import long_duration, plural
 
 MAX_SENTENCES: Final = 2
-_LEAD_INS: Final = {"diverged": "after a software bug, ", "unserved": "for a time, "}
-"""These concerns begin with an id, which must not be capitalised."""
 
 
 def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
@@ -70,9 +68,9 @@ def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
     found = story.outcome.concerns
     is_told = wording.defaulted(money) and wording.is_only_default(money)
     if ("unpaid" in found or "failed" in found) and not is_told:
-        failures = [it for it in cost.breaches(story, "failed") if not it.is_rightly_blocked]
-        clause = cost.explained(story, failures) or wording.failed(summary.money)
-        add(Phrase("failed", clause), failures)
+        failures = cost.breaches(story, "failed")
+        clause = cost.explained(story, failures) or wording.failed_or_blocked(summary.money)
+        add(Phrase("failed", clause), [it for it in failures if not it.is_rightly_blocked])
     if "late" in found:
         late = cost.breaches(story, "late")
         clause = cost.explained(story, late) or wording.late(summary.money)
@@ -93,9 +91,15 @@ def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator
         titles = listed(first_few(line.title for line in missed))
         yield Phrase("unmet", f"the run misses {plural(len(missed), 'expectation')}: {titles}")
     for phrase in warnings(summary):
-        # The sentence on the service has the outages, and each fault without effect has a row.
-        if phrase.topic not in ("outage", "short-outages", "idle-faults"):
-            yield phrase._replace(text=_LEAD_INS.get(phrase.topic, "") + phrase.text)
+        if phrase.topic == "unserved":
+            who = names.of(line.party for line in summary.unserved)
+            wait = business_wait(summary.unserved)
+            yield phrase._replace(text=f"for a time, {who} had no service, and {wait}")
+        elif phrase.topic == "diverged":  # The phrase begins with an id.
+            yield phrase._replace(text=f"after a software bug, {phrase.text}")
+        elif phrase.topic not in ("outage", "short-outages", "idle-faults"):
+            # The sentence on the service has the outages, and each fault without effect has a row.
+            yield phrase
     if not story.outcome.concerns:
         yield from (Phrase("stranded", clause) for clause in story.stranded)
 

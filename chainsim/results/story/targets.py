@@ -2,25 +2,22 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable, Sequence
-from string import Formatter
 from typing import Final
 
-from chainsim.results.measuring.spans import NEVER_US
-from chainsim.results.story.faults import EVENTS, moment
 from chainsim.results.story.names import Names
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights
 from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import plural
 from scenarios.faults import traits_of
 from scenarios.plan.newcomers import newcomers
 from scenarios.schema import Scenario
 from scenarios.values.client_ids import party_of
 
 ID_CELLS: Final = 18
-"""The room for the ids of a site's validators."""
+"""The room for the ids of the nodes of one kind."""
 
 
 class Targets(Names):
@@ -59,32 +56,21 @@ class Targets(Names):
         if sites:  # a partition names only the cities of its sides
             nodes = [node for node in nodes if not node.startswith("city:")]
             nodes += self._validators_in(sites, fault)
-        kinds = Counter(self._kind(node, fault.from_us) for node in nodes)
-        leader = ""
-        if with_leader and fault.leader in nodes:
-            is_named = self.shown(fault) == (fault.leader,)
-            leader = " (leader)" if is_named else f" (leader {fault.leader})"
-        words = []
-        for kind, count in kinds.items():
-            noun = kind if count == 1 else f"{count} {kind}s"
-            if kind == "validator" and (sites or fault.places):  # the label has only the cities
-                ids = [node for node in nodes if self._kind(node, fault.from_us) == kind]
-                role = f"; leader {fault.leader}" if count > 1 else ", leader"
-                words.append(f"{noun} ({fit_names(ids, ID_CELLS)}{role if leader else ''})")
-            else:
-                words.append(noun + leader if kind == "validator" else noun)
-        who = listed(["sites" if sites[1:] else "site", *words] if sites else words)
-        return _without_verb(template).format(who=who or "network", kind=fault.kind)
-
-    def standby(self, periods: Sequence[FaultLine]) -> str:
-        """A remark on the first node that resumed at its other site while the fault went on."""
-        for move in self._highlights.moves or ():
-            for fault in periods:
-                is_during = fault.from_us < move.at_us < (fault.until_us or NEVER_US)
-                if is_during and fault.kind not in EVENTS and move.node in fault.nodes:
-                    who = f" for {shown_node(move.node)}" if fault.nodes[1:] else ""
-                    return f"; standby{who} at {moment(self._summary, move.at_us, fault.from_us)}"
-        return ""
+        by_kind: dict[str, list[str]] = {}
+        for node in nodes:
+            by_kind.setdefault(self._kind(node, fault.from_us), []).append(node)
+        words = ["sites" if sites[1:] else "site"] if sites else []
+        for kind, members in by_kind.items():
+            notes = []
+            # The label may have only the cities, or not say which of its ids is of this kind.
+            if sites or fault.places or (len(by_kind) > 1 and self.shown(fault)[1:]):
+                notes.append(fit_names([party_of(node) for node in members], ID_CELLS))
+            if with_leader and fault.leader in members:
+                notes.append(f"leader {fault.leader}" if members[1:] else "leader")
+            noun = plural(len(members), kind) if members[1:] else kind
+            words.append(f"{noun} ({'; '.join(notes)})" if notes else noun)
+        # A lane has no finite verb: "validator down".
+        return template.format(who=listed(words) or "network", was="", kind=fault.kind)
 
     def _validators_in(self, cities: Sequence[str], fault: FaultLine) -> list[str]:
         """The validators that ran in these cities when a fault began."""
@@ -110,14 +96,3 @@ def _hit(fault: FaultLine) -> Sequence[str]:
     if fault.groups[1:]:  # the others are cut off from the largest side
         return [node for side in sorted(fault.groups, key=len)[:-1] for node in side]
     return fault.groups[0] if fault.groups else fault.nodes
-
-
-def _without_verb(template: str) -> str:
-    """A fault's template without its field ``was``, since a lane says only "validator down"."""
-    parts = []
-    for literal, field, _, _ in Formatter().parse(template):
-        if field == "was":
-            parts.append(literal.rstrip())
-        else:
-            parts.append(f"{literal}{{{field}}}" if field else literal)
-    return "".join(parts)

@@ -10,7 +10,7 @@ from chainsim.results.summary import FaultLine
 from nodes.touched import Deeds
 from scenarios import loader
 from tests.simulation.stories.event_table import events
-from tests.unit.cli.printed import brief, fits_one_screen
+from tests.unit.cli.printed import brief, fits_one_screen, invoke
 
 SECOND = 1_000_000
 NETWORK = """
@@ -71,7 +71,7 @@ def test_many_different_faults_are_folded_without_losing_a_period(calm):
         for n in range(0, 20, 2)
     )
     _, *drawn = lanes(brief(replace(calm, faults=crashes), encoding="ascii")).items()
-    assert drawn[-1][1][1] == f"{len(crashes) - len(drawn) + 1} more faults"
+    assert drawn[-1][1][1] == f"{len(crashes) - len(drawn) + 1} more faults: crash"
     assert sum(strip.count("X") for _, (strip, _) in drawn) == len(crashes)
 
 
@@ -88,6 +88,12 @@ def test_lane_tells_a_validator_from_its_whole_party(calm, nodes, name, target):
     crash = FaultLine(kind="crash", nodes=nodes, from_us=0)
     _, remark = lanes(brief(replace(calm, faults=(crash,)), encoding="ascii"))[name]
     assert remark == f"{target} down, 00:00 to the end"
+
+
+def test_lane_of_several_parties_says_which_is_the_client(calm):
+    crash = FaultLine(kind="crash", nodes=("v0", "dealer-a"), from_us=0)
+    words = " ".join(brief(replace(calm, faults=(crash,))).split())
+    assert "validator (v0) and client (dealer-a) down" in words
 
 
 @pytest.mark.parametrize(("at", "target"), [("0s", "candidate"), ("15s", "validator")])
@@ -178,8 +184,23 @@ def test_full_screen_tells_the_outage_once_and_counts_further_failed_steps():
     assert "At 11:00 on Monday 12 April, service stopped for 1 h" in text
     counted = re.search(r"and (\d) more step", text)
     assert text.count("KES from lake") + (int(counted[1]) if counted else 0) == 3
-    assert "uptime 92.85 % of open hours" in text
+    assert "uptime 92.85 % of 14 h open" in text
     assert [words for words in ("no service for", "settled on time") if words in text] == []
+
+
+def test_uptime_names_the_open_hours_and_the_part_of_an_outage_within_them():
+    run = chainsim.run(WEEK.replace('12T11:00:00, for = "1h"', '12T15:00:00, for = "3h"'))
+    _, remark = lanes(brief(run.summary, run.scenario, encoding="ascii"))["service"]
+    assert remark == "uptime 92.85 % of 14 h open, down for 3 h (1 h while open)"
+
+
+def test_run_that_a_fault_lengthened_gives_its_downtime_and_no_share(tmp_path):
+    (path := tmp_path / "network.toml").write_text(NETWORK, "utf-8")
+    fault = "crash node=v0,v1 at=10m for=10m"
+    assert invoke("run", str(path), "--fault", fault, "--out", str(tmp_path / "runs"))[0] == 0
+    (folder,) = (tmp_path / "runs").glob("network-*")
+    text = brief(chainsim.open_run(folder).summary, encoding="ascii")
+    assert lanes(text)["service"][1] == "down for 10 min"
 
 
 def test_refusal_of_another_step_does_not_follow_an_unpaid_payment():

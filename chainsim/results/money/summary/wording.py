@@ -135,6 +135,13 @@ def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
     return _harm(summary, "failed", verb)
 
 
+def failed_or_blocked(summary: Settlements) -> str:
+    """A phrase on the whole column of failures, which includes what orders rightly blocked."""
+    if summary.blocked:
+        return _harm(summary, "failed", "failed to settle or was blocked")
+    return failed(summary)
+
+
 def by_asset(setbacks: Iterable[Setback]) -> dict[str, Sum]:
     """The totals of some setbacks in each asset."""
     sums: dict[str, Sum] = {}
