@@ -30,29 +30,82 @@ _RESULTS: Final = {"unpaid": ("unpaid",), "failed": ("failed", "unsold"), "late"
 
 MIN_DELAY_US: Final = 60_000_000
 
-MAX_SETBACKS: Final = 4
+MAX_SETBACKS: Final = 6
 """The number of setbacks that a paragraph describes; the rest are counted."""
 
 
-def own_setbacks(story: Story) -> Iterator[str]:
-    """Yield clauses on what is not known to come from the faults, each with its recorded reason."""
+def losses(story: Story) -> Iterator[str]:
+    """Yield clauses on all that went wrong with the money, the worst first."""
     money = story.money
-    groups = _grouped(_of_origin(money, "anyway", "unknown"))
+    yield from escapes(story)
+    if money.escapes:  # further down, the same payments would read as additional ones
+        yield from story.reversals
+    groups = _losses(story)
     for group in groups[:MAX_SETBACKS]:
-        yield from _passage(story, group)
+        is_first = group is groups[0]
+        yield from _passage(story, group, _in_all(story, group) if is_first else "")
     yield _rest(groups)
+    if not money.escapes and (groups or money.count("extra")):
+        yield from story.reversals  # first, or else what settled would read as a benefit
+    if money.count("extra"):
+        yield wording.extra(money)
+    if "overnight" in story.outcome.concerns:
+        yield from story.credit
+    yield from balances(story)
+    if "open" in story.outcome.concerns:
+        yield wording.still_open(money)
+    if not money.details.count("unsold"):
+        yield wording.missed_bids(money)
+    if "extended" in story.outcome.concerns:
+        yield wording.extension(money)
+    yield from held_back(story)
+
+
+def lesser_setbacks(story: Story) -> Iterator[str]:
+    """Yield clauses on the setbacks that are no losses, such as what an order rightly blocked."""
+    money = story.money
+    own = _of_origin(money, "anyway", "unknown")
+    groups = _grouped(setback for setback in own if not _is_loss(story, setback))
+    for group in groups[:MAX_SETBACKS]:
+        yield _own(story, group)
+    yield _rest(groups)
+    is_notable = story.is_cut_short or money.waits_only_for_orders or not money.count("on_time")
+    if is_notable and "open" not in story.outcome.concerns:
+        yield wording.still_open(money)
+
+
+def comparison_hint(story: Story) -> str:
+    """Advice for a run in which only a comparison could tell what the faults caused."""
     # A reason on record, such as a lack of cash, may itself be an effect of the faults. But no
     # fault changes the plan.
-    grounds = {setback.ground for group in groups for setback in group}
+    grounds = {setback.ground for setback in _of_origin(story.money, "anyway", "unknown")}
     may_be_caused = story.faults and grounds - {"no-step", "planned-late"}
     is_unreliable = story.fork or "safety" in story.outcome.violated
-    if may_be_caused and not (money.is_compared or story.changed or is_unreliable):
-        yield "a complete run with --set expect.beside=undisturbed shows what the faults added"
-    is_routine = money.count("on_time") and "open" not in story.outcome.concerns
-    if not is_routine or story.is_cut_short or money.waits_only_for_orders:
-        yield wording.still_open(money)
-    if not money.is_compared and not money.details.count("unsold"):
-        yield wording.missed_bids(money)
+    if not may_be_caused or story.money.is_compared or story.changed or is_unreliable:
+        return ""
+    return "a complete run with --set expect.beside=undisturbed shows what the faults added"
+
+
+def _losses(story: Story) -> list[list[Setback]]:
+    """The groups of setbacks that are losses, the worst first."""
+
+    def rank(group: list[Setback]) -> tuple[bool, bool, bool, bool, int]:
+        first = group[0]
+        is_commodity = wording.is_commodity(story.money, first.asset)
+        value = sum(setback.value for setback in group if setback.asset == first.asset)
+        is_late = first.result not in FAILURES
+        return not _is_default(group), first.origin != "faults", is_late, is_commodity, -value
+
+    own = _of_origin(story.money, "anyway", "unknown")
+    groups = _grouped(_of_origin(story.money, "faults"))
+    groups += _grouped(setback for setback in own if _is_loss(story, setback))
+    return sorted(groups, key=rank)
+
+
+def _is_loss(story: Story, setback: Setback) -> bool:
+    if setback.is_rightly_blocked:
+        return story.outcome.tone == "bad"  # then it explains the failed steps
+    return any(setback.result in _RESULTS.get(concern, ()) for concern in story.outcome.concerns)
 
 
 def breaches(story: Story, column: Breach) -> list[Setback]:
@@ -76,69 +129,33 @@ def explained(story: Story, setbacks: Sequence[Setback]) -> str:
 
 def defaults(story: Story) -> Iterator[str]:
     """Yield the clauses on every default of an issuer."""
-    for section in _sections(story):
-        for group in filter(_is_default, section):
-            yield from _passage(story, group)
+    for group in filter(_is_default, _losses(story)):
+        yield from _passage(story, group)
 
 
-def _passage(story: Story, group: Sequence[Setback]) -> Iterable[str]:
-    if group[0].origin == "faults":
-        return _caused(story, group)
-    return [_own(story, group) + _in_all(story, group)]
-
-
-def worst_setbacks(story: Story) -> list[Iterable[str]]:
-    """The passages on the leading setbacks, and on the rest of their totals."""
-    groups = [group for section in _sections(story) for group in section[:MAX_SETBACKS]]
-    chosen = _leading(story)
-    totals = _totals(*chosen)
-    chosen += [group for group in groups if group not in chosen and _totals(group) & totals]
-    passages = [_passage(story, group) for group in chosen]
-    rests = [[_rest(each)] for each in _sections(story) if _totals(*each[MAX_SETBACKS:]) & totals]
-    return [*passages, *rests]
-
-
-def _sections(story: Story) -> list[list[list[Setback]]]:
-    money = story.money
-    return [_grouped(_of_origin(money, "faults")), _grouped(_of_origin(money, "anyway", "unknown"))]
-
-
-def _leading(story: Story) -> list[list[Setback]]:
-    """Every default, any business of a failing run that an order stopped, and the worst other
-    concern, in which the faults' harm goes first."""
-    groups = [group for section in _sections(story) for group in section[:MAX_SETBACKS]]
-    chosen = [
-        group
-        for concern in story.outcome.concerns
-        for group in groups
-        if group[0].result in _RESULTS.get(concern, ()) and not group[0].is_rightly_blocked
-    ][:1]
-    blocked = next((group for group in groups if group[0].is_rightly_blocked), None)
-    if blocked and story.outcome.tone == "bad":
-        asset = blocked[0].asset
-        failed = (it for group in chosen for it in group if it.result in FAILURES)
-        is_smaller = sum(it.value for it in blocked) < sum(
-            it.value for it in failed if it.asset == asset
-        )
-        chosen.insert(1 if is_smaller else 0, blocked)
-    return [*filter(_is_default, groups), *(group for group in chosen if not _is_default(group))]
+def _passage(story: Story, group: Sequence[Setback], total: str = "") -> Iterator[str]:
+    """Yield the clauses on a group of setbacks; the first ends with ``total``."""
+    first = group[0]
+    if first.origin != "faults":
+        yield _own(story, group) + total
+        return
+    yield f"{_what(story, group)}, {_because(story, group)}{total}"
+    is_refused = len(group) == 1 and first.result == "failed" and first.code.startswith("E_")
+    if first.order or is_refused:
+        yield ledger_reason(story.money, first)
+    if first.result == "later":
+        baseline = _lateness(story.money, max(setback.baseline_us for setback in group), group)
+        yield f"without the faults, it settles {baseline}"
 
 
 def _in_all(story: Story, group: Sequence[Setback]) -> str:
     """The total to add to the first setback, which a reader would otherwise take for the whole."""
     is_failure = group[0].result in FAILURES
-    results = FAILURES if is_failure else _RESULTS["late"]
-    verb = "stayed unsettled" if is_failure else "settled late"
-    alike = [it for it in story.money.setbacks or () if it.result in results]
-    if len(alike) == len(group) or [group] != _leading(story)[:1]:
+    alike = breaches(story, "failed" if is_failure else "late")
+    if len(alike) == len(group):
         return ""
+    verb = "stayed unsettled" if is_failure else "settled late"
     return f"; in all, {wording.in_assets(story.money, wording.by_asset(alike))} {verb}"
-
-
-def _totals(*groups: Sequence[Setback]) -> set[tuple[str, bool]]:
-    """The totals of failures to which some setbacks add, as (asset, whether orders blocked it)."""
-    failures = (setback for group in groups for setback in group if setback.result in FAILURES)
-    return {(setback.asset, setback.is_rightly_blocked) for setback in failures}
 
 
 def _is_default(group: Sequence[Setback]) -> bool:
@@ -169,51 +186,24 @@ def _waited_for_steps(story: Story, setback: Setback) -> bool:
     return setback.ground == "not-sent"
 
 
-def _caused(story: Story, group: Sequence[Setback]) -> Iterator[str]:
-    money = story.money
-    yield f"{_what(story, group)}, {_because(story, group)}{_in_all(story, group)}"
-    is_refused = len(group) == 1 and group[0].result == "failed" and group[0].code.startswith("E_")
-    if group[0].order or is_refused:
-        yield ledger_reason(money, group[0])
-    if group[0].result == "later":
-        baseline = _lateness(money, max(setback.baseline_us for setback in group), group)
-        yield f"without the faults, it settles {baseline}"
-
-
-def added_by_faults(story: Story) -> Iterator[str]:
-    """Yield clauses on the differences from the run without faults."""
+def delays(story: Story) -> Iterator[str]:
+    """Yield clauses on what the faults only held up, as the run without them shows."""
     money = story.money
     if not money.is_compared:
-        yield from balances(story)
-        yield from held_back(story)
         return
-    yield from escapes(story)
-    if money.escapes:  # further down, the same payments would read as additional ones
-        yield from story.reversals
     held = list(held_up(story))
     yield from held
-    caused = _of_origin(money, "faults")
-    if not held and not caused:
+    if _of_origin(money, "faults"):
+        return
+    if not held:
         yield story.delayed
-    groups = _grouped(caused)
-    for group in groups[:MAX_SETBACKS]:
-        yield from _caused(story, group)
-    yield _rest(groups)
-    if money.totals and story.faults and not caused and not story.is_cut_short:
+    if money.totals and story.faults and not story.is_cut_short:
         if money.count("open"):
             yield "by the end of the run, the faults had made no settlement miss its deadline"
         else:
             yield "the faults made no settlement fail or miss its deadline"
         if not story.changed and not story.fork:  # only one of a fork's ledgers was compared
             yield "all final balances are the same as without them"
-    if not money.details.count("unsold"):
-        yield wording.missed_bids(money)
-    if money.count("extra"):
-        if not money.escapes:
-            yield from story.reversals  # first, or else what settled would read as a benefit
-        yield wording.extra(money)
-    yield from balances(story)
-    yield from held_back(story)
 
 
 def escapes(story: Story) -> Iterator[str]:
@@ -288,8 +278,7 @@ def _grouped(setbacks: Iterable[Setback]) -> list[list[Setback]]:
             why = why, setback.asset  # the reason names the payers, who differ by asset
         key = setback.result, setback.order, setback.is_extra, setback.is_foreseen, why
         groups.setdefault(key, []).append(setback)
-    # An authority meant to block its rows, so they must not crowd out what went wrong.
-    return sorted(groups.values(), key=lambda group: (not _is_default(group), bool(group[0].order)))
+    return list(groups.values())
 
 
 def _rest(groups: Sequence[Sequence[Setback]]) -> str:

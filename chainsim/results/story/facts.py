@@ -11,12 +11,10 @@ from chainsim.results.changes.values import Cause, joint
 from chainsim.results.fork.wording import ForkAccount, account_of
 from chainsim.results.judging.outcome import Outcome, outcome_of
 from chainsim.results.judging.verdict import coming_stop
-from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.money.summary.setbacks import plain_cause
 from chainsim.results.money.summary.values import Settlements, Usage
-from chainsim.results.service.periods import Outage
 from chainsim.results.story.alarms import alarms, caveats, doubts_record, holdings
 from chainsim.results.story.attacks import delay, missing_attacks
 from chainsim.results.story.business import extended_sales, reversals, settled
@@ -46,7 +44,6 @@ from chainsim.results.summary_parts.highlight_values import (
 from chainsim.support.text.moments import Clock
 from consensus.types import Quorum
 from scenarios.schema import Scenario
-from scenarios.values.units import MINUTE_US
 
 
 class Story(msgspec.Struct, frozen=True, kw_only=True):
@@ -96,7 +93,7 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     set_quorum: Quorum | None = None
     """The scenario's ``consensus.quorum``, which may be why a tolerable fault stopped service."""
     stopped_at: str = ""
-    """The start of the longest outage, unless it is that of the last of ``faults``."""
+    """The start of the longest outage."""
     hint: str = ""
     """Advice on a setting whose default may flatter the result."""
     coming_stop: str = ""
@@ -141,11 +138,6 @@ def story_of(
     doubts_holdings = summary.has_assets and "safety" in outcome.violated and not is_split
     events = [*fault_clauses(summary, names, scenario), *divergence_clauses(summary, names)]
     events.sort(key=lambda event: event[0])
-    # Without its time, an outage seems to follow from the fault that is told just before it.
-    stopped_at = ""
-    last_us = max((at_us for at_us, _ in events if at_us < NEVER_US), default=None)
-    if longest and last_us is not None and not _follows(longest, last_us):
-        stopped_at = moment(summary, longest.from_us)
     escapes = (replace(each, order=names.in_order(each.order)) for each in money.escapes or ())
     highlights = summary.highlights or Highlights()
     return Story(
@@ -194,7 +186,7 @@ def story_of(
         unserved=tuple(unserved(summary, names)),
         cut_off_by=cut_off_by(longest, names) if longest else "",
         set_quorum=scenario.consensus.quorum if scenario else None,
-        stopped_at=stopped_at,
+        stopped_at=moment(summary, longest.from_us) if longest else "",
         verb_business=highlights.verb_business or (),
         absences=sole_absence(summary, names),
         cause_of_steps=common_cause(summary, names),
@@ -203,11 +195,6 @@ def story_of(
         hint=spared_standbys(summary, scenario),
         coming_stop=next((phrase.text for phrase in coming_stop(summary)), ""),
     )
-
-
-def _follows(outage: Outage, event_us: int) -> bool:
-    """Whether an outage began at about the time of an event, and had not ended before it."""
-    return event_us <= outage.until_us and abs(outage.from_us - event_us) < MINUTE_US
 
 
 def _fork(summary: RunSummary, names: Names) -> ForkAccount | None:

@@ -57,10 +57,8 @@ def fault_clauses(
     summary: RunSummary, names: Names, scenario: Scenario | None
 ) -> Iterator[tuple[int, str]]:
     """Yield a clause for each fault that had an effect, with its first time. Repeated faults share
-    one, and so do all faults of a kind if there would be too many."""
+    one, and the last clause counts any that are left out."""
     grouped = {deed: lines for (_, deed), lines in by_deed(summary, names, scenario).items()}
-    if len(grouped) > MAX_SENTENCES:
-        grouped = _by_kind(grouped, names)
     # If some must be left out, a validator that cheats matters more than one that fails.
     ranked = sorted(grouped, key=lambda deed: not grouped[deed][0].hostile)
     for deed, lines in grouped.items():
@@ -151,21 +149,6 @@ def _fitting(behaviour: str, deeds: Deeds) -> str:
 
 def _only_withheld(deeds: Deeds) -> bool:
     return deeds.counts.keys() == {"withheld"}
-
-
-def _by_kind(grouped: dict[str, list[FaultLine]], names: Names) -> dict[str, list[FaultLine]]:
-    kinds: dict[tuple[str, str], list[str]] = {}
-    for deed, lines in grouped.items():
-        kinds.setdefault((lines[0].kind, lines[0].behaviour), []).append(deed)
-    fewer = {}
-    for deeds in kinds.values():
-        lines = [line for deed in deeds for line in grouped[deed]]
-        if len(deeds) == 1:
-            fewer[deeds[0]] = lines
-        else:
-            merged = replace(_merged(lines), groups=(), leader="", censored=())
-            fewer[f"{_deed(merged, names, None)}, at different times"] = lines
-    return fewer
 
 
 def _when(summary: RunSummary, lines: Sequence[FaultLine]) -> str:

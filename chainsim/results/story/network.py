@@ -72,7 +72,7 @@ def _attacks(summary: RunSummary, highlights: Highlights, names: Names) -> Itera
 
 
 def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
-    """Yield clauses on newcomers that could not vote, on repairs, and on the state at the end."""
+    """Yield clauses on newcomers that could not vote, on repairs, and on observers' proofs."""
     highlights = summary.highlights or Highlights()
     if behind := [id_ for it in highlights.reconfigurations for id_ in it.not_caught_up or ()]:
         who = names.of(behind)
@@ -80,7 +80,6 @@ def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
     if not summary.fork:  # or else each branch has its own answer
         yield from _fate_of_censored(summary, names)
     if "safety" in outcome.violated:  # little else of the record could be relied on
-        yield _agreement(summary, names)
         return
     yield from _waiting_alone(summary, names)
     joined = {node for change in highlights.reconfigurations for node in change.joined}
@@ -96,9 +95,6 @@ def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
         who = names.of(watcher.id for watcher in summary.watchers)
         yield f"from proofs alone, {who} verified {receipts} and {balances}"
         yield from _age_of_proofs(summary, names)
-    # In real days, the money says what users noticed, and seconds don't matter.
-    if not (summary.clock.is_real and summary.money.totals):
-        yield _agreement(summary, names)
 
 
 def _waiting_alone(summary: RunSummary, names: Names) -> Iterator[str]:
@@ -161,31 +157,3 @@ def _age_of_proofs(summary: RunSummary, names: Names) -> Iterator[str]:
         if watcher.outdated:
             accounts = listed(first_few(watcher.outdated))
             yield f"its proven balances of {accounts} are out of date"
-
-
-def _agreement(summary: RunSummary, names: Names) -> str:
-    members = [node for node in summary.nodes if not node.removed]
-    checks = [check for check in summary.checks if check.name in ("agreement", "equal-state-roots")]
-    is_checked = any(check.judged for check in checks) and all(check.ok for check in checks)
-    if len(members) < 2 or not is_checked or summary.ended == "interrupted":
-        return ""
-    if any(line.replaced_us is None for line in summary.divergences):
-        return ""
-    # The checks don't compare the ledgers of validators that can't be relied on.
-    faulty = {node for fault in summary.faults if fault.hostile for node in fault.nodes}
-    sound = [node for node in members if node.id not in faulty]
-    running = [node for node in sound if node.up]
-    if len(running) < 2 or len({node.height for node in running}) > 1:
-        return ""
-    kind = "validators" if len(sound) == len(members) else "reliable validators"
-    if len(running) < len(sound):
-        return f"the {len(running)} {kind} that were still running ended with the same ledger"
-    # A validator that only lost its disk or its time is no cheat, and may be back in step.
-    cheats = {node for fault in summary.faults if fault.behaviour for node in fault.nodes}
-    others = [node for node in members if node.id in faulty]
-    are_back = all(node.up and node.height == running[0].height for node in others)
-    if others and are_back and not cheats:
-        back = names.of(node.id for node in others)
-        return f"in the end, {back} had as many blocks as the other validators, whose ledgers agree"
-    who = "both" if len(running) == 2 else f"all {len(running)}"
-    return f"{who} {kind} ended with the same ledger"

@@ -9,14 +9,13 @@ from typing import Final
 
 from chainsim.results.money.summary import wording
 from chainsim.results.service.periods import State
-from chainsim.results.story.conclusion import conclusion, moved_first
-from chainsim.results.story.cost import added_by_faults, own_setbacks
+from chainsim.results.story import cost
 from chainsim.results.story.facts import Story
 from chainsim.support.text.prose import sentences, times
 from chainsim.support.text.quantities import long_duration, plural
 
-MAX_PARAGRAPH: Final = 6
-"""With more sentences than this, the faults and the network's response get a paragraph each."""
+MAX_OPENING_FAULTS: Final = 2
+"""With more faults than this, a story gives their effect first."""
 
 _STOPS: Final[dict[State, str]] = {
     "no-quorum": ", because too few validators could work together",
@@ -37,27 +36,39 @@ def sentences_of(
 
 
 def paragraphs_of(story: Story, *, has_objectives: bool = False) -> list[list[str]]:
-    """The clauses of the opening, of the rest of the conclusion, and of each other paragraph."""
-    objectives = [] if has_objectives else _objectives(story)
-    closing = [*objectives, wording.extension(story.money), *story.caveats, story.hint]
-    cost = list(added_by_faults(story))
-    if len(cost) == 1:  # too little for a paragraph
-        closing.insert(0, cost.pop())
-    faults = list(filter(None, (*_faults(story), *story.moves, *story.defences)))
-    absences = (*story.entry_failures, *story.unserved)
-    coping = list(filter(None, (*_service(story), *absences, *story.aftermath)))
-    network = [faults, coping] if len(faults + coping) > MAX_PARAGRAPH else [faults + coping]
-    business = list(filter(None, (*story.business, *own_setbacks(story))))
+    """The clauses of each paragraph that has any. The subjects have a fixed order, the gravest
+    first, and the first sentence is a paragraph of its own."""
+    alarms, losses = [*story.alarms, story.holdings], [*cost.losses(story), *story.stranded]
+    # After a violation or an early end, every amount is in doubt.
+    is_doubtful = story.fork or story.is_cut_short or story.outcome.violated
+    subjects = [alarms, losses] if is_doubtful else [losses, alarms]
+    business = [*story.business, *cost.lesser_setbacks(story)]
+    network = [*_network(story), list(cost.delays(story))]
     if story.faults:
-        body = [*network, cost, business, story.stranded]
+        subjects += [*network, list(story.caveats), business]
     else:
-        body = [business, story.stranded, *network, cost]
-    paragraphs = ([*story.alarms, story.holdings], *body, story.credit, closing)
-    opening = conclusion(story, list(_service(story)))
-    first, *rest = moved_first(opening, paragraphs)
-    # The opening is one sentence, but faults open together with their effect.
+        subjects += [list(story.caveats), business, *network]
+    # Credit that stayed overnight, and an extension that was used, are among the losses.
+    if "overnight" not in story.outcome.concerns:
+        subjects.append(list(story.credit))
+    closing = [] if has_objectives else list(_objectives(story))
+    if "extended" not in story.outcome.concerns:
+        closing.append(wording.extension(story.money))
+    subjects.append([*closing, cost.comparison_hint(story), story.hint])
+    first, *rest = filter(None, (list(filter(None, clauses)) for clauses in subjects))
+    # Faults open together with their effect.
     count = len(list(takewhile(story.faults.__contains__, first))) + 1
     return [first[:count], first[count:], *rest]
+
+
+def _network(story: Story) -> list[list[str]]:
+    """The paragraphs on the faults, and on how the network coped."""
+    faults = list(_faults(story))
+    service = [*_service(story), *story.entry_failures, *story.unserved]
+    sequels = [*story.moves, *story.defences, *story.aftermath]
+    if len(story.faults) > MAX_OPENING_FAULTS:
+        return [service, faults, sequels]
+    return [faults + service, sequels]
 
 
 def _faults(story: Story) -> Iterator[str]:

@@ -121,7 +121,6 @@ def test_raft_never_notices_even_after_a_restart_and_the_run_warns_of_different_
     (balance,) = summary.fork.differences.balances
     assert max(balance.amounts) - min(balance.amounts) == 2
     assert "It never noticed" in story(summary)
-    assert "the same ledger" not in story(summary)
     details = {check.name: check.detail for check in summary.checks}
     for name in ("agreement", "equal-state-roots"):
         assert details[name].endswith("apart from the diverged blocks of v1")

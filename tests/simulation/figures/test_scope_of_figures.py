@@ -151,4 +151,4 @@ def test_an_outage_that_outlasts_the_run_does_not_meet_the_recovery_objective(ru
     outage = OUTAGE.replace('for = "5s"', 'for = "5m"')
     summary = run(market(pay("20s", "1.00 USD"), faults=outage)).summary
     assert story_of(summary).recovery.resumed_in_time is None
-    assert "Service stopped for at least 96 s" in story(summary)
+    assert "service stopped for at least 96 s" in story(summary)

@@ -88,6 +88,13 @@ def test_a_freeze_leads_the_verdict_and_the_story():
     assert opening(summary).startswith("5.00 KZT was blocked")
 
 
+def test_short_summary_opens_with_the_amount_of_its_row_if_a_freeze_blocked_a_part():
+    too_much = '{ at = "2027-03-02 12:00", pay = "95000 KZT", from = "lotus", to = "ministry" }'
+    words = brief_words(api.run(week(ISSUE, FREEZE, PAY, too_much)).summary)
+    assert "95,005.00 KZT failed to settle or was blocked (2 transfers" in words
+    assert "failed 95,005.00 KZT (2 settlements); of the total, 5.00 KZT was blocked" in words
+
+
 def test_a_default_goes_before_a_larger_failure_and_is_never_cut(monkeypatch):
     spend = PAY.replace("03-02", "03-03").replace("5 KZT", "80000 KZT")
     summary = api.run(week(ISSUE, spend, text=WEEK.replace("100000 KZT", "1 KZT"))).summary
@@ -109,7 +116,8 @@ def test_a_party_that_was_cut_off_leads_the_story_and_has_a_bar():
     cut = '{ kind = "isolate", node = "oasis", at = "2027-03-02 10:30", for = "2h" }'
     summary = api.run(week(ISSUE, PAY, faults=cut)).summary
     assert "oasis was cut off" in opening(summary)
-    assert "held up 5.00 KZT" in sentences_of(story_of(summary))[1]
+    assert "its business waited up to 1 h 30 min" in sentences_of(story_of(summary))[1]
+    assert "held up 5.00 KZT" in sentences_of(story_of(summary))[2]
     ((label, bar),) = absences(summary.service, Names(summary), 65)  # a cell is an hour
     assert (label, bar) == ("oasis: cut off for 2 h", [(False, 34), (True, 3), (False, 28)])
 

@@ -28,7 +28,7 @@ def told(summary):
         ),
         ("explore-base", "refused it because the payer had too little cash", "did not fit"),
         ("double-spender", "not what an attacker moved", "distinct"),
-        ("key-rotation", "had as many blocks as the other", "reliable"),
+        ("key-rotation", "a new key for v1 was proposed", "reliable"),
         ("hostile-clients", "original requests of repeater and no duplicate", "distinct"),
         ("explore-money", "(a coupon of SUKUK)", "at first refused"),
         ("cascading-primary-crashes", "Of 3 attempts to install a new leader, 1", "replaced"),
