@@ -77,12 +77,13 @@ def test_every_readme_command_ends_as_the_page_says(tmp_path: Path) -> None:
 
 def test_the_readmes_tests_pass_and_fail_once_their_subjects_are_broken(pytester) -> None:
     [example] = (it.text for it in blocks(README) if it.language == "python")
-    # Without the first, nothing forks; without the second, the retry pays again.
-    broken = example.replace(", quorum=3", "").replace(', reference="invoice-1"', "")
+    broken = example.replace('hold("commit", view=0)', 'hold("commit")')  # nothing becomes final
+    broken = broken.replace(", quorum=3", "")  # nothing forks
+    broken = broken.replace(', reference="invoice-1"', "")  # the retry pays again
     Session(pytester.path).save_scenarios(README)
     pytester.makepyfile(test_ledger=example, test_broken=broken)
     result = pytester.runpytest("-p", "chainsim.pytest_plugin", "-rf")
-    result.assert_outcomes(passed=2, failed=2)
+    result.assert_outcomes(passed=3, failed=3)
     result.stdout.fnmatch_lines(["E *DID NOT RAISE*", "E *assert 39999998000 == 39999999000"])
 
 
