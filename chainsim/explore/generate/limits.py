@@ -69,6 +69,12 @@ def may_shrink_windows(scenario: Scenario) -> bool:
     return scenario.expect.within is None and is_short and not is_slow(scenario)
 
 
+def has_room(scenario: Scenario, model: FaultModel) -> bool:
+    """Whether a sweep may add load or time to a scenario: its fault model allows further traffic,
+    and its own load is short."""
+    return model.steady_traffic > 0 and may_shrink_windows(scenario)
+
+
 def slows_transfers(drawn: Scenario, base: Scenario) -> bool:
     """Whether the random settings of ``drawn`` make state transfers harder than in ``base``,
     through very frequent checkpoints or more round trips."""

@@ -20,8 +20,17 @@ from nodes.byzantine import traits_of
 from scenarios.faults import Fault
 from scenarios.market.genesis import has_assets, make_genesis
 from scenarios.market.implied import with_workloads
+from scenarios.places.sites import without_lost_entry_nodes
 from scenarios.plan.submissions import of_workload, plan_of
-from scenarios.schema import Consensus, ConsensusLimits, Disk, Scenario, conduct, declared
+from scenarios.schema import (
+    ClientSettings,
+    Consensus,
+    ConsensusLimits,
+    Disk,
+    Scenario,
+    conduct,
+    declared,
+)
 from scenarios.support.keys import Keys
 from scenarios.tables.qbft_spec import Qbft
 from scenarios.values.units import HOUR_US
@@ -115,7 +124,7 @@ def fewer_validators(scenario: Scenario) -> Iterator[Scenario]:
         faults = tuple(
             kept for fault in scenario.faults if (kept := _without_node(fault, gone.id)) is not None
         )
-        yield replace(scenario, validators=validators, faults=faults)
+        yield without_lost_entry_nodes(replace(scenario, validators=validators, faults=faults))
 
 
 def shorten(scenario: Scenario) -> Iterator[Scenario]:
@@ -214,6 +223,16 @@ def default_rules(scenario: Scenario) -> Iterator[Scenario]:
         yield replace(scenario, consensus=replace(consensus, qbft=rules))
 
 
+def plain_requests(scenario: Scenario) -> Iterator[Scenario]:
+    """Yield copies of the scenario whose clients send directly, or without payload."""
+    clients = scenario.clients
+    if clients is None:
+        return
+    for simpler in (replace(clients, via=None), replace(clients, payload_bytes=0)):
+        if simpler != clients:
+            yield replace(scenario, clients=None if simpler == ClientSettings() else simpler)
+
+
 def default_settings(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of a scenario without assets in which one group of settings is reset: the tags
     and ``[explore]``, the disk, or the consensus parameters."""
@@ -234,6 +253,7 @@ PASSES: Final[dict[str, Pass]] = {
     "fewer validators": fewer_validators,
     "default limits": default_limits,
     "default rules": default_rules,
+    "plain requests": plain_requests,
     "less time": shorten,
     "simpler faults": simpler_faults,
     "fewer views": fewer_views,

@@ -205,8 +205,8 @@ def test_every_shrink_pass_yields_valid_scenarios(name: str) -> None:
     for seed in range(3):
         strategy = "twins" if name == "fewer views" else "random"
         base = load("explore-protocol") if name == "default settings" else quick_base()
-        if name == "default rules":
-            base = load("explore-base", ["consensus.protocol=besu"])
+        if name in ("default rules", "plain requests"):
+            base = load("explore-base", ["consensus.protocol=besu", 'clients.via=["v0"]'])
         drawn = spelt_out(STRATEGIES[strategy].draw(base, FaultModel(sizes=(5,)), seed))
         for candidate in PASSES[name](drawn):
             offered += candidate != drawn

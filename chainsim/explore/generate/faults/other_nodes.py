@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import drawn_kinds
 from chainsim.explore.generate.fixed_set import has_fixed_set
-from chainsim.explore.generate.model import BYZANTINE, FaultModel, is_slow, possible
+from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, is_slow, possible
 from consensus.messages import BalanceProof, Headers, Message, ReceiptProof, Reply, StateProof
 from nodes.byzantine.forging.malformed import SHAPE
 from nodes.byzantine.forging.one_change import changes_of
@@ -51,6 +51,9 @@ FORGERS: Final = ("false-proofs", "wrong-field")
 """The behaviours that forge proofs, unless the fault model names others."""
 FORGED_COPIES: Final = 12
 """The number of altered copies that accompany a proof; the first to arrive counts."""
+FORGED_ANSWERS_CHANCE: Final = 500_000
+"""Probability (ppm) that a run with a light observer and a Byzantine validator gets others."""
+FURTHER_OBSERVERS: Final = 3
 _Types = tuple[type[Message], ...]
 _LIGHT_PROOFS: Final[_Types] = (StateProof, Headers, BalanceProof, *[ReceiptProof] * 3)
 _CLIENT_PROOFS: Final[_Types] = (StateProof, Reply)
@@ -109,7 +112,7 @@ def draw_other_nodes(draw: Draw, base: Scenario, scenario: Scenario) -> Scenario
                 faults.append(LateStart(node=node.id, at=draw.cast.busy_us + draw.length_us()))
             for _ in range(stream.below(3)):
                 faults += _outage(draw, stream.pick(kinds), kind, (node.id,))
-    clients = _clients(base)
+    clients = honest_clients(base)
     if kinds and clients and stream.chance(odds * CLIENT_CHANCE):
         for _ in range(stream.between(1, 3)):
             some = stream.sample(clients, stream.between(1, len(clients)))
@@ -120,6 +123,38 @@ def draw_other_nodes(draw: Draw, base: Scenario, scenario: Scenario) -> Scenario
     return replace(scenario, faults=(*scenario.faults, *faults))
 
 
+def with_forged_answers(draw: Draw, scenario: Scenario) -> Scenario:
+    """Sometimes let the Byzantine validators forge their answers to further light observers.
+
+    An observer never asks a validator again once it has caught it, so each tests a single check.
+    Every added observer therefore gets other forgeries.
+    """
+    stream, known = draw.stream, possible(behaviours_of(draw.model), draw.cast.protocol)
+    forgers = [fault.selectors()[0] for fault in scenario.faults if fault.kind == BYZANTINE]
+    first = next((node for node in light_observers(scenario) if node.id == LIGHT), None)
+    if first is None or not forgers or "wrong-field" not in known or is_slow(scenario):
+        return scenario
+    if "mangle" not in drawn_kinds(draw.model) or not stream.chance(FORGED_ANSWERS_CHANCE):
+        return scenario
+    added, faults = list[Observer](), list[Fault]()
+    for number in range(2, 2 + FURTHER_OBSERVERS):
+        added.append(replace(first, id=f"{LIGHT}-{number}"))
+        # The verifiers of proofs lie behind the fields that are nested most deeply.
+        changes = [name for name in changes_of(stream.pick(_LIGHT_PROOFS)) if name.count(".") > 1]
+        some = tuple(sorted(stream.sample(changes, FORGED_COPIES)))
+        for node in dict.fromkeys(forgers) if some else ():
+            to = (added[-1].id,)
+            faults.append(
+                ByzantineFault(node=node, behaviour="wrong-field", changes=some, receivers=to)
+            )
+    honest = tuple(id_ for id_ in draw.cast.ids if id_ not in forgers)
+    during: dict[str, Any] = {"at": 1, "for_": draw.cast.busy_us}
+    lights = tuple(node.id for node in added)
+    faults.append(Mangle(type=StateProof.TYPE, from_=honest, to=lights, drop=True, **during))
+    observers = (*scenario.observers, *added)
+    return replace(scenario, observers=observers, faults=(*scenario.faults, *faults))
+
+
 def watched(stream: Stream, scenario: Scenario) -> tuple[str, ...]:
     """Pick up to three random accounts or parties for a light observer to watch."""
     accounts = merged(scenario).accounts
@@ -128,7 +163,7 @@ def watched(stream: Stream, scenario: Scenario) -> tuple[str, ...]:
     return tuple(sorted(stream.sample(names, min(len(names), stream.between(1, 3)))))
 
 
-def _clients(scenario: Scenario) -> list[str]:
+def honest_clients(scenario: Scenario) -> list[str]:
     """The honest clients whose parties own an account or send plain requests."""
     owners = {*(it.owner for it in merged(scenario).accounts), *plain_clients(scenario)}
     owners -= hostile_parties(scenario)

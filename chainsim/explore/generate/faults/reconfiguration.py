@@ -17,6 +17,7 @@ from nodes.ledger.governance.validators import FEWEST
 from scenarios.faults.membership import AddValidator, RevokeLicence
 from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import PARTY_ROLES, PartySpec
+from scenarios.places.sites import stated_routes
 from scenarios.plan.submissions import LICENSOR
 from scenarios.schema import Observer, Scenario
 
@@ -114,9 +115,11 @@ def with_joiner(scenario: Scenario) -> Scenario:
 
 
 def without_idle_observers(scenario: Scenario) -> Scenario:
-    """The scenario without observers that no fault refers to."""
+    """The scenario without observers that no fault refers to, and no client sends through."""
     named = {selector for fault in scenario.faults for selector in fault.selectors()}
     named |= {fault.when.node for fault in scenario.faults if fault.when and fault.when.node}
+    named |= {id_ for fault in scenario.faults for id_ in getattr(fault, "receivers", ())}
+    named |= {id_ for _, via in stated_routes(scenario) if isinstance(via, tuple) for id_ in via}
     kept = tuple(observer for observer in scenario.observers if observer.id in named)
     return msgspec.structs.replace(scenario, observers=kept)
 

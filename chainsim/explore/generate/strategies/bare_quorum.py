@@ -17,7 +17,7 @@ from chainsim.explore.generate.faults.byzantine import with_minimal_deviations
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import message_types
 from chainsim.explore.generate.faults.obstacles import Absence, draw_obstacles
-from chainsim.explore.generate.limits import may_shrink_windows, with_small_pieces
+from chainsim.explore.generate.limits import has_room, with_small_pieces
 from chainsim.explore.generate.model import FaultModel, cast_of
 from chainsim.explore.generate.options import with_drawn_cap, with_drawn_rules
 from consensus.messages import Reply, Request
@@ -75,7 +75,7 @@ def _is_allowed(base: Scenario, model: FaultModel) -> bool:
     """Whether the protocol has the shipped recovery, and any fault and traffic may be added."""
     protocol = declared(base)
     is_restricted = model.kinds or model.behaviours or not model.byzantine or base.faults
-    takes_load = model.steady_traffic > 0 and has_assets(base) and may_shrink_windows(base)
+    takes_load = has_assets(base) and has_room(base, model)
     return (protocol.specified or protocol.qbft_rules) and takes_load and not is_restricted
 
 

@@ -2,17 +2,30 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from typing import Final
+
 import msgspec
 
 from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.bursts import around_traffic
 from chainsim.explore.generate.declared import admitted, swept
 from chainsim.explore.generate.environment import draw_environment, with_faults, with_steady_traffic
-from chainsim.explore.generate.faults.byzantine import draw_hostile, with_minimal_deviations
+from chainsim.explore.generate.faults.byzantine import (
+    draw_hostile,
+    with_minimal_deviations,
+)
+from chainsim.explore.generate.faults.client_paths import (
+    with_backlog,
+    with_damaged_links,
+    with_entry_nodes,
+    with_large_requests,
+)
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import draw_faults, drawn_kinds, weighted
+from chainsim.explore.generate.faults.long_outage import with_long_outage
 from chainsim.explore.generate.faults.lost_leader import draw_lost_leader
-from chainsim.explore.generate.faults.other_nodes import draw_other_nodes
+from chainsim.explore.generate.faults.other_nodes import draw_other_nodes, with_forged_answers
 from chainsim.explore.generate.faults.patterns import (
     OFTEN,
     draw_departures,
@@ -39,6 +52,17 @@ from nodes.byzantine.sampling import Drawn
 from scenarios.faults import Fault
 from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
+
+ADDITIONS: Final[dict[str, Callable[[Draw, Scenario], Scenario]]] = {
+    "long-outage": with_long_outage,
+    "forged-answers": with_forged_answers,
+    "entry-nodes": with_entry_nodes,
+    "large-requests": with_large_requests,
+    "backlog": with_backlog,
+    "damaged-links": with_damaged_links,
+}
+"""The generators that may add to a drawn scenario, in their order, by the name of their stream.
+An addition that exceeds the fault budget is left out."""
 
 
 @around_traffic
@@ -129,6 +153,10 @@ def _drawn(
     if wider == faulty or budget.allows(wider):
         faulty = wider
     faulty = with_divergence(with_own_stream(draw, seed, "divergence", full), scenario, faulty)
+    for name, add in ADDITIONS.items():
+        wider = add(with_own_stream(draw, seed, name, full), faulty)
+        if wider is not faulty and budget.allows(wider):
+            faulty = wider
     return with_outsider(with_own_stream(draw, seed, "outsider", full), faulty)
 
 

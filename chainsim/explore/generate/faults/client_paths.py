@@ -1,0 +1,109 @@
+"""Varies the path between clients or observers and the validators: its route, load and quality.
+
+The other link faults name only validators, and the shipped bases send small requests directly.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.explore.generate.faults.draw import Draw
+from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.faults.other_nodes import honest_clients
+from chainsim.explore.generate.limits import has_room
+from consensus.common.pacing import LARGE_LOAD
+from consensus.limits import MAX_PAYLOAD_BYTES
+from scenarios.faults.network import Link
+from scenarios.market.genesis import has_assets
+from scenarios.schema import ClientSettings, Scenario, followers
+from scenarios.support.rng import PPM
+from scenarios.values.units import HOUR_US
+from scenarios.workload.transfers import Transfers
+
+ENTRY_CHANCE: Final = 150_000
+"""Probability (ppm) that clients send through entry nodes; doubled if an observer can be one."""
+DAMAGE_CHANCE: Final = 150_000
+"""Probability (ppm) that links of clients and observers damage messages; doubled with entry nodes,
+whose single answer a client accepts."""
+PAYLOAD_CHANCE: Final = 40_000
+"""Probability (ppm) that requests are large."""
+BACKLOG_CHANCE: Final = 60_000
+"""Probability (ppm) of a burst of ``BACKLOG`` transfers, which doubles the cost of a run."""
+BACKLOG: Final = 2 * LARGE_LOAD
+LOADED_BLOCK_TXS: Final = 8
+"""The block size under such loads; the default limit on bytes fits only three large requests."""
+MAX_LOADED: Final = 5
+"""The largest validator set that gets such loads, which a leader must send to each member."""
+
+
+def with_entry_nodes(draw: Draw, scenario: Scenario) -> Scenario:
+    """Sometimes let clients send through entry nodes, of which the first may be observers."""
+    if scenario.clients is not None or not has_room(scenario, draw.model):
+        return scenario
+    stream, observers = draw.stream, [node.id for node in followers(scenario)]
+    if not stream.chance(ENTRY_CHANCE * (2 if observers else 1)):
+        return scenario
+    via = (*observers, *stream.sample(draw.cast.ids, len(draw.cast.ids)))
+    return replace(scenario, clients=ClientSettings(via=via))
+
+
+def with_damaged_links(draw: Draw, scenario: Scenario) -> Scenario:
+    """Sometimes corrupt, repeat and delay the messages of observers and two clients for a while."""
+    stream = draw.stream
+    has_entry_nodes = scenario.clients is not None and scenario.clients.via is not None
+    chance = DAMAGE_CHANCE * (2 if has_entry_nodes else 1)
+    if "link" not in drawn_kinds(draw.model) or not stream.chance(chance):
+        return scenario
+    clients = honest_clients(scenario)
+    nodes = [*(node.id for node in scenario.observers), *stream.sample(clients, 2)]
+    links = [
+        Link(
+            node=node,
+            corrupt=stream.pick((PPM // 4, PPM // 2)),
+            duplicate=stream.pick((None, PPM // 2)),
+            latency=stream.pick((None, draw.cast.timeout_us // 2)),
+            at=1 + stream.below(draw.begin_us),
+            for_=draw.cast.timeout_us * stream.between(2, 8),
+        )
+        for node in nodes
+    ]
+    return replace(scenario, faults=(*scenario.faults, *links))
+
+
+def with_large_requests(draw: Draw, scenario: Scenario) -> Scenario:
+    """Occasionally pad the requests, so that blocks are full by their bytes."""
+    clients = scenario.clients or ClientSettings()
+    if clients.payload_bytes or len(draw.cast.ids) > MAX_LOADED:
+        return scenario
+    if not has_room(scenario, draw.model) or not draw.stream.chance(PAYLOAD_CHANCE):
+        return scenario
+    max_txs = max(scenario.consensus.block_max_txs, LOADED_BLOCK_TXS)
+    return replace(
+        scenario,
+        clients=replace(clients, payload_bytes=MAX_PAYLOAD_BYTES),
+        consensus=replace(scenario.consensus, block_max_txs=max_txs),
+    )
+
+
+def with_backlog(draw: Draw, scenario: Scenario) -> Scenario:
+    """Occasionally add a burst of transfers that is large enough for flow control to act."""
+    consensus, timeout_us = scenario.consensus, draw.cast.timeout_us
+    # The smallest limits promise progress only under the load for which they were drawn.
+    if consensus.limits or scenario.clients or not has_room(scenario, draw.model):
+        return scenario
+    if not has_assets(scenario) or len(draw.cast.ids) > MAX_LOADED:
+        return scenario
+    if not draw.stream.chance(BACKLOG_CHANCE):
+        return scenario
+    start_us, length_us = draw.moment_us(), max(1, timeout_us // 16)
+    burst = Transfers(
+        rate=BACKLOG * HOUR_US // length_us, start=start_us, stop=start_us + length_us
+    )
+    max_txs = max(consensus.block_max_txs, LOADED_BLOCK_TXS)
+    return replace(
+        scenario,
+        consensus=replace(consensus, block_max_txs=max_txs),
+        workload=(*scenario.workload, burst),
+    )

@@ -1,0 +1,50 @@
+"""Draws a loss of the quorum that lasts hundreds of time-outs.
+
+Other faults end after a few time-outs. In a long outage all back-offs reach their limits, and the
+simulator skips time while requests wait, which moves the timers and time stamps of every node.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from msgspec.structs import replace
+
+from chainsim.explore.generate.faults.draw import Draw
+from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.limits import has_room
+from chainsim.explore.generate.model import BYZANTINE
+from consensus.types import quorum_size
+from scenarios.faults import FAULTS
+from scenarios.schema import Scenario, conduct, is_long
+
+CHANCE: Final = 200_000
+"""Probability (ppm) of such an outage, in the few runs in which it can be skipped."""
+TIMEOUTS: Final = 512
+"""The length of the outage, in time-outs. Skipping begins after about 200."""
+
+
+def with_long_outage(draw: Draw, scenario: Scenario) -> Scenario:
+    """Sometimes stop just enough validators to lose the quorum, and lengthen the run for that."""
+    stream, cast = draw.stream, draw.cast
+    kinds = [kind for kind in ("isolate", "crash") if kind in drawn_kinds(draw.model)]
+    if not kinds or not has_room(scenario, draw.model) or not _may_be_skipped(scenario):
+        return scenario
+    if not stream.chance(CHANCE):
+        return scenario
+    n, length_us = len(cast.ids), TIMEOUTS * cast.timeout_us
+    count = n - quorum_size(n, cast.protocol.fault_bound) + 1
+    away: dict[str, Any] = {"nodes": draw.ordered(stream.sample(cast.ids, count))}
+    outage = FAULTS[stream.pick(kinds)](at=draw.moment_us(), for_=length_us, **away)
+    # Doubled time-outs may delay the recovery by twice the outage, and it must still be judged.
+    duration_us = scenario.duration + 4 * length_us
+    longer = replace(scenario, duration=duration_us, faults=(*scenario.faults, outage))
+    return scenario if is_long(longer) else longer  # ``bursts`` places the faults of long runs
+
+
+def _may_be_skipped(scenario: Scenario) -> bool:
+    """Whether the run becomes idle in an outage. Otherwise, all of it would be simulated."""
+    if conduct(scenario).empty_block_us is not None:
+        return False
+    # A trigger may wait for ever, and a Byzantine validator acts at random.
+    return not any(fault.when or fault.kind == BYZANTINE for fault in scenario.faults)
