@@ -51,7 +51,15 @@ FIGURE_LINES: Final = range(5, 10)
 """The least and the most lines for the rows of figures."""
 NAME_CELLS: Final = 24
 """The room for the names of the nodes in one state."""
-SHOWN_ELSEWHERE: Final = ("outage", "short-outages", "unmet", "open", "unserved", "idle-faults")
+SHOWN_ELSEWHERE: Final = (
+    "outage",
+    "short-outages",
+    "unmet",
+    "open",
+    "overnight",
+    "unserved",
+    "idle-faults",
+)
 """The concerns that the timeline, the table of steps or rows of their own show."""
 
 
@@ -129,6 +137,9 @@ def figures(summary: RunSummary, told: Container[str], gap: str) -> Iterator[Row
         if phrase.topic == "liveness-not-judged" and phrase.topic not in told:
             yield Row("warning", phrase.text, "warning", "yellow")
     yield from _losses(summary)
+    if "overnight" not in told:
+        owed = on_branch(summary, credit_wording.overnight_explained(summary.money))
+        yield Row("overnight", owed, "amount", "yellow")
     delays_us = [it.longest_us for it in summary.money.setbacks or () if it.result == "delayed"]
     if summary.effective_faults and max(delays_us, default=0) >= MIN_DELAY_US:
         yield Row("delayed", wording.delayed(summary.money), "amount")
@@ -153,7 +164,7 @@ def figures(summary: RunSummary, told: Container[str], gap: str) -> Iterator[Row
             yield Row("auction", f"{sale.series}: {share} figures as published")
     yield from (Row("credit", text) for text in credit_wording.totals(summary.money))
     yield Row("refused", _refused(summary, gap))
-    yield from (Row("note", text) for text in (*remarks(summary), *uncounted_wait(summary)))
+    yield from (Row("note", text) for text in remarks(summary))
 
 
 def _lost_service(summary: RunSummary) -> Iterator[Row]:
@@ -161,8 +172,14 @@ def _lost_service(summary: RunSummary) -> Iterator[Row]:
     service, by_entry = summary.service, failed_by_entry(summary)
     served = ~service.spans(*OUTAGE_STATES)
     alike: dict[tuple[int, str, str], list[str]] = {}
+    idle = {fault.index for fault in idle_faults(summary)}
     for client in service.clients:
-        absent = spans_of(client.absences or ())
+        # A fault that touched no message has a warning instead of a lane, and cost no time.
+        absences = client.absences or ()
+        felt = [it for it in absences if not (it.began_by and it.began_by.fault in idle)]
+        if absences and not felt:
+            continue
+        absent = spans_of(felt)
         lost_us = (absent & served).within(0, service.length_us)
         if lost_us < MIN_DELAY_US and client not in by_entry:
             continue
@@ -172,7 +189,9 @@ def _lost_service(summary: RunSummary) -> Iterator[Row]:
         if lost_us < absent.within(0, service.length_us):
             words += " beyond the outage"
         if client in by_entry:  # no lane shows why
-            words += f"; {entry_failure(client.entry_nodes or {})}"
+            entry_us, cause = client.entry_us or 0, entry_failure(client.entry_nodes or {})
+            is_part = length_us > entry_us and long_duration(entry_us) != long_duration(length_us)
+            words += f"; {cause}" + (f" for {long_duration(entry_us)}" if is_part else "")
         alike.setdefault((length_us, label, words), []).append(shown_node(client.id))
     for (_, label, words), ids in sorted(alike.items(), reverse=True):
         yield Row(label, f"{fit_names(ids, NAME_CELLS, ' and {} more')}: {words}", "warning")
@@ -226,7 +245,7 @@ def _finality(summary: RunSummary, gap: str) -> str:
     is_counted = wait and not summary.service.clients and wait.max <= (summary.finality_us.max or 0)
     if wait and outage and is_counted and wait.max > outage.length_us:
         words += f",\nincluding up to {seconds(wait.max)} that a step waited for earlier steps"
-    return words
+    return ";\n".join((words, *uncounted_wait(summary)))
 
 
 def _blocks(summary: RunSummary) -> str:

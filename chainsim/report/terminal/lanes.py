@@ -22,6 +22,7 @@ from chainsim.results.story.opening import outage_length
 from chainsim.results.story.recovery import Recovery, interruptions
 from chainsim.results.story.targets import Targets
 from chainsim.results.summary import FaultLine, RunSummary
+from chainsim.results.summary_parts.highlight_values import Move
 from chainsim.support.text.names import fit_names
 from chainsim.support.text.prose import first_few, times
 from chainsim.support.text.quantities import long_duration, plural
@@ -61,7 +62,10 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
     lanes = []
     for (nodes, deed), periods in by_deed(summary, targets, scenario, targets.shown).items():
         what = " ".join(deed.split())  # The phrase has a gap in the place of its verb.
-        lanes.append(Lane(fit_names(nodes, NAME_CELLS), what, _when(summary, periods), periods))
+        when = _when(summary, periods)
+        if any(_is_left_behind(summary, period) for period in periods):
+            when += " or until a move"
+        lanes.append(Lane(fit_names(nodes, NAME_CELLS), what, when, periods))
 
     def gravity(lane: Lane) -> tuple[bool, int, bool, int]:
         first, spans = lane.periods[0], [_span(summary, period) for period in lane.periods]
@@ -106,6 +110,17 @@ def timeline(
             yield Text(" " * (indent + cells + 2) + rest)
 
 
+def _moves(summary: RunSummary) -> Sequence[Move]:
+    return (summary.highlights and summary.highlights.moves) or ()
+
+
+def _is_left_behind(summary: RunSummary, fault: FaultLine) -> bool:
+    """Whether a node changed its site during a fault, which then stayed with the old site."""
+    from_us, until_us = _span(summary, fault)
+    nodes = set(fault.nodes).difference(fault.standbys or ())
+    return any(move.node in nodes and from_us < move.at_us < until_us for move in _moves(summary))
+
+
 def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
     """The uptime, and the length of all outages."""
     service, outages = summary.service, interruptions(summary)
@@ -126,12 +141,12 @@ def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
 def _standby_lane(summary: RunSummary) -> Iterator[Lane]:
     """Yield a lane that says when nodes resumed at their other sites, if any did."""
     together: dict[str, list[str]] = {}
-    for move in (summary.highlights and summary.highlights.moves) or ():
+    for move in _moves(summary):
         node = f"client {party_of(move.node)}" if move.is_client else move.node
         together.setdefault(_time(summary, move.at_us), []).append(node)
     moves = (f"{fit_names(nodes, NAME_CELLS)} at {when}" for when, nodes in together.items())
     if together:
-        yield Lane("standby", f"took over for {'; '.join(first_few(moves))}", "")
+        yield Lane("standby", f"moves: {'; '.join(first_few(moves))}", "")
 
 
 def _remark(lane: Lane, width: int) -> list[str]:

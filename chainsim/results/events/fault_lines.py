@@ -86,11 +86,20 @@ def revived_crashes(history: History) -> set[int]:
 
 
 def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
-    """The history's fault periods. A cut that is the reason for an outage has had an effect, even
-    if no message was sent across it."""
+    """The history's fault periods. A cut that is the reason for an outage, or for a client's move
+    to its standby site, has had an effect, even if no message was sent across it."""
     outages = [it for it in requests.service.periods if it.reason.cut_by]
 
+    moved_by = {
+        (absence.began_by.fault, absence.from_us)
+        for client in requests.service.clients
+        for absence in client.absences or ()
+        if absence.began_by and absence.ended_by and absence.ended_by.kind == "move"
+    }
+
     def is_reason(line: FaultLine) -> bool:
+        if (line.index, line.from_us) in moved_by:
+            return True
         during = (it for it in outages if it.until_us > line.from_us)
         return any(
             line.index in it.reason.cut_by and it.from_us < (line.until_us or NEVER_US)

@@ -39,8 +39,10 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
     story = replace(story, absences={})  # the lane has the times of an absence
     found = [*_losses(summary, story), *_other_concerns(summary, story, names)]
     phrases, is_long = found[:1], "outage" in story.outcome.concerns
-    if not (is_long or story.money.is_compared):
-        # No cause of a loss is known, and a party's long wait says more than a brief stop.
+    absent_us = max((line.absent_us for line in summary.unserved), default=0)
+    down_us = sum(outage.length_us for outage in interruptions(summary))
+    if not story.money.is_compared and absent_us > down_us:
+        # No cause of a loss is known, but readers take the next sentence for it.
         phrases += (phrase for phrase in found[1:] if phrase.topic == "unserved")
     if story.faults or story.recovery.outages:
         is_worse = is_long and phrases and phrases[0].topic == "unserved"

@@ -8,6 +8,7 @@ from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MessageMoved, Routed
 from tests.simulation.faults.two_sites import SECOND, failed_checks, fault, run, scenario
+from tests.unit.cli.printed import brief_words
 
 PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 
@@ -40,6 +41,19 @@ def test_the_story_gives_a_partys_own_outage_beside_that_of_its_entry_node():
     own = fault("crash", "a", 1, 3)
     text = story(run(via("v3"), faults=[own, fault("crash", "v3")]))
     assert "was down for 2 s. In all, a lost a further 20 s of service, because its" in text
+
+
+def test_the_short_summary_blames_an_entry_node_only_for_its_share():
+    summary = run(via("v3"), faults=[fault("crash", "a", 1, 3), fault("crash", "v3")])
+    assert "no service a: 22 s; entry node (v3) was down for 20 s" in brief_words(summary)
+
+
+def test_a_fault_that_touched_no_message_costs_no_time_in_the_short_summary():
+    drop = '{ kind = "mangle", from = "v3", type = "request", drop = true, at = "1s", for = "9s" }'
+    summary = run(via("v3"), "workload[0].start=20s", faults=[drop])
+    assert summary.service.clients[0].entry_us == 9 * SECOND
+    assert "did nothing" in brief_words(summary)
+    assert "no service" not in brief_words(summary)
 
 
 @PROTOCOLS

@@ -6,6 +6,7 @@ from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from chainsim.runs.build import build
 from tests.simulation.faults.two_sites import SECOND, failed_checks, fault, run, scenario
+from tests.unit.cli.printed import brief_words
 
 STANDBY = 'validators[0].standby={ city = "london", after = "6s" }'
 POWER_CUT = fault("crash", "city:islamabad")
@@ -51,6 +52,16 @@ def test_a_node_that_is_repaired_just_in_time_stays_where_it_is():
 def test_a_node_does_not_move_because_others_are_cut_off():
     elsewhere = 'validators[1].standby={ city = "london", after = "6s" }'
     assert moves(run(elsewhere, faults=[fault("isolate", "city:islamabad")])) == []
+
+
+def test_a_cut_that_makes_an_idle_client_move_has_had_an_effect():
+    standby = 'genesis.parties[1].standby={ city = "singapore", after = "2s" }'
+    summary = run(standby, "workload[0].start=28s", faults=[partition(["b"])])
+    assert moves(summary) == [(7, "b", "singapore")]
+    assert [line.no_effect for line in summary.faults] == [""]
+    words = brief_words(summary)
+    assert "client cut off, 5 s to 25 s or until a move" in words
+    assert "standby moves: client b at 7 s" in words
 
 
 def test_a_node_moves_only_once_the_city_of_its_standby_is_repaired():

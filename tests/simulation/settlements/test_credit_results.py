@@ -96,7 +96,7 @@ def test_a_debt_for_lack_of_cash_says_what_stays_without_faults():
     anyway = run("workload[2].rows[3].amount=500000000.00 EUR")
     assert (
         "312.00 million EUR of credit stayed overnight for lack of cash "
-        "(312.00 million EUR stays even without faults)"
+        "(without faults: 312.00 million EUR)"
     ) in closing.money(anyway.summary)
 
 

@@ -35,7 +35,7 @@ def overnight_explained(money: Settlements) -> str:
     elif had_cash:
         text += f": the cash was there, but {unbooked}"
     anyway = _without_faults(money)
-    return f"{text} ({anyway} stays even without faults)" if anyway else text
+    return f"{text} (without faults: {anyway})" if anyway else text
 
 
 def _without_faults(money: Settlements) -> str:
