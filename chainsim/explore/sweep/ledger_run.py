@@ -1,8 +1,8 @@
 """Runs a scenario's transactions straight on a ledger, under the checks of money and execution.
 
 The run plays every client and a Byzantine leader: it also orders requests that no honest client
-sends. Random choices are seeded by their block's time, so they stay the same when shrinking removes
-other blocks.
+sends. In some seeds, one validator also signs conflicting messages. Random choices are seeded by
+their block's time, so they stay the same when shrinking removes other blocks.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from itertools import groupby
 from operator import attrgetter
 from typing import Final
 
+from msgspec import msgpack
 from msgspec.structs import replace
 
 from chainsim.checks.context import CheckContext, LedgerStatus, RunEnd
@@ -21,6 +22,7 @@ from chainsim.checks.safety.replayed import Replayed
 from chainsim.checks.suite import RANKS, CheckSuite
 from chainsim.checks.users import UsersCheck
 from chainsim.explore.generate.market.disorder import drawn_out
+from chainsim.explore.generate.market.extremes import byzantine_validator
 from chainsim.explore.generate.market.ledger import as_script, planned, seeded
 from chainsim.explore.generate.market.obstruction import Blocks, Obstructor
 from chainsim.explore.generate.market.probing import Prober
@@ -31,6 +33,7 @@ from chainsim.explore.sweep.watchdog import watchdog
 from chainsim.results.money.rows.register import Register
 from chainsim.results.validators.final_state import balances_of
 from chainsim.runs.bare_chain import BareChain
+from consensus.encoding import encode
 from consensus.messages import Batch, CoSignature, Request
 from consensus.protocol import Parameters
 from nodes.ledger.execution import Ledger
@@ -143,10 +146,11 @@ class _Run:
         self.chain: Final = BareChain(Ledger(genesis, None, verifier, protocol), keys)
         self._lagging = Ledger(genesis, None, verifier, protocol)
         self.transactions = 0
+        byzantine = byzantine_validator(scenario.seed, genesis.committee)
         context = CheckContext(
             committee=genesis.committee,
             chain=genesis.hash,
-            honest=set(genesis.committee.ids),
+            honest={id_ for id_ in genesis.committee.ids if id_ != byzantine},
             verifier=verifier,
             parameters=Parameters(),
             protocol=protocol,
@@ -283,10 +287,13 @@ class _Clients:
 
 
 def _tampered(operation: bytes, other: Request, stream: Stream) -> bytes:
-    """Corrupt one approval of an encoded transaction; if it has none, truncate it."""
+    """Corrupt one approval of an encoded transaction; if it has none, its fields or its length."""
     transaction = decode(operation)
-    if transaction is None or not transaction.approvals or not transaction.approvers:
+    if transaction is None:
         return operation[:-1]
+    if not transaction.approvals or not transaction.approvers:
+        names = transaction.body.__struct_fields__
+        return _misnamed(operation, names, stream) if names and stream.below(4) else operation[:-1]
     first, *rest = transaction.approvals.signatures
     field, value = stream.pick(
         (("signature", other.digest), ("public_key", other.public_key), ("party", "unknown"))
@@ -294,3 +301,14 @@ def _tampered(operation: bytes, other: Request, stream: Stream) -> bytes:
     signatures = (replace(first, **{field: value}), *rest)
     approvals = replace(transaction.approvals, signatures=signatures)
     return replace(transaction, approvals=approvals).encode()
+
+
+def _misnamed(operation: bytes, names: tuple[str, ...], stream: Stream) -> bytes:
+    """Move the value of one field of an encoded body to another of its ``names``, or drop it. This
+    gives combinations of fields that the body's class refuses to build."""
+    fields = msgpack.decode(operation)
+    body, source, target = fields["body"], stream.pick(names), stream.pick(names)
+    value = body.pop(source, None)
+    if source != target and value is not None:
+        body[target] = value
+    return encode(fields)

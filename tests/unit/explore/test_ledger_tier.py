@@ -10,6 +10,7 @@ import msgspec
 import pytest
 from msgspec import inspect
 
+from chainsim.explore.generate.market import extremes
 from chainsim.explore.generate.market.fields import Fields
 from chainsim.explore.generate.market.ledger import as_script, ledger
 from chainsim.explore.sweep.coverage import optional_fields
@@ -87,7 +88,9 @@ def test_generated_transactions_use_every_optional_field_and_every_weekday():
 
 def test_sweep_lists_the_transactions_and_fields_that_it_never_saw(chainsim):
     only = 'workload[0].features=["payments", "buybacks"]'
-    _, found = explore(chainsim, "explore-money", "--strategy=ledger", "--seeds=1", "--set", only)
+    options = ("--strategy=ledger", "--seeds=1", "--set", only)
+    with swapped((extremes, "VARIANT_ODDS", 10**9)):  # variants of any step may state units
+        _, found = explore(chainsim, "explore-money", *options)
     seen, unseen = found["coverage"], found["never_seen"]
     assert "tx:CASH_MINT" in seen
     assert "field:CASH_MINT.physical" in {*seen} ^ {*unseen}

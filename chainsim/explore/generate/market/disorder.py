@@ -6,12 +6,16 @@ that locks its sender out or replaces the validators.
 
 from __future__ import annotations
 
+import heapq
 from collections.abc import Iterator
+from datetime import timedelta
+from operator import attrgetter
 from typing import Final
 
 import msgspec
 from msgspec.structs import replace
 
+from chainsim.explore.generate.market.extremes import extremes
 from chainsim.explore.generate.market.fields import Fields
 from nodes.ledger import transactions as tx
 from scenarios.support.rng import PPM, Stream
@@ -23,6 +27,9 @@ from scenarios.workload.market.plan import ROUNDS_PER_DAY, Draft, Plan
 
 MAX_PAGES: Final = 6
 MAX_LAG: Final = 3 * ROUNDS_PER_DAY
+BACKDATED_ODDS: Final = 5
+BACKDATED_DAYS: Final = (7, 200)
+"""Before the record dates of the run, and before the last half-yearly coupon."""
 SETTLEMENTS: Final = (tx.AuctionSettle, tx.DvpSettle, tx.OfferSettle)
 """The transactions that end a deal of several steps."""
 
@@ -71,7 +78,7 @@ def disturbed(market: Market, context: Context) -> Iterator[Submission]:
     longer_us = market.stop + (market.stop - market.start) * stream.below(3) // 2
     cycles = market.cycles * stream.pick((1, 2, 4))
     plan = replace(market, cycles=cycles, stop=min(longer_us, context.duration_us)).plan(context)
-    return _in_blocks(plan, disorder, stream)
+    return heapq.merge(extremes(plan), _in_blocks(plan, disorder, stream), key=attrgetter("at_us"))
 
 
 def drawn_out(market: Market, context: Context) -> Iterator[Submission]:
@@ -86,7 +93,18 @@ def drawn_out(market: Market, context: Context) -> Iterator[Submission]:
             if getattr(draft.body, "deadline_us", 0) == context.duration_us and stream.bits(1):
                 deadline_us = plan.time_us(number + stream.between(2, 2 * MAX_LAG))
                 drafts[place] = replace(draft, body=replace(draft.body, deadline_us=deadline_us))
+    _backdate_trades(plan)
     return _in_blocks(plan, disorder, stream)
+
+
+def _backdate_trades(plan: Plan) -> None:
+    """Make some trades due long before the run, so that they include coupons since recorded."""
+    stream = plan.context.stream("backdated")
+    for drafts in plan.rounds:
+        for place, draft in enumerate(drafts):
+            if isinstance(draft.body, tx.DvpPropose) and not stream.below(BACKDATED_ODDS):
+                due = plan.date_of(0) - timedelta(stream.pick(BACKDATED_DAYS))
+                drafts[place] = replace(draft, body=replace(draft.body, settlement_date=due))
 
 
 def delayed(plan: Plan) -> list[list[Draft]]:

@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from contextlib import suppress
 from datetime import date, timedelta
-from functools import lru_cache
+from functools import cache, lru_cache
 from typing import Any, Final, TypeVar
 
 import msgspec
@@ -36,11 +36,40 @@ def leaves(name: str, value: object) -> tuple[tuple[str, Any], ...]:
     return ((name, value),) if value else ()
 
 
+def size_of(type_: inspect.Type) -> int:
+    """The number of plain fields in a value of ``type_``, at any depth."""
+    match type_:
+        case inspect.Metadata():
+            return size_of(type_.type)
+        case inspect.UnionType():
+            return max(map(size_of, type_.types))
+        case inspect.VarTupleType():
+            return size_of(type_.item_type)
+        case inspect.StructType():
+            return sum(size_of(field.type) for field in type_.fields)
+    return 1
+
+
+@cache
+def _fields_by_size(cls: type) -> tuple[inspect.Field, ...]:
+    """The fields of a struct, each as often as it has plain fields."""
+    return tuple(field for field in struct_type(cls).fields for _ in range(size_of(field.type)))
+
+
 class Fields:
     """Generates values for transaction fields, mostly by reusing values seen in the same run."""
 
-    def __init__(self, stream: Stream, samples: Iterable[object], times_us: Iterable[int]) -> None:
-        """``samples`` are the structs whose values are reused, and ``times_us`` the block times."""
+    def __init__(
+        self,
+        stream: Stream,
+        samples: Iterable[object],
+        times_us: Iterable[int],
+        *,
+        by_size: bool = False,
+    ) -> None:
+        """``samples`` are the structs whose values are reused, and ``times_us`` the block times.
+        With ``by_size``, a deeply nested field is varied as often as an outer one."""
+        self._by_size: Final = by_size
         self._stream: Final = stream
         self._times_us: Final = tuple(times_us)
         self._seen: Final[defaultdict[tuple[str, type], list[Any]]] = defaultdict(list)
@@ -54,7 +83,7 @@ class Fields:
         fields = struct_type(type(value)).fields
         if not fields:
             return value
-        field = self._stream.pick(fields)
+        field = self._stream.pick(_fields_by_size(type(value)) if self._by_size else fields)
         old = getattr(value, field.name)
         if field.default is not msgspec.NODEFAULT and old != field.default and self._one_in(4):
             new = field.default

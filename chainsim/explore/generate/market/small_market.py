@@ -9,6 +9,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.market.market_rules import with_latest_rules, without_cap
+from chainsim.explore.generate.market.unusual import at_end_of_month, with_unusual_genesis
 from nodes.ledger.conventions.calendar import add_months
 from nodes.ledger.transactions import SeriesDefine
 from nodes.ledger.values.records import Rules
@@ -62,7 +63,8 @@ def small_market(scenario: Scenario) -> Scenario:
         stop=min(scenario.duration, market.stop + (market.stop - market.start) // 3),
     )
     scenario = _with_earlier_rules(replace(scenario, workload=(market,)))
-    return _if_valid(scenario, _small_genesis(scenario, stream), stream)
+    moved = at_end_of_month(scenario)
+    return _if_valid(moved, _small_genesis(moved, stream), stream) or scenario
 
 
 def few_deals(scenario: Scenario) -> Scenario:
@@ -77,10 +79,11 @@ def few_deals(scenario: Scenario) -> Scenario:
         stop=min(scenario.duration, market.stop + (market.stop - market.start) // 3),
     )
     scenario = replace(scenario, workload=(market,))
-    genesis = _with_other_custody(_small_genesis(scenario, stream), stream)
+    moved = at_end_of_month(scenario)
+    genesis = _with_other_custody(_small_genesis(moved, stream), stream)
     if stream.below(4) and genesis.policies.programme_cap:  # it would refuse before other limits
         genesis = replace(genesis, policies=replace(genesis.policies, programme_cap=WIDE_CAP))
-    return _if_valid(scenario, genesis, stream)
+    return _if_valid(moved, genesis, stream) or scenario
 
 
 def with_rules(draft: Draft, plan: Plan) -> Draft:
@@ -103,12 +106,12 @@ def _with_earlier_rules(scenario: Scenario) -> Scenario:
     return earlier if checked_genesis(earlier, cheap_keys(earlier))[0] else scenario
 
 
-def _if_valid(scenario: Scenario, genesis: GenesisSpec, stream: Stream) -> Scenario:
-    """Give a scenario ``genesis`` with random rules, unless that is invalid."""
+def _if_valid(scenario: Scenario, genesis: GenesisSpec, stream: Stream) -> Scenario | None:
+    """Give a scenario ``genesis`` with random rules; None if that is invalid."""
     small = with_latest_rules(replace(scenario, genesis=genesis))
     if rules_version(small) >= RULES_V5 and not stream.below(5):
         small = without_cap(small)
-    return small if checked_genesis(small, cheap_keys(small))[0] else scenario
+    return with_unusual_genesis(small) if checked_genesis(small, cheap_keys(small))[0] else None
 
 
 def _with_other_custody(spec: GenesisSpec, stream: Stream) -> GenesisSpec:

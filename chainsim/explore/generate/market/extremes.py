@@ -1,0 +1,191 @@
+"""Adds transactions that no ordinary market sends: many variants of one step, proofs against
+validators, and floods that fill the ledger's fixed limits.
+
+They have their own random streams and times, so the rest of a run is drawn the same without them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from operator import attrgetter
+from typing import Final, TypeAlias
+
+from msgspec.structs import replace
+
+from chainsim.explore.generate.market.fields import Fields, size_of
+from consensus.encoding import encode
+from consensus.messages import Checkpoint, signed
+from consensus.misbehaviour import Misbehaviour
+from consensus.types import Committee
+from nodes.ledger import transactions as tx
+from nodes.ledger.conventions.terms import MAX_HOLDER_RATES
+from nodes.ledger.queues import queue_rules
+from nodes.ledger.values.records import MAX_AMOUNT, MAX_SUPPLY
+from scenarios.support.rng import Stream
+from scenarios.syntax.conversion import struct_type
+from scenarios.workload.base import Submission
+from scenarios.workload.market.payments import TRAVEL_HASH
+from scenarios.workload.market.plan import UNKNOWN, Draft, Plan
+
+Steps: TypeAlias = Iterator[tuple[int, Draft]]
+"""Transactions with the numbers of their rounds."""
+
+VARIANT_ODDS: Final = 10
+"""One run in this many sends variants of all the steps of a given transaction type."""
+BYZANTINE_ODDS: Final = 8
+"""One seed in this many has a Byzantine validator, against which no proof counts as false."""
+FLOOD_ODDS: Final = 30
+"""One run in this many fills the supply of a currency, and likewise a series' list of tax rates."""
+QUEUE_FLOOD_ODDS: Final = 100
+"""A full queue costs as much as a dozen ordinary runs."""
+
+
+def extremes(plan: Plan) -> list[Submission]:
+    """Draw the transactions to add to a plan, in the order of their times."""
+    context, steps = plan.context, list[tuple[int, Draft]]()
+    for generator, odds in (
+        (_variants, 1),
+        (_lowest_bids, 1),
+        (_proofs, 1),
+        (_full_supply, FLOOD_ODDS),
+        (_full_tax_list, FLOOD_ODDS),
+        (_full_queue, QUEUE_FLOOD_ODDS),
+    ):
+        stream = context.stream(f"extremes/{generator.__name__}")
+        if not stream.below(odds):
+            steps += generator(plan, stream)
+    sent = [
+        draft.submission(plan.time_us(number), context)
+        for number, draft in steps
+        if number < len(plan.rounds)
+    ]
+    return sorted(sent, key=attrgetter("at_us"))
+
+
+def byzantine_validator(seed: int, committee: Committee) -> str | None:
+    """The validator that signs conflicting messages in a seed's runs; most seeds have none. It is
+    never the first, whose ledger the checks read."""
+    stream, others = Stream(seed, "explore/double-signer"), committee.ids[1:]
+    return stream.pick(others) if others and not stream.below(BYZANTINE_ODDS) else None
+
+
+def _variants(plan: Plan, stream: Stream) -> Steps:
+    """Precede the steps of a few types by as many variants as they have fields, at any depth."""
+    types = [cls for cls in tx.TYPES if not stream.below(VARIANT_ODDS)]
+    steps = [
+        (number, draft)
+        for number, drafts in enumerate(plan.rounds)
+        for draft in drafts
+        if type(draft.body) in types
+    ]
+    samples = (*plan.genesis.accounts, *plan.genesis.series, *(draft.body for _, draft in steps))
+    fields = Fields(stream, samples, map(plan.time_us, range(len(plan.rounds))), by_size=True)
+    units = (*plan.genesis.currencies, *(series.id for series in plan.genesis.series))
+    for number, draft in steps:
+        for _ in range(size_of(struct_type(type(draft.body)))):
+            body = draft.body
+            # Otherwise, one accepted definition would make all later ones duplicates.
+            if isinstance(body, tx.SeriesDefine):
+                body = replace(body, id=f"V{stream.bits(30)}", isin="")
+            variant = Draft(draft.sender, fields.varied(body), draft.cosigners)
+            if not stream.below(8):
+                variant = replace(variant, units=tuple(stream.sample(units, 2)))
+            yield number, variant
+
+
+def _lowest_bids(plan: Plan, stream: Stream) -> Steps:
+    """Add a bid at the lowest price to each auction. It has an extreme yield or none, and changes
+    no allotment."""
+    auctions = set[str]()
+    for number, drafts in enumerate(plan.rounds):
+        for draft in drafts:
+            bid = draft.body
+            if isinstance(bid, tx.Bid) and bid.price_e4 and bid.auction not in auctions:
+                auctions.add(bid.auction)
+                lowest = replace(bid, reference=stream.bits(30), price_e4=1)
+                yield number, Draft(draft.sender, lowest)
+
+
+def _proofs(plan: Plan, stream: Stream) -> Steps:
+    """Prove twice that the Byzantine validator signed conflicting checkpoints, and accuse an honest
+    one with messages that it may sign."""
+    committee = plan.genesis.committee
+    culprit, honest = byzantine_validator(plan.context.seed, committee), committee.ids[0]
+    if culprit is None:
+        return
+
+    def checkpoint(sender: str, sequence: int) -> Checkpoint:
+        message = Checkpoint(plan.genesis.hash, 0, sender, sequence, stream.bits(256).to_bytes(32))
+        return signed(message, plan.context.keys.validator(sender))
+
+    kind, innocent = "conflicting-checkpoint", checkpoint(honest, 1)
+    proof = Misbehaviour(kind, culprit, checkpoint(culprit, 1), checkpoint(culprit, 1))
+    flawed = (
+        replace(proof, kind=UNKNOWN),
+        replace(proof, culprit=UNKNOWN),
+        Misbehaviour(kind, honest, innocent, proof.first),
+        Misbehaviour(kind, honest, innocent, checkpoint(honest, 2)),
+    )
+    for each in (proof, proof, *flawed):
+        body = tx.Evidence(misbehaviour=encode(each), propose_removal=bool(stream.bits(1)))
+        yield stream.below(len(plan.rounds)), Draft(plan.participants.sbp, body)
+
+
+def _full_supply(plan: Plan, stream: Stream) -> Steps:
+    """Mint more of a currency than the ledger can count."""
+    if not plan.participants.traders:
+        return
+    account = stream.pick(plan.participants.traders).cash
+    amount = tx.Money(stream.pick(plan.genesis.currencies), MAX_AMOUNT)
+    minting = Draft(plan.participants.sbp, tx.CashMint(account=account, amount=amount))
+    number = stream.below(len(plan.rounds))
+    for _ in range(MAX_SUPPLY // MAX_AMOUNT + 1):
+        yield number, minting
+
+
+def _full_tax_list(plan: Plan, stream: Stream) -> Steps:
+    """Give more holders of a taxed series a rate of their own than the series can list."""
+    people = plan.participants
+    taxed = [(0, series.id) for series in plan.genesis.series if series.tax]
+    for number, drafts in enumerate(plan.rounds):
+        taxed += [(number, it.body.series) for it in drafts if isinstance(it.body, tx.TaxRateSet)]
+    if not (taxed and people.mof and people.trading("dealer")):
+        return
+    (number, series), bank = stream.pick(taxed), people.trading("dealer")[0].id
+    for index in range(MAX_HOLDER_RATES + 1):
+        holder = f"taxpayer-{index}"
+        yield number, _registration(plan, bank, holder)
+        rate = tx.TaxRateSet(series=series, party=holder, rate_e4=index)
+        yield number, Draft(people.mof, rate, (people.sbp,))
+
+
+def _full_queue(plan: Plan, stream: Stream) -> Steps:
+    """Queue unfunded payments beyond each limit: that of a party, of one bank's customers, of all
+    customers, and of the whole queue."""
+    banks, limit = plan.participants.trading("dealer"), queue_rules.MAX_WAITING_PER_PARTY
+    if len(banks) < 3 or not plan.genesis.rules.queue_shares:
+        return
+    number, banks = stream.below(len(plan.rounds)), stream.sample(banks, 3)
+    of_one_bank, of_all_banks = queue_rules.MAX_WAITING_PER_CUSTODIAN, queue_rules.OPEN_TO_CUSTOMERS
+    payers: list[tuple[str, str, int]] = []
+    for bank, places in ((banks[0], of_one_bank), (banks[1], of_all_banks - of_one_bank)):
+        # The last customer has all its own places left, but finds none.
+        for count in (*[limit + 1] * (places // limit), 1):
+            customer = f"payer-{len(payers)}"
+            account = tx.AccountOpen(id=f"{customer}/cash", owner=customer)
+            yield number, _registration(plan, bank.id, customer)
+            yield number, Draft(bank.id, account)
+            payers.append((customer, account.id, count))
+    # Two banks take the places that are reserved for firms.
+    payers += [(it.id, it.cash, count) for it, count in zip(banks, (limit, limit, 1), strict=True)]
+    amount = tx.Money(plan.genesis.currency, MAX_AMOUNT)
+    for payer, source, count in payers:
+        target = next(bank.cash for bank in banks if bank.cash != source)
+        body = tx.PaymentQueue(source=source, target=target, amount=amount, travel_hash=TRAVEL_HASH)
+        for _ in range(count):
+            yield number + 1, Draft(payer, body)
+
+
+def _registration(plan: Plan, bank: str, investor: str) -> Draft:
+    body = tx.PartyRegister(id=investor, role="investor", public_key=plan.key_of(investor))
+    return Draft(bank, body)

@@ -1,0 +1,147 @@
+"""Gives some small markets what a scenario seldom has: the end of a month or of the calendar,
+uncommon terms of series, and uncommon relations between parties."""
+
+from __future__ import annotations
+
+from datetime import date, timedelta
+from decimal import Decimal
+from typing import Final, get_args
+
+from msgspec.structs import replace
+
+from nodes.ledger.conventions import terms
+from nodes.ledger.conventions.calendar import add_months
+from nodes.ledger.genesis import CLAIM_TOPICS
+from nodes.ledger.instruments.schedule import payment_day
+from nodes.ledger.rules import RuleSet
+from scenarios.market.genesis import cheap_keys, closed_days, rules_version
+from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_spec import (
+    PARTY_ROLES,
+    AccountSpec,
+    GenesisSpec,
+    PartySpec,
+    RulesSpec,
+    SeriesSpec,
+    TermsSpec,
+)
+from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
+from scenarios.validation.genesis import checked_genesis
+from scenarios.values.money import Amount, parse_amount, show_amount
+
+ODDS: Final = 3
+"""One small market in this many gets each kind of change, independently of the others."""
+RARE_ODDS: Final = 10
+"""The same for a change that makes the ledger refuse whole deals."""
+LAST_MONTHS: Final = (1, 2, 7, 12)
+"""The months at whose end a run may start: long ones, February, and the last of the calendar."""
+TINY_DENOMINATION: Final = 5
+"""In minor units. The coupon of one such unit is less than a minor unit, so rounding decides."""
+SECOND_ISSUER: Final = "second-issuer"
+
+
+def at_end_of_month(scenario: Scenario) -> Scenario:
+    """Sometimes move the start of a scenario without holidays to the last days of a month in the
+    next year, and give it a holiday. The caller must give its series new dates."""
+    stream, spec = Stream(scenario.seed, "explore/month-end"), merged(scenario)
+    old = scenario.calendar.start
+    if old is None or spec.calendar is not None or stream.below(ODDS):
+        return scenario
+    next_month = add_months(date(old.year + 1, 1, 1), stream.pick(LAST_MONTHS))
+    start = payment_day(next_month - timedelta(stream.between(3, 7)), closed_days(spec))
+    # With a holiday, the calendar covers only that year, so the days of the next can't be opened.
+    holiday = start + timedelta(stream.pick((-7, 1, 2)))
+    fx = tuple(replace(fix, date=fix.date + (start - old)) for fix in scenario.genesis.fx)
+    genesis = replace(scenario.genesis, calendar=(holiday,), fx=fx)
+    return replace(scenario, calendar=replace(scenario.calendar, start=start), genesis=genesis)
+
+
+def with_unusual_genesis(scenario: Scenario) -> Scenario:
+    """Sometimes change the series or parties of a small market, unless that makes it invalid."""
+    stream, spec = Stream(scenario.seed, "explore/unusual"), scenario.genesis
+    rules = RuleSet(rules_version(scenario))
+    if rules.custom_terms and not stream.below(ODDS):
+        series = (_with_longer_rules(_with_other_terms(it, rules, stream)) for it in spec.series)
+        spec = replace(spec, series=tuple(series))
+    if spec.series and not stream.below(RARE_ODDS):
+        spec = _with_second_issuer(spec)
+    if not stream.below(ODDS):
+        spec = _with_banks_as_clients(spec, stream)
+    if not stream.below(ODDS):
+        spec = _with_untrusted_role(spec, stream)
+    if spec is scenario.genesis:
+        return scenario
+    changed = replace(scenario, genesis=spec)
+    return changed if checked_genesis(changed, cheap_keys(changed))[0] else scenario
+
+
+def _with_other_terms(series: SeriesSpec, rules: RuleSet, stream: Stream) -> SeriesSpec:
+    """Draw the conventions of a series, and perhaps a tiny denomination."""
+    if series.metal or not series.denomination:
+        return series
+    own = replace(
+        series.terms or TermsSpec(),
+        day_count=stream.pick(get_args(terms.DayCount)[1:]),  # a bill can't have the first
+        business_day=stream.pick(get_args(terms.BusinessDay)),
+        rounding=stream.pick(get_args(terms.Rounding)),
+    )
+    if stream.bits(1):
+        tiny = Amount(TINY_DENOMINATION, parse_amount(series.denomination).asset)
+        series = replace(series, denomination=show_amount(tiny))
+    if not series.coupon or not series.maturity_date or not series.issue_date:
+        return replace(series, terms=own)
+    # An early record date leaves more deals between it and the payment.
+    own = replace(own, record_days=stream.between(1, 4), month_end=bool(stream.bits(1)))
+    if rules.coupon_terms:
+        own = replace(own, last_period_yield=stream.pick(get_args(terms.LastPeriodYield)))
+    if stream.below(3):
+        # A last period of a few days puts two record dates into one run.
+        maturity = add_months(series.issue_date, 12) + timedelta(stream.between(1, 3))
+        return replace(series, maturity_date=maturity, terms=replace(own, stub="short-last"))
+    # The series is held already, but an auction has yet to set its coupon.
+    own = replace(own, coupon_type="fixed", bids="coupon")
+    return replace(series, coupon=Decimal(0), terms=own)
+
+
+def _with_longer_rules(series: SeriesSpec) -> SeriesSpec:
+    """Put a further entry first in a series' lists of countries and topics, if it has any."""
+    rules = series.rules or RulesSpec()
+    if rules.countries:
+        rules = replace(rules, countries=tuple(dict.fromkeys(("AE", *rules.countries))))
+    if rules.topics:
+        rules = replace(rules, topics=tuple(dict.fromkeys(("identity", *rules.topics))))
+    return replace(series, rules=rules)
+
+
+def _with_second_issuer(spec: GenesisSpec) -> GenesisSpec:
+    """Let another ministry be the issuer of the last series."""
+    account = AccountSpec(id=f"{SECOND_ISSUER}/cash", owner=SECOND_ISSUER)
+    return replace(
+        spec,
+        parties=(*spec.parties, PartySpec(id=SECOND_ISSUER, role="mof", country="PK")),
+        accounts=(*spec.accounts, account),
+        series=(*spec.series[:-1], replace(spec.series[-1], issuer_account=account.id)),
+    )
+
+
+def _with_banks_as_clients(spec: GenesisSpec, stream: Stream) -> GenesisSpec:
+    """Make one bank the custodian of all banks' accounts, its own included."""
+    banks = {party.id for party in spec.parties if PARTY_ROLES[party.role or ""] == "dealer"}
+    owners = [account.owner for account in spec.accounts if account.owner in banks]
+    if not owners:
+        return spec
+    keeper = stream.pick(owners)
+    accounts = (replace(it, custodian=keeper) if it.owner in banks else it for it in spec.accounts)
+    return replace(spec, accounts=tuple(accounts))
+
+
+def _with_untrusted_role(spec: GenesisSpec, stream: Stream) -> GenesisSpec:
+    """Trust the licensor or the exchanges for no topic. Banks still make the claims for deals."""
+    untrusted = stream.pick(("pvara", "vasp"))
+    topics = {
+        entry.topic: tuple(role for role in entry.issuers if role != untrusted)
+        for entry in CLAIM_TOPICS
+    }
+    policies = replace(spec.policies, claim_topics=spec.policies.claim_topics or topics)
+    return replace(spec, policies=policies)

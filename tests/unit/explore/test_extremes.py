@@ -1,0 +1,110 @@
+"""The rare inputs of runs on a ledger alone: they reach their guards, and find a lost one."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+
+import pytest
+from msgspec.structs import replace
+
+from chainsim.explore.generate.market import extremes
+from chainsim.explore.generate.market.ledger import as_script, ledger, seeded
+from chainsim.explore.generate.market.small_market import few_deals
+from chainsim.explore.generate.market.unusual import SECOND_ISSUER
+from chainsim.explore.sweep.ledger_run import run_on_ledger
+from chainsim.runs.bare_chain import BareChain
+from chainsim.simulation.swaps import swapped
+from consensus import evidence
+from nodes.ledger import context
+from nodes.ledger.instruments.schedule import schedule
+from nodes.ledger.versions import LATEST_RULES
+from scenarios.loader import brief_toml, load, load_text
+from scenarios.market.genesis import make_genesis
+from scenarios.support.keys import Keys
+
+BASE = load("explore-money")
+SMALL = replace(
+    BASE,
+    genesis=replace(BASE.genesis, rules_version=LATEST_RULES),
+    workload=(replace(BASE.workload[0], features=("auctions",), cycles=2),),
+)
+
+
+@contextmanager
+def refusals(*odds):
+    """Make the draws with the named odds certain, and collect the details of all refusals."""
+    details, real = [], BareChain.execute
+
+    def execute(chain, batch, at_us):
+        record, results = real(chain, batch, at_us)
+        details.extend(receipt.detail for receipt in record.block.receipts)
+        return record, results
+
+    with swapped((BareChain, "execute", execute), *((extremes, name, 1) for name in odds)):
+        yield details
+
+
+def assert_refused_without_an_alarm(odds, expected):
+    """Run seeds until each expected text was part of a refusal."""
+    missing = set(expected)
+    for seed in range(40):
+        with refusals(odds) as details:
+            assert run_on_ledger(ledger(SMALL, seed)).found == ()
+        missing -= {text for text in missing if any(text in detail for detail in details)}
+        if not missing:
+            return
+    pytest.fail(f"never refused: {sorted(missing)}")
+
+
+@pytest.mark.parametrize(
+    ("odds", "expected"),
+    [
+        ("VARIANT_ODDS", ["there is no party", "first_coupon_date: must be after issue_date"]),
+        ("BYZANTINE_ODDS", ["is flagged for", "an honest validator may sign both"]),
+        ("FLOOD_ODDS", ["than the ledger can count", "holders can have a rate of their own"]),
+        (
+            "QUEUE_FLOOD_ODDS",
+            [
+                "1000 payments and trades of payer-0",
+                "customers are waiting",
+                "only firms may add more",
+                "10000 payments and trades are waiting",
+            ],
+        ),
+    ],
+)
+def test_rare_transactions_reach_the_ledgers_limits_without_an_alarm(odds, expected):
+    assert_refused_without_an_alarm(odds, expected)
+
+
+@pytest.mark.parametrize(
+    ("odds", "bug", "detail"),
+    [
+        ("FLOOD_ODDS", (context, "MAX_SUPPLY", 9 * 10**18), "CASH_MINT"),
+        ("BYZANTINE_ODDS", (evidence, "guard_key", lambda _: 0), "which is honest"),
+    ],
+)
+def test_lost_guard_is_found_by_rare_transactions_and_repeats_as_a_script(odds, bug, detail):
+    with refusals(odds), swapped(bug):
+        drawn = (ledger(SMALL, seed) for seed in range(9))
+        scenario = next(each for each in drawn if run_on_ledger(each).found)
+        saved = load_text(brief_toml(as_script(scenario)))
+        assert detail in run_on_ledger(saved).found[0].detail
+    with refusals(odds):
+        assert run_on_ledger(saved).found == ()
+
+
+def test_script_of_a_run_with_variants_and_proofs_gives_the_same_blocks():
+    with refusals("VARIANT_ODDS", "BYZANTINE_ODDS"):
+        drawn = ledger(SMALL, 0)
+        saved = load_text(brief_toml(as_script(drawn)))
+        assert run_on_ledger(saved).digest == run_on_ledger(drawn).digest
+
+
+def test_small_markets_have_month_ends_close_coupons_longer_rules_and_a_second_issuer():
+    drawn = [make_genesis(few_deals(seeded(BASE, seed)), Keys(seed, "fast")) for seed in range(60)]
+    assert {genesis.first_business_day.month for genesis in drawn} >= {2, 7, 12}
+    assert any(SECOND_ISSUER in genesis.roles for genesis in drawn)
+    assert any(len(series.rules.topics) > 1 for genesis in drawn for series in genesis.series)
+    coupons = [schedule(series, genesis.closed) for genesis in drawn for series in genesis.series]
+    assert any((it[-1].unadjusted - it[-2].unadjusted).days <= 3 for it in coupons if len(it) > 1)
