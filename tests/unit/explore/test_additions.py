@@ -57,6 +57,8 @@ def test_time_is_skipped_within_a_long_outage() -> None:
 
 def test_no_long_outage_is_drawn_that_could_not_be_skipped() -> None:
     assert not list(added("long-outage", ATTACKED))
+    own = load("explore-base", ["consensus.protocol=chainsim.examples.paxos:Paxos"])
+    assert not list(added("long-outage", own))
 
 
 def test_several_observers_catch_the_same_forger() -> None:

@@ -10,7 +10,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.drawing import drawn_kinds
+from chainsim.explore.generate.faults.drawing import drawn_kinds, link_changes
 from chainsim.explore.generate.faults.other_nodes import honest_clients
 from chainsim.explore.generate.limits import has_room
 from consensus.common.pacing import LARGE_LOAD
@@ -51,7 +51,10 @@ def with_entry_nodes(draw: Draw, scenario: Scenario) -> Scenario:
 
 def with_damaged_links(draw: Draw, scenario: Scenario) -> Scenario:
     """Sometimes corrupt, repeat and delay the messages of observers and two clients for a while."""
-    stream = draw.stream
+    stream, tolerated = draw.stream, link_changes(draw.cast.protocol)
+    if "corrupt" not in tolerated:
+        return scenario
+    duplicates = (None, PPM // 2) if "duplicate" in tolerated else (None,)
     has_entry_nodes = scenario.clients is not None and scenario.clients.via is not None
     chance = DAMAGE_CHANCE * (2 if has_entry_nodes else 1)
     if "link" not in drawn_kinds(draw.model) or not stream.chance(chance):
@@ -62,7 +65,7 @@ def with_damaged_links(draw: Draw, scenario: Scenario) -> Scenario:
         Link(
             node=node,
             corrupt=stream.pick((PPM // 4, PPM // 2)),
-            duplicate=stream.pick((None, PPM // 2)),
+            duplicate=stream.pick(duplicates),
             latency=stream.pick((None, draw.cast.timeout_us // 2)),
             at=1 + stream.below(draw.begin_us),
             for_=draw.cast.timeout_us * stream.between(2, 8),

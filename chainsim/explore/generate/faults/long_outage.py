@@ -14,9 +14,10 @@ from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import drawn_kinds
 from chainsim.explore.generate.limits import has_room
 from chainsim.explore.generate.model import BYZANTINE
+from consensus.protocol import PROTOCOLS
 from consensus.types import quorum_size
 from scenarios.faults import FAULTS
-from scenarios.schema import Scenario, conduct, is_long
+from scenarios.schema import Scenario, conduct, declared, is_long
 
 CHANCE: Final = 200_000
 """Probability (ppm) of such an outage, in the few runs in which it can be skipped."""
@@ -44,6 +45,9 @@ def with_long_outage(draw: Draw, scenario: Scenario) -> Scenario:
 
 def _may_be_skipped(scenario: Scenario) -> bool:
     """Whether the run becomes idle in an outage. Otherwise, all of it would be simulated."""
+    is_shipped = scenario.consensus.protocol in PROTOCOLS or declared(scenario).speaks_pbft_or_qbft
+    if not is_shipped:  # a user's protocol need not say when it is idle
+        return False
     if conduct(scenario).empty_block_us is not None:
         return False
     # A trigger may wait for ever, and a Byzantine validator acts at random.
