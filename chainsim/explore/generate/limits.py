@@ -14,6 +14,7 @@ from chainsim.explore.generate.model import FaultModel, cast_of, is_slow
 from consensus.parameters import DEFAULT_LIMITS, Parameters
 from nodes.ledger.genesis import Policies
 from nodes.snapshots import STABLE_KEPT
+from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.places.cities import investor_cities
@@ -71,8 +72,8 @@ def may_shrink_windows(scenario: Scenario) -> bool:
 
 def has_room(scenario: Scenario, model: FaultModel) -> bool:
     """Whether a sweep may add load or time to a scenario: its fault model allows further traffic,
-    and its own load is short."""
-    return model.steady_traffic > 0 and may_shrink_windows(scenario)
+    which needs assets, and its own load is short."""
+    return model.steady_traffic > 0 and has_assets(scenario) and may_shrink_windows(scenario)
 
 
 def slows_transfers(drawn: Scenario, base: Scenario) -> bool:

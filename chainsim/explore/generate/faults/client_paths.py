@@ -16,10 +16,9 @@ from chainsim.explore.generate.limits import has_room
 from consensus.common.pacing import LARGE_LOAD
 from consensus.limits import MAX_PAYLOAD_BYTES
 from scenarios.faults.network import Link
-from scenarios.market.genesis import has_assets
-from scenarios.schema import ClientSettings, Scenario, followers
+from scenarios.schema import ClientSettings, Scenario, conduct, followers
 from scenarios.support.rng import PPM
-from scenarios.values.units import HOUR_US
+from scenarios.values.units import HOUR_US, SECOND_US
 from scenarios.workload.transfers import Transfers
 
 ENTRY_CHANCE: Final = 150_000
@@ -33,9 +32,11 @@ BACKLOG_CHANCE: Final = 60_000
 """Probability (ppm) of a burst of ``BACKLOG`` transfers, which doubles the cost of a run."""
 BACKLOG: Final = 2 * LARGE_LOAD
 LOADED_BLOCK_TXS: Final = 8
-"""The block size under such loads; the default limit on bytes fits only three large requests."""
+"""The block size under large requests or a burst."""
+LARGE_PER_BLOCK: Final = 3
+"""The large requests that fit the default limit on a block's bytes."""
 MAX_LOADED: Final = 5
-"""The largest validator set that gets such loads, which a leader must send to each member."""
+"""The largest validator set that gets a burst; a larger one adds cost, but no case."""
 
 
 def with_entry_nodes(draw: Draw, scenario: Scenario) -> Scenario:
@@ -78,7 +79,7 @@ def with_damaged_links(draw: Draw, scenario: Scenario) -> Scenario:
 def with_large_requests(draw: Draw, scenario: Scenario) -> Scenario:
     """Occasionally pad the requests, so that blocks are full by their bytes."""
     clients = scenario.clients or ClientSettings()
-    if clients.payload_bytes or len(draw.cast.ids) > MAX_LOADED:
+    if clients.payload_bytes or not _carries_large_blocks(draw, scenario):
         return scenario
     if not has_room(scenario, draw.model) or not draw.stream.chance(PAYLOAD_CHANCE):
         return scenario
@@ -90,13 +91,22 @@ def with_large_requests(draw: Draw, scenario: Scenario) -> Scenario:
     )
 
 
+def _carries_large_blocks(draw: Draw, scenario: Scenario) -> bool:
+    """Whether every validator can send a full block to the others in a quarter of a time-out."""
+    if conduct(scenario).relays:  # then each of them sends every block
+        return False
+    slowest_bps = min(it.bandwidth or scenario.network.bandwidth for it in scenario.validators)
+    bits = 8 * LARGE_PER_BLOCK * MAX_PAYLOAD_BYTES * (len(draw.cast.ids) - 1)
+    return bits * SECOND_US // slowest_bps <= draw.cast.timeout_us // 4
+
+
 def with_backlog(draw: Draw, scenario: Scenario) -> Scenario:
     """Occasionally add a burst of transfers that is large enough for flow control to act."""
     consensus, timeout_us = scenario.consensus, draw.cast.timeout_us
     # The smallest limits promise progress only under the load for which they were drawn.
     if consensus.limits or scenario.clients or not has_room(scenario, draw.model):
         return scenario
-    if not has_assets(scenario) or len(draw.cast.ids) > MAX_LOADED:
+    if len(draw.cast.ids) > MAX_LOADED:
         return scenario
     if not draw.stream.chance(BACKLOG_CHANCE):
         return scenario

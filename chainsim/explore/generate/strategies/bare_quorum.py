@@ -25,7 +25,6 @@ from scenarios.faults import FAULTS, Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
 from scenarios.faults.process import Crash
-from scenarios.market.genesis import has_assets
 from scenarios.schema import ClientSettings, Scenario, declared
 from scenarios.support.rng import PPM, Stream
 from scenarios.values.units import HOUR_US
@@ -75,7 +74,7 @@ def _is_allowed(base: Scenario, model: FaultModel) -> bool:
     """Whether the protocol has the shipped recovery, and any fault and traffic may be added."""
     protocol = declared(base)
     is_restricted = model.kinds or model.behaviours or not model.byzantine or base.faults
-    takes_load = has_assets(base) and has_room(base, model)
+    takes_load = has_room(base, model)
     return (protocol.specified or protocol.qbft_rules) and takes_load and not is_restricted
 
 
