@@ -19,7 +19,7 @@ from consensus.types import quorum_size
 from scenarios.faults import FAULTS
 from scenarios.schema import Scenario, conduct, declared, is_long
 
-CHANCE: Final = 200_000
+CHANCE: Final = 100_000
 """Probability (ppm) of such an outage, in the few runs in which it can be skipped."""
 TIMEOUTS: Final = 512
 """The length of the outage, in time-outs. Skipping begins after about 200."""
