@@ -6,6 +6,7 @@ import pytest
 
 import chainsim
 from chainsim.results.money.summary import wording
+from chainsim.results.service.periods import LONG_OUTAGE_US
 from chainsim.results.story.recovery import interruptions
 from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import spoken
@@ -48,7 +49,10 @@ def check_service(summary, text):
     if outages := interruptions(summary):
         length = long_duration(sum(outage.length_us for outage in outages))
         remark = " ".join(dict(LANE.findall(text))["service"].split())
-        assert re.search(rf", down for (at least )?{length}( while closed| \(.*\))?$", remark)
+        assert re.search(rf", down for (at least )?{length}( while closed| \(.*\))?(;|$)", remark)
+        longest = max(outages, key=lambda outage: outage.length_us)
+        if outages[1:] and longest.length_us >= LONG_OUTAGE_US:
+            assert remark.endswith(f", from {summary.clock.time(longest.from_us)}")
         uptime, window = re.match(r"uptime (\S+) % of (.*) open,", remark).groups()
         open_us = summary.service.counted_us(0, summary.service.length_us)
         down_us = sum(summary.service.counted_us(it.from_us, it.until_us) for it in outages)
@@ -97,6 +101,8 @@ def check_amounts(summary, words):
                     "due to the faults|of it (because|only)" if is_caused else "but not|and later"
                 )
                 amounts[-1] += rf"[^()]*\(\d+ settlements?\), [^()]*?({share})"
+    if money.count("extra") and not money.escapes:
+        amounts.append(r" extra [^()]*? settled only because of the faults")
     if money.escapes:
         amounts.append(rf" escaped {re.escape(wording.escaped_value(money))}")
     for firm in summary.highlights.custody or ():
@@ -110,7 +116,7 @@ def check_amounts(summary, words):
 @pytest.mark.usefixtures("shared_runs")
 @pytest.mark.filterwarnings("ignore:idle time on unreliable links")
 @pytest.mark.filterwarnings("ignore:.*sells the bill at face value")
-@pytest.mark.parametrize("seed", sized((5, 19), range(100)))
+@pytest.mark.parametrize("seed", sized((0, 5, 19), range(100)))
 def test_short_summary_fits_and_shows_or_counts_all_that_went_wrong(seed):
     run = chainsim.run(load(strict_market(seed)))
     summary, text = run.summary, brief(run.summary, run.scenario, encoding="ascii")

@@ -1,7 +1,7 @@
 """The tables of the short summary: unexpected steps and missed limits, and the rows of figures.
 
-Each table has a fixed number of lines. Its rows come the worst first, and its last line counts
-those that are left out.
+The tables share a fixed number of lines with the timeline. Their rows come the worst first, and the
+last line of each counts those that are left out.
 """
 
 from __future__ import annotations
@@ -47,8 +47,8 @@ SHARED_LINES: Final = 16
 """The lines of the timeline and both tables together."""
 STEP_LINES: Final = 4
 """The most lines that steps and limits take."""
-FIGURE_LINES: Final = range(5, 10)
-"""The least and the most lines for the rows of figures."""
+MIN_FIGURE_LINES: Final = 5
+"""The lines that they leave to the rows of figures in any case."""
 NAME_CELLS: Final = 24
 """The room for the names of the nodes in one state."""
 SHOWN_ELSEWHERE: Final = (
@@ -79,10 +79,10 @@ def tables(
     marks = ASCII if console.options.ascii_only else UNICODE
     steps = list(unexpected(summary, names, f"{marks.bad} FAILS"))
     free_lines = SHARED_LINES - timeline_lines
-    table, height = _table(steps, min(STEP_LINES, free_lines - FIGURE_LINES[0]), console)
+    table, height = _table(steps, min(STEP_LINES, free_lines - MIN_FIGURE_LINES), console)
     yield table
     rows = [row for row in figures(summary, told, f" {marks.dot} ") if row.text]
-    yield _table(list(dict.fromkeys(rows)), min(FIGURE_LINES[-1], free_lines - height), console)[0]
+    yield _table(list(dict.fromkeys(rows)), free_lines - height, console)[0]
 
 
 def _table(rows: list[Row], max_lines: int, console: Console) -> tuple[list[RenderableType], int]:
@@ -187,7 +187,7 @@ def _lost_service(summary: RunSummary) -> Iterator[Row]:
         label, length_us = ("no service", lost_us) if lost_us else ("waited", client.entry_us or 0)
         words = long_duration(length_us)
         if lost_us < absent.within(0, service.length_us):
-            words += " beyond the outage"
+            words += " while others had service"
         if client in by_entry:  # no lane shows why
             entry_us, cause = client.entry_us or 0, entry_failure(client.entry_nodes or {})
             is_part = length_us > entry_us and long_duration(entry_us) != long_duration(length_us)
@@ -213,6 +213,8 @@ def _losses(summary: RunSummary) -> Iterator[Row]:
             if column == "failed" and money.blocked:
                 text += f"; of the total, {wording.blocked(money)}"
             yield Row(wording.heading(column, summary.is_cut_short), text, "amount")
+    if money.count("extra"):  # it offsets what failed because of the faults
+        yield Row("extra", wording.extra(money), "amount", "yellow")
     for firm in (summary.highlights or Highlights()).custody or ():
         if firm.is_stranded:
             decimals = money.details.decimals
@@ -226,7 +228,6 @@ def _warnings(summary: RunSummary, told: Container[str]) -> Iterator[str]:
         if phrase.topic not in SHOWN_ELSEWHERE and phrase.topic not in told:
             yield phrase.text
     yield from verb_warnings(summary)
-    yield wording.extra(summary.money) if summary.money.count("extra") else ""
     yield from still_waiting(summary)
     yield from (line.note for line in summary.expectations if line.note)
     yield wording.queue_overflow(summary.money)

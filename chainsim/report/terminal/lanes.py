@@ -16,7 +16,7 @@ from rich.console import Console
 from rich.text import Text
 
 from chainsim.report.terminal.layout import shown_rows
-from chainsim.results.service.periods import OUTAGE_STATES
+from chainsim.results.service.periods import LONG_OUTAGE_US, OUTAGE_STATES
 from chainsim.results.story.faults import EVENTS, by_deed
 from chainsim.results.story.opening import outage_length
 from chainsim.results.story.recovery import Recovery, interruptions
@@ -67,7 +67,7 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
             when += " or until a move"
         lanes.append(Lane(fit_names(nodes, NAME_CELLS), what, when, periods))
 
-    def gravity(lane: Lane) -> tuple[bool, int, bool, int]:
+    def gravity(lane: Lane) -> tuple[bool, bool, int, bool, int]:
         first, spans = lane.periods[0], [_span(summary, period) for period in lane.periods]
         stopped_us = sum(
             max(0, min(until_us, outage.until_us) - max(from_us, outage.from_us))
@@ -75,7 +75,8 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
             for outage in outages
         )
         length_us = sum(until_us - from_us for from_us, until_us in spans)
-        return first.hostile, stopped_us, first.kind in ABSENCES, length_us
+        is_absence = first.kind in ABSENCES  # it explains an outage better than a slow link does
+        return first.hostile, is_absence and stopped_us > 0, stopped_us, is_absence, length_us
 
     return sorted(lanes, key=gravity, reverse=True)
 
@@ -124,7 +125,7 @@ def _is_left_behind(summary: RunSummary, fault: FaultLine) -> bool:
 def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
     """The uptime, and the length of all outages."""
     service, outages = summary.service, interruptions(summary)
-    down = f"down for {outage_length(summary, recovery)}" if outages else ""
+    down = _downtime(summary, recovery) if outages else ""
     uptime = summary.measured.get("uptime_ppm")
     if uptime and service.lengthened_from_us:
         # Uptime leaves out the added time in service, so it is no share of this strip.
@@ -132,10 +133,21 @@ def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
     share = f"uptime {uptime or 'unknown'}"
     if service.hours and outages:
         share += f" of {long_duration(service.counted_us(0, service.length_us))} open"
-        open_us = sum(service.counted_us(outage.from_us, outage.until_us) for outage in outages)
-        if open_us < sum(outage.length_us for outage in outages):
-            down += f" ({long_duration(open_us)} while open)" if open_us else " while closed"
     return Lane("service", share, down)
+
+
+def _downtime(summary: RunSummary, recovery: Recovery) -> str:
+    """The length of all outages, their part within the opening hours, and the longest one."""
+    outages = interruptions(summary)
+    words = f"down for {outage_length(summary, recovery)}"
+    open_us = sum(summary.service.counted_us(it.from_us, it.until_us) for it in outages)
+    if open_us < sum(outage.length_us for outage in outages):
+        words += f" ({long_duration(open_us)} while open)" if open_us else " while closed"
+    longest = max(outages, key=lambda outage: outage.length_us)
+    if outages[1:] and longest.length_us >= LONG_OUTAGE_US:
+        length = long_duration(longest.length_us)
+        words += f"; longest stop {length}, from {_time(summary, longest.from_us)}"
+    return words
 
 
 def _standby_lane(summary: RunSummary) -> Iterator[Lane]:
@@ -166,8 +178,8 @@ def _worst(lanes: list[Lane], room: int, max_lines: int) -> list[Lane]:
     if rest := lanes[count:]:
         periods = [period for lane in rest for period in lane.periods]
         what = f"{plural(len(rest), 'more fault')}: "
-        kinds = list(dict.fromkeys(period.kind for period in periods))
-        shown.append(Lane("others", what + fit_names(kinds, room - len(what)), "", periods))
+        faults = [f"{lane.periods[0].kind} {lane.name}" for lane in rest]
+        shown.append(Lane("others", what + fit_names(faults, room - len(what)), "", periods))
     return shown
 
 

@@ -86,27 +86,24 @@ def revived_crashes(history: History) -> set[int]:
 
 
 def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
-    """The history's fault periods. A cut that is the reason for an outage, or for a client's move
-    to its standby site, has had an effect, even if no message was sent across it."""
+    """The history's fault periods. A cut that is the reason for an outage, or for a node's move to
+    its standby site, has had an effect, even if no message was sent across it."""
+    lines = requests.history.fault_periods()
     outages = [it for it in requests.service.periods if it.reason.cut_by]
-
-    moved_by = {
-        (absence.began_by.fault, absence.from_us)
-        for client in requests.service.clients
-        for absence in client.absences or ()
-        if absence.began_by and absence.ended_by and absence.ended_by.kind == "move"
-    }
+    moved_by: list[FaultLine] = []
+    for move in requests.history.moves:
+        begun = (it for it in lines if move.node in it.nodes and it.from_us < move.at_us)
+        active = [it for it in begun if move.at_us < (it.until_us or NEVER_US)]
+        if all(line.nothing for line in active):  # or else another fault explains the move
+            moved_by += active
 
     def is_reason(line: FaultLine) -> bool:
-        if (line.index, line.from_us) in moved_by:
-            return True
         during = (it for it in outages if it.until_us > line.from_us)
-        return any(
+        return line in moved_by or any(
             line.index in it.reason.cut_by and it.from_us < (line.until_us or NEVER_US)
             for it in during
         )
 
-    lines = requests.history.fault_periods()
     return tuple(replace(it, nothing="") if it.nothing and is_reason(it) else it for it in lines)
 
 

@@ -49,7 +49,8 @@ class Targets(Names):
 
     def fault(self, fault: FaultLine, template: str = "", *, with_leader: bool = False) -> str:
         if fault.kind == "partition":
-            template = "{who} cut off"
+            is_even = len(fault.groups) == 2 and len(fault.groups[0]) == len(fault.groups[1])
+            template = "network split, with {who} on one side" if is_even else "{who} cut off"
         template = template or traits_of(fault.kind).PHRASE
         nodes = _hit(fault)
         sites = [node.removeprefix("city:") for node in nodes if node.startswith("city:")]

@@ -71,7 +71,7 @@ def test_many_different_faults_are_folded_without_losing_a_period(calm):
         for n in range(0, 20, 2)
     )
     _, *drawn = lanes(brief(replace(calm, faults=crashes), encoding="ascii")).items()
-    assert drawn[-1][1][1] == f"{len(crashes) - len(drawn) + 1} more faults: crash"
+    assert drawn[-1][1][1].startswith(f"{len(crashes) - len(drawn) + 1} more faults: crash v12, ")
     assert sum(strip.count("X") for _, (strip, _) in drawn) == len(crashes)
 
 
@@ -136,6 +136,13 @@ def test_a_row_names_the_missed_expectations_that_an_added_fault_set_aside(tmp_p
     words = " ".join(brief(chainsim.run(scenario).summary).split())
     assert "set aside missed min_height ✓ everything holds" in words
     assert "2 expectations digest" in words
+
+
+def test_lane_tells_an_even_split_from_an_isolation(calm):
+    sides = (("v0", "v1"), ("v2", "v3"))
+    split = FaultLine(kind="partition", nodes=sides[0], groups=sides, from_us=0)
+    _, remark = lanes(brief(replace(calm, faults=(split,)), encoding="ascii"))["v0, v1"]
+    assert remark.startswith("network split, with 2 validators on one side")
 
 
 def test_concern_stays_when_the_story_is_cut(calm):
