@@ -28,6 +28,7 @@ from chainsim.support.guard import outgoing
 from chainsim.support.stopping import POLL_S, signals_postponed
 
 T = TypeVar("T")
+R = TypeVar("R")
 
 _parent: Final = ContextVar[int]("parent")
 """In a child, the id of the process that forked it."""
@@ -110,7 +111,7 @@ class Forks(Generic[T]):
         self._on_wait: Final = on_wait
         self._children: Final = Children()
         self._pids: Final[dict[Connection, int]] = {}
-        self._receivers: Final[dict[Connection, Callable[[T], None] | None]] = {}
+        self._receivers: Final[dict[Connection, Callable[[Any], None] | None]] = {}
 
     def __enter__(self) -> Self:
         return self
@@ -120,7 +121,7 @@ class Forks(Generic[T]):
         for reader in self._receivers:
             reader.close()
 
-    def start(self, task: Callable[[], T], on_result: Callable[[T], None]) -> None:
+    def start(self, task: Callable[[], R], on_result: Callable[[R], None]) -> None:
         """Run ``task`` in a child, and wait for room. ``on_result`` runs in this process.
 
         If the system can't fork, the task runs here, and so its changes stay.
@@ -137,7 +138,7 @@ class Forks(Generic[T]):
 
         with writer:
             self._pids[reader] = self._children.fork(serve)
-        self.expect(reader, on_result)
+        self._receivers[reader] = on_result
         self.wait_for_room()
 
     def expect(self, reader: Connection, on_result: Callable[[T], None] | None) -> None:

@@ -5,6 +5,7 @@ import io
 import os
 import signal
 from concurrent.futures import BrokenExecutor
+from unittest.mock import patch
 from xml.etree import ElementTree
 
 import pytest
@@ -164,6 +165,23 @@ def test_a_moved_outage_equals_the_loaded_one(first, node):
 @pytest.mark.parametrize("setting", ["node=nobody", "at=2027-03-02T12:00:00", "kind=pause"])
 def test_an_invalid_move_or_another_change_is_left_to_the_loader(setting):
     assert with_moved_outages(load(DAY), [f"faults[0].{setting}"]) is None
+
+
+@pytest.mark.parametrize(("max_replayed", "forks"), [(rows.MAX_REPLAYED, 1), (0, 6)])
+def test_rows_of_a_small_market_share_a_fork_and_equal_those_screened_alone(
+    monkeypatch, max_replayed, forks
+):
+    points = [
+        (f"faults[0].node={party}", f"faults[0].at=2027-03-01T{time}:00")
+        for party in ("a", "b")
+        for time in ("16:30", "09:00", "12:00")
+    ]
+    tasks = {index: (load(DAY, point), point) for index, point in enumerate(points)}
+    alone = {index: rows.screened({index: task})[index] for index, task in tasks.items()}
+    monkeypatch.setattr(rows, "MAX_REPLAYED", max_replayed)
+    with patch.object(Forks, "start", autospec=True, side_effect=Forks.start) as start:
+        assert rows.screened(tasks) == alone
+    assert start.call_count == forks
 
 
 def test_a_long_stress_test_suggests_screening():

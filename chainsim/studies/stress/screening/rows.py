@@ -40,6 +40,11 @@ Keep = Callable[[int, RunRow], None]
 
 MAX_KEPT: Final = 3
 """The number of markets that stay in memory between their search and their rows."""
+MAX_REPLAYED: Final = 150
+"""Up to this many steps and accounts, running a market again costs less than forking it. The limit
+is extrapolated from ``sovereign-week``, whose 71 steps take half as long as a fork."""
+ROWS_PER_FORK: Final = 16
+"""The number of rows of such a market that share a fork. An interruption loses them together."""
 
 
 class Route(NamedTuple):
@@ -93,29 +98,53 @@ class Screening:
         if obstacle := self.obstacle:
             raise obstacle
 
-        def start_us(index: int) -> int:
-            return min((fault.at or 0 for fault in tasks[index][0].faults), default=0)
+        def keep_all(rows: Mapping[int, RunRow]) -> None:
+            for index, row in rows.items():
+                keep(index, row)
 
-        def estimate(index: int, schedule: OutageSchedule) -> RunRow:
-            scenario, point = tasks[index]
-            halt_us = schedule.longest_halt_us(scenario.duration)
-            money = replace(path.estimate(schedule), screening_path=path.name)
-            return screened_row(point, scenario.seed, money, halt_us)
-
+        ordered = sorted(tasks, key=lambda index: _start_us(tasks[index][0]))
+        size = self._batch_size(len(ordered), forks.jobs)
         with gc_disabled():
-            path = next(self._routes)
-            # One market runs through the day without faults, and each outage branches off it.
-            for index in sorted(tasks, key=start_us):
-                path.advance(start_us(index))
-                schedule = self.probe.schedule(tasks[index][0].faults)
-                forks.start(partial(estimate, index, schedule), partial(keep, index))
+            route = next(self._routes)
+            # One market runs through the day without faults, and each batch branches off it.
+            for first in range(0, len(ordered), size):
+                batch = {index: tasks[index] for index in ordered[first : first + size]}
+                route.advance(_start_us(tasks[ordered[first]][0]))
+                # The probe keeps what it learns about the network, so this process must ask it.
+                schedules = {index: self.probe.schedule(tasks[index][0].faults) for index in batch}
+                forks.start(partial(self._rows, route, batch, schedules), keep_all)
                 if not system.can_fork():  # the outage has used up the market itself
-                    path = next(self._routes)
+                    route = next(self._routes)
                     gc.collect()
             forks.wait()
 
+    def _batch_size(self, rows: int, jobs: int) -> int:
+        """The number of rows that share a fork. Few rows are still spread over all jobs."""
+        is_small = len(self.setup.plan) + len(self.setup.genesis.accounts) <= MAX_REPLAYED
+        if not (is_small and system.can_fork()):
+            return 1
+        return max(1, min(ROWS_PER_FORK, rows // jobs))
+
+    def _rows(
+        self, route: Route, batch: Tasks, schedules: Mapping[int, OutageSchedule]
+    ) -> dict[int, RunRow]:
+        """The rows of a batch, given a market that has advanced to the start of the first."""
+        rows: dict[int, RunRow] = {}
+        for index, (scenario, point) in batch.items():
+            if rows:  # the previous outage has used up the market
+                route = next(self._routes)
+                route.advance(_start_us(scenario))
+            halt_us = schedules[index].longest_halt_us(scenario.duration)
+            money = replace(route.estimate(schedules[index]), screening_path=route.name)
+            rows[index] = screened_row(point, scenario.seed, money, halt_us)
+        return rows
+
     def close(self) -> None:
         self.setup.discard()
+
+
+def _start_us(scenario: Scenario) -> int:
+    return min((fault.at or 0 for fault in scenario.faults), default=0)
 
 
 class Screenings:
