@@ -28,7 +28,7 @@ help:
 	@echo 'make report         the last run (or ARGS=RUN) as one HTML file with pictures'
 	@echo 'make test           the test suite, without the slow tests'
 	@echo 'make test-slow      only the slow tests'
-	@echo 'make test-times     measure which tests are slow (all, or ARGS=tests/unit/pbft)'
+	@echo 'make test-times     list the time of each test function (all, or ARGS=tests/unit/pbft)'
 	@echo 'make coverage       branch coverage of all tests (or of ARGS=tests/unit/pbft), also as HTML'
 	@echo 'make docs           the manual as a site with search and an API reference, in build/docs/'
 	@echo 'make lint           check formatting, lint rules, types and import layers'
@@ -70,7 +70,7 @@ report:
 	@$(PY) -m chainsim report $(or $(ARGS),@last)
 
 test:
-	@$(INSTALL) test
+	@$(INSTALL) quick
 	@$(PY) -m pytest $(WORKERS) -m "not slow" $(ARGS)
 
 test-slow:
@@ -79,7 +79,7 @@ test-slow:
 
 test-times:
 	@$(INSTALL) test
-	@$(PY) -m tests.timing $(WORKERS) $(ARGS)
+	@$(PY) -m pytest $(WORKERS) --total-times=build/test-times.txt $(ARGS)
 
 # Settings are in setup.cfg. Measuring slows the tests down, so their time limit is off.
 coverage:
@@ -186,6 +186,7 @@ LOCK := $(UV) pip compile --universal --generate-hashes --python-version 3.11 --
 lock:
 	$(LOCK) --upgrade --extra report --extra test --extra browser-test --extra docs --extra dev -o requirements/dev.lock
 	$(LOCK) --extra report --extra test -c requirements/dev.lock -o requirements/test.lock
+	$(LOCK) --extra quick-test -c requirements/dev.lock -o requirements/quick.lock
 	$(LOCK) --extra report -c requirements/dev.lock -o requirements/report.lock
 	$(LOCK) -c requirements/dev.lock -o requirements/run.lock
 	echo pip | $(LOCK:setup.cfg=-) --upgrade -o requirements/pip.lock

@@ -1,13 +1,13 @@
 #!/bin/sh
-# Makes .venv and installs one lock into it:  sh requirements/install.sh run|report|test|dev
+# Makes .venv and installs one lock into it:  sh requirements/install.sh run|report|quick|test|dev
 #
-# Each lock contains the one before it, so a larger set also serves a smaller one. A copy of the
-# installed lock is the stamp: while it equals the lock, nothing is done and no network touched.
+# A larger set also serves the smaller ones that it contains. A copy of the installed lock is the
+# stamp: while it equals the lock, nothing is done and no network touched.
 # WHEELS=dir installs from that folder alone. PYTHON=path names the interpreter to use.
 # Plain POSIX sh: it must run on a bare Debian and on macOS.
 set -eu
 cd "$(dirname "$0")/.."
-set_wanted=${1:?run, report, test or dev}
+set_wanted=${1:?run, report, quick, test or dev}
 venv=.venv
 lock=requirements/$set_wanted.lock
 
@@ -43,7 +43,7 @@ find_python() {
         if can_make_venv "$found"; then
             rank=$version
             if is_optimised "$found"; then rank=$((version + 1000)); fi
-            # Some locked packages of the report and the tests have no wheel for later versions.
+            # Some locked packages of the report and the slow tests have no wheel for later versions.
             if [ "$version" -gt 314 ]; then rank=1; fi
             if [ "$rank" -gt "$best_rank" ]; then best=$found best_rank=$rank; fi
         elif [ "$version" -gt "$without_version" ]; then
@@ -87,9 +87,12 @@ make_venv() {
     trap - INT TERM
 }
 
-for larger in run report test dev; do
-    [ "$larger" = "$set_wanted" ] && reached=yes
-    [ -n "${reached:-}" ] || continue
+case $set_wanted in
+    run) sufficient='run report quick test dev' ;;
+    dev) sufficient=dev ;;
+    *) sufficient="$set_wanted test dev" ;;
+esac
+for larger in $sufficient; do
     if cmp -s "requirements/$larger.lock" "$venv/$larger.lock" && healthy; then exit 0; fi
 done
 
@@ -105,8 +108,9 @@ else
 fi
 # The lock lists every package, so pip must not resolve dependencies: older versions of pip look up
 # a name with an extra, such as coverage[toml], in the index and take its newest release.
+# Most modules are never imported, and compiling them all would double the time.
 . requirements/build-tools.sh
-$venv/bin/python -m pip install --quiet --disable-pip-version-check --no-input \
+$venv/bin/python -m pip install --quiet --disable-pip-version-check --no-input --no-compile \
     --no-deps --require-hashes "$@" -r "$lock" >&2
 if ! problems=$($venv/bin/python -m pip check --disable-pip-version-check); then
     say "$problems"

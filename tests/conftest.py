@@ -21,7 +21,7 @@ pytest_plugins = [
     "tests.shipped_runs",
     "tests.strictness",
     "tests.timing.forking",
-    "tests.timing.plugin",
+    "tests.timing.quick",
     "tests.timing.totals",
 ]
 

@@ -20,7 +20,7 @@ playwright = pytest.importorskip(
 )
 
 pytestmark = [
-    pytest.mark.needs_installed("Chromium"),
+    pytest.mark.slow,
     pytest.mark.skipif(
         CHROMIUM is None, reason="no Chromium here: on Debian, apt-get install chromium"
     ),

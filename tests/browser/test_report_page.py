@@ -24,7 +24,7 @@ pytest.importorskip(
 )
 
 pytestmark = [
-    pytest.mark.needs_installed("Chromium"),
+    pytest.mark.slow,
     pytest.mark.skipif(
         CHROMIUM is None, reason="no Chromium here: on Debian, apt-get install chromium"
     ),

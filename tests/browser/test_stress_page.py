@@ -8,10 +8,11 @@ import chainsim
 from tests.browser.visit import CHROMIUM, chromium
 from tests.unit.cli.stress_market import MARKET
 
+pytestmark = pytest.mark.slow
+
 pytest.importorskip("playwright.sync_api", reason="Playwright is in the extra `browser-test`")
 
 
-@pytest.mark.needs_installed("Chromium")
 @pytest.mark.skipif(CHROMIUM is None, reason="no Chromium here")
 @pytest.mark.usefixtures("shared_runs")
 def test_the_first_sheet_with_a_remedy_and_two_currencies_fits_a_phone_and_a4(tmp_path):

@@ -10,6 +10,8 @@ import chainsim.testing.clock  # noqa: F401
 from scenarios.loader import load
 from tests.docs.pages import ROOT, blocks
 
+pytestmark = pytest.mark.slow
+
 MARKET, BOT = (it.text for it in blocks((ROOT / "docs/guides/async-tests.md").read_text("utf-8")))
 TRIO = ("-p", "pytest_trio.plugin")
 

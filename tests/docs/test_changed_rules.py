@@ -11,6 +11,8 @@ import pytest
 from chainsim.testing import ClusterFailure, cluster
 from tests.docs.pages import ROOT, blocks
 
+pytestmark = pytest.mark.slow
+
 PAGE = (ROOT / "docs/guides/own-attacks.md").read_text("utf-8")
 
 

@@ -10,6 +10,8 @@ from chainsim.testing import CheckFailed
 from tests.cases import sized
 from tests.docs.pages import ROOT, blocks
 
+pytestmark = pytest.mark.slow
+
 GUIDE = (ROOT / "docs/guides/test-kit.md").read_text("utf-8")
 PAGE = (ROOT / "docs/reference/test-kit.md").read_text("utf-8")
 (EXAMPLE,) = (block.text for block in blocks(PAGE) if "RuleBasedStateMachine" in block.text)

@@ -85,6 +85,7 @@ def test_ledger_page_lists_every_policy() -> None:
     assert sorted(table("Policies")) == sorted(names)
 
 
+@pytest.mark.slow
 def test_ledger_page_lists_every_market_measure() -> None:
     measured = build(load("quick", overrides=["consensus.signatures=fast"])).run().market
     section = PAGE.split("\n## Measures\n")[1].split("\n## ")[0]

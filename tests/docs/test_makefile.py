@@ -13,6 +13,8 @@ from chainsim.cli import main
 from tests.docs.pages import ROOT
 from tests.unit.cli.conftest import SMALL
 
+pytestmark = pytest.mark.slow
+
 
 def make(*arguments: str) -> list[str]:
     """The lines that make prints; it installs nothing."""

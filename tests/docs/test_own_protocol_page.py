@@ -12,6 +12,8 @@ import pytest
 from chainsim.testing import CheckFailed, cluster
 from tests.docs.pages import ROOT, Session, blocks, shell_lines
 
+pytestmark = pytest.mark.slow
+
 PAGE = ROOT / "docs/guides/own-protocol.md"
 PAXOS, FIX, INVARIANTS, CERTIFYING = (
     block.text for block in blocks(PAGE.read_text("utf-8")) if block.language == "python"

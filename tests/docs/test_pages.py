@@ -57,6 +57,7 @@ def code(page: Path) -> list[str]:
     return re.findall(r"`([^`\n]+)`", prose)
 
 
+@pytest.mark.slow
 @every_page
 def test_console_commands_print_the_documented_output(
     page: Path, tmp_path: Path, updating: bool
@@ -186,6 +187,7 @@ def test_make_targets_and_commands_named_in_pages_exist(page: Path) -> None:
             assert words[1] in COMMANDS, name
 
 
+@pytest.mark.slow
 def test_complete_scenarios_in_pages_load(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Their data files are those that the pages write with ``printf``."""
     lines = (line for page in PAGES for line in shell_lines(page))
@@ -198,6 +200,7 @@ def test_complete_scenarios_in_pages_load(tmp_path: Path, monkeypatch: pytest.Mo
         loader.load_text(text)
 
 
+@pytest.mark.slow
 def test_the_assertions_in_the_guide_to_the_ledger_hold() -> None:
     page = (ROOT / "docs/guides/ledger.md").read_text("utf-8")
     [example] = (block.text for block in blocks(page) if block.language == "python")
@@ -254,6 +257,7 @@ def test_settings_page_lists_every_consensus_setting() -> None:
     assert sorted(shown) == sorted({*Consensus.__struct_fields__} - {"protocol"})
 
 
+@pytest.mark.slow
 def test_transcript_check_detects_stale_output(tmp_path: Path) -> None:
     stale = "```console\n$ echo 7 | chainsim --version\nchainsim 0\n```\n"
     today = replayed(stale, tmp_path)

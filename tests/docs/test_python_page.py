@@ -10,6 +10,8 @@ import pytest
 
 from tests.docs.pages import ROOT, blocks
 
+pytestmark = pytest.mark.slow
+
 PAGE = (ROOT / "docs/guides/python.md").read_text("utf-8")
 REFERENCE = (ROOT / "docs/reference/python.md").read_text("utf-8")
 

@@ -26,6 +26,8 @@ from tests.docs.generated import table
 from tests.docs.pages import ROOT, Session, blocks, listed
 from tests.etcd import adapter, needs_etcd
 
+pytestmark = pytest.mark.slow
+
 GUIDE = ROOT / "docs/guides/which-consensus.md"
 MEASURED = re.compile(r"(?<=<!-- measured -->\n).*?(?=<!-- end -->)", re.DOTALL)
 AFTER_THE_ELECTION = ('workload[0].start="3s"', 'workload[0].stop="10s"')
@@ -66,7 +68,6 @@ def leaders_and_median(scenario: Scenario) -> tuple[list[str], int]:
     return leaders, build(scenario, recorder, memoise=True).run().metrics["finality_p50"]
 
 
-@pytest.mark.needs_installed("Go")
 @needs_etcd
 def test_median_finality_is_within_15_per_cent_of_etcd_with_the_same_leader(
     tmp_path: Path, request: pytest.FixtureRequest

@@ -16,6 +16,8 @@ from tests.docs.pages import ROOT, Session, blocks, shell_lines
 from tests.live.person import Person
 from tests.unit.cli.stress_market import MARKET
 
+pytestmark = pytest.mark.slow
+
 FINDS_A_BUG = "--stop-on-failure"
 RUN_ELSEWHERE = ("make run", FINDS_A_BUG, "--real")
 """The tests of shipped scenarios, of HotStuff and of real processes run these commands."""

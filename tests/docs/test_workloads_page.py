@@ -6,11 +6,15 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
+import pytest
+
 from scenarios.files.options import FileTable
 from scenarios.verbs.table import VERBS
 from scenarios.workload import WORKLOADS
 from scenarios.writing.json_schema import json_schema
 from tests.docs.pages import ROOT, rows
+
+pytestmark = pytest.mark.slow
 
 PAGE = "docs/reference/workloads.md"
 VERBS_PAGE = "docs/reference/verbs.md"

@@ -33,6 +33,7 @@ def test_rule_32_fuzzer_regression_inputs_do_not_raise(what: str) -> None:
     play(FOUND[what])
 
 
+@pytest.mark.slow
 @settings(max_examples=sized(50, 150))
 @given(st.binary(max_size=600))
 @example(b"")
@@ -40,6 +41,7 @@ def test_rule_32_handle_never_raises_on_random_programs(data: bytes) -> None:
     play(data)
 
 
+@pytest.mark.slow
 def test_rule_32_corpus_programs_reach_view_changes_and_checkpoints_without_raising() -> None:
     machines = [play(program(number)) for number in range(80)]
     cores = [machine.core for machine in machines]
@@ -50,12 +52,14 @@ def test_rule_32_corpus_programs_reach_view_changes_and_checkpoints_without_rais
     assert len({act for number in range(80) for act in program(number)[:STEPS]}) > len(ACTS)
 
 
+@pytest.mark.slow
 @settings(max_examples=sized(200, 500))
 @given(st.binary(max_size=300))
 def test_rule_32_any_bytes_decode_or_are_refused(data: bytes) -> None:
     read(data)
 
 
+@pytest.mark.slow
 @must_reach(another_message=8)
 @settings(max_examples=sized(200, 500))
 @given(st.sampled_from(MESSAGES), st.data())

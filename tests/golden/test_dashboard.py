@@ -22,6 +22,8 @@ from tests.unit.dashboard.support import (
     until,
 )
 
+pytestmark = pytest.mark.slow
+
 Golden = Callable[[str, str], None]
 HASHES = re.compile(r"\b[0-9a-f]{8}\b(?!\.\d)")
 """Block hashes, which are masked because the frames test layout and not block contents."""

@@ -27,6 +27,8 @@ from chainsim.results.summary import (
 )
 from tests.golden.sample_summary import GOOD, auction
 
+pytestmark = pytest.mark.slow
+
 BAD = msgspec.structs.replace(
     GOOD,
     watchers=(

@@ -8,7 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+import pytest
+
 from chainsim.testing import cluster
+
+pytestmark = pytest.mark.slow
 
 BASE = """
 schema = 1

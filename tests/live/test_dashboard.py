@@ -42,6 +42,7 @@ def summary(folder: Path) -> dict[str, object]:
     return json.loads((found / "summary.json").read_text())
 
 
+@pytest.mark.slow
 def test_the_dashboard_shows_the_panels_that_fit_each_terminal_size(tmp_path: Path) -> None:
     answers = ("OVER", "RESULT", "NOW", "QUORUM", "MONEY", "✓ safe", "more failure")
     always = (*answers, "─ Block ", "─ Events")
@@ -59,6 +60,7 @@ def test_the_dashboard_shows_the_panels_that_fit_each_terminal_size(tmp_path: Pa
     assert summary(tmp_path)["digest"] == baseline().digest
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGTERM, *sized([], [signal.SIGINT, signal.SIGHUP])])
 def test_a_signal_restores_the_terminal_and_saves_the_run_as_interrupted(
     tmp_path: Path, number: signal.Signals
@@ -71,7 +73,6 @@ def test_a_signal_restores_the_terminal_and_saves_the_run_as_interrupted(
     assert summary(tmp_path)["ended"] == "interrupted"
 
 
-@pytest.mark.always_quick
 def test_a_saved_interactive_crash_reproduces_the_same_digest(
     tmp_path: Path, chainsim: Chainsim
 ) -> None:
@@ -105,6 +106,7 @@ def test_a_saved_interactive_crash_reproduces_the_same_digest(
     assert (again.returncode, "equal" in again.stdout) == (0, True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [(80, 24), (160, 45)])
 def test_typed_payments_and_a_split_survive_rewinding_and_saving(
     tmp_path: Path, chainsim: Chainsim, size: tuple[int, int]
@@ -131,6 +133,7 @@ def test_typed_payments_and_a_split_survive_rewinding_and_saving(
     assert (saved.returncode, json.loads(saved.stdout)["digest"][:8]) == (0, digest)
 
 
+@pytest.mark.slow
 def test_keys_control_speed_stepping_filters_and_breakpoints(tmp_path: Path) -> None:
     with start(tmp_path, "--speed", "0.5", size=(120, 40)) as person:
         person.sees("running x0.5", "height")
@@ -188,6 +191,7 @@ def test_keys_control_speed_stepping_filters_and_breakpoints(tmp_path: Path) -> 
     assert summary(tmp_path)["ended"] == "interrupted"
 
 
+@pytest.mark.slow
 def test_every_live_fault_has_a_key_and_can_be_undone(tmp_path: Path) -> None:
     with start(tmp_path, size=(120, 40)) as person:
         person.sees("running")
@@ -216,6 +220,7 @@ def test_every_live_fault_has_a_key_and_can_be_undone(tmp_path: Path) -> None:
         assert person.ends() == 130
 
 
+@pytest.mark.slow
 def test_live_replay_seeks_both_ways_and_detects_an_altered_trace(
     tmp_path: Path, chainsim: Chainsim
 ) -> None:
@@ -244,6 +249,7 @@ def test_live_replay_seeks_both_ways_and_detects_an_altered_trace(
         assert person.ends() == 5
 
 
+@pytest.mark.slow
 def test_suspending_restores_the_terminal_and_continuing_redraws(tmp_path: Path) -> None:
     with start(tmp_path) as person:
         person.sees("running x1", "height")
@@ -262,6 +268,7 @@ def test_suspending_restores_the_terminal_and_continuing_redraws(tmp_path: Path)
         assert person.ends() == 130
 
 
+@pytest.mark.slow
 def test_closing_the_terminal_saves_the_run_as_interrupted(tmp_path: Path) -> None:
     with start(tmp_path) as person:
         person.sees("running x1", "height")
@@ -288,6 +295,7 @@ def test_the_dashboard_exits_on_sigcont_if_its_terminal_is_gone() -> None:
     assert app.leaving
 
 
+@pytest.mark.slow
 def test_an_internal_error_in_the_dashboard_restores_the_terminal(tmp_path: Path) -> None:
     (tmp_path / "small.toml").write_text(TEXT, encoding="utf-8")
     broken = (
@@ -306,6 +314,7 @@ def test_an_internal_error_in_the_dashboard_restores_the_terminal(tmp_path: Path
         assert b"Traceback" not in person.raw.rpartition(b"\x1b[?1049l")[2]
 
 
+@pytest.mark.slow
 def test_frames_after_the_first_are_incremental_and_never_clear_the_screen(tmp_path: Path) -> None:
     with start(tmp_path, "--speed", "2", size=(120, 40)) as person:
         person.waits(lambda text: person.raw.count(b"\x1b[?2026h") > 10 or "OVER" in text, "frames")
@@ -327,6 +336,7 @@ def test_frames_after_the_first_are_incremental_and_never_clear_the_screen(tmp_p
     assert sum(repeats) < len(repeats) / 10  # two different rows may be painted alike
 
 
+@pytest.mark.slow
 def test_the_dashboard_shows_node_states_in_ascii_without_colour(tmp_path: Path) -> None:
     plain = {"NO_COLOR": "1", "PYTHONUTF8": "0", "PYTHONIOENCODING": "ascii", "LC_ALL": "C"}
     with start(tmp_path, size=(120, 40), **plain) as person:
@@ -339,6 +349,7 @@ def test_the_dashboard_shows_node_states_in_ascii_without_colour(tmp_path: Path)
         person.ends()
 
 
+@pytest.mark.slow
 def test_live_without_a_terminal_prints_events_as_plain_lines(
     tmp_path: Path, chainsim: Chainsim
 ) -> None:
@@ -368,6 +379,7 @@ def test_an_invalid_speed_option_exits_2(
     assert (done.returncode, words in done.stderr) == (2, True)
 
 
+@pytest.mark.slow
 def test_drawing_takes_about_a_tenth_of_the_time_at_max_speed(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

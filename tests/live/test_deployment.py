@@ -17,6 +17,8 @@ from tests.docs.pages import ROOT, blocks
 from tests.live.leftovers import left
 from tests.live.ports import free_ports
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.skipif(not (shutil.which("bash") and shutil.which("curl")), reason="needs bash, curl")
 def test_the_deployment_walkthrough_finalises_three_payments_and_passes_collect(

@@ -14,6 +14,8 @@ import chainsim
 from tests.live.pilot.network import Network
 from tests.settlement_bot import MARKET, settle_invoices
 
+pytestmark = pytest.mark.slow
+
 BODY = {"source": "payer/cash", "target": "payee/cash", "amount": "1.00 PKR"}
 
 

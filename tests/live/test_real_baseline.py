@@ -1,8 +1,12 @@
 """A real run is followed by its run without faults."""
 
+import pytest
+
 from chainsim.processes.local.run import started
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load_text
+
+pytestmark = pytest.mark.slow
 
 SCENARIO = """
 schema = 4

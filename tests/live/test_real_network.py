@@ -24,6 +24,8 @@ from chainsim.trace.records import NodeChanged
 from tests.live.leftovers import left
 from tests.live.person import ROOT, Person
 
+pytestmark = pytest.mark.slow
+
 DEADLINE_S = 120
 SCENARIO = """
 name = "small"

@@ -1,9 +1,13 @@
 """Real processes follow the order of the plan."""
 
+import pytest
+
 from chainsim.processes.local.run import started
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load_text
 from tests.simulation.markets.market_day import broken, executed, outage, pay, rows, script
+
+pytestmark = pytest.mark.slow
 
 STEPS = script(pay("1s", "a", "b"), pay("1100ms", "b", "c"))
 SCENARIO = f"""

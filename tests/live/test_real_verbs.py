@@ -1,5 +1,7 @@
 """Real processes execute verbs, also when their leader is killed."""
 
+import pytest
+
 import chainsim
 from chainsim.processes.local.feasibility import possible
 from chainsim.processes.local.run import started
@@ -10,6 +12,8 @@ from chainsim.trace.records import Executed
 from scenarios.loader import load_text
 from tests.simulation.membership.governed_market import MARKET
 from tests.simulation.steps.verb_market import market
+
+pytestmark = pytest.mark.slow
 
 SCENARIO = """
 duration = "120s"

@@ -7,9 +7,13 @@ import signal
 from contextlib import closing
 from pathlib import Path
 
+import pytest
+
 from tests.live.pilot.commands import eventually
 from tests.live.pilot.network import FOUNDERS, Network
 from tests.live.pilot.payer import Payer
+
+pytestmark = pytest.mark.slow
 
 
 def test_recovery_after_losing_two_disks_keeps_each_payment_exactly_once(tmp_path: Path) -> None:

@@ -16,6 +16,8 @@ from tests.cases import sized
 from tests.live.pilot.commands import PATIENCE_S, eventually
 from tests.live.pilot.network import Network
 
+pytestmark = pytest.mark.slow
+
 SURVIVORS = ("sbp", "pvara", "exchange-a")
 PAYMENT = {"source": "dealer-a/cash", "target": "dealer-b/cash", "amount": "1.00 PKR"}
 

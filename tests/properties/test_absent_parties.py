@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.cases import sized
 from tests.properties.absence_relations import breaches
 from tests.properties.absent_markets import draw_market
 from tests.reach import must_reach, reached
+
+pytestmark = pytest.mark.slow
 
 SEEDS = sized(range(6), range(60))
 """``make acceptance AREA=absences`` runs other markets."""

@@ -16,6 +16,8 @@ from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.simulation.membership.governed_market import MARKET
 
+pytestmark = pytest.mark.slow
+
 SECOND = 1_000_000
 PAYMENTS_US = range(38 * SECOND, 55 * SECOND, SECOND // 4)
 """The times of the measured payments. By then, any crashed leaders of PBFT have been replaced."""

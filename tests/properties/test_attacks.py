@@ -2,11 +2,15 @@
 
 from collections import Counter
 
+import pytest
+
 from nodes.byzantine import BEHAVIOURS
 from tests.cases import sized
 from tests.own_attacks import SECOND_VOTE
 from tests.properties.attack_relations import examine
 from tests.properties.attacks import attack_market
+
+pytestmark = pytest.mark.slow
 
 
 def test_generated_attacks_have_every_behaviour_under_both_protocols():

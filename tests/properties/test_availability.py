@@ -2,6 +2,7 @@
 
 from itertools import combinations, permutations, product
 
+import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
@@ -12,6 +13,8 @@ from nodes.chain_spec import Clients
 from scenarios.faults.byzantine import ByzantineFault
 from tests.cases import sized
 from tests.simulation.figures.service_runs import run
+
+pytestmark = pytest.mark.slow
 
 CLIENTS = ("a", "b", "c")
 SILENT = ByzantineFault(node="v0", behaviour="silent")

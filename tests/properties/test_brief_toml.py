@@ -39,6 +39,7 @@ def test_a_generated_scenario_round_trips(seed: int) -> None:
     assert_round_trip(generate(seed))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["random", "swarm", "twins", "byzzfuzz", "pct"])
 def test_randomly_generated_faults_round_trip_through_brief_toml(strategy: str) -> None:
     base = load("explore-base")
@@ -73,6 +74,7 @@ def test_brief_toml_adds_only_schema_seed_rules_version_and_start_date_to_the_in
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "source", ["explore-money", "explore-twins", *sized([1], ["quick", *range(6)])]
 )

@@ -7,6 +7,7 @@ all open requests of the parties that are up.
 from operator import attrgetter
 from typing import NamedTuple
 
+import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from msgspec.structs import replace
@@ -25,6 +26,8 @@ from scenarios.plan.order import places
 from scenarios.support.keys import Keys
 from scenarios.workload import Submission
 from tests.simulation.markets.market_day import pay, scenario, script
+
+pytestmark = pytest.mark.slow
 
 MINUTE = 60_000_000
 OPENING = {"a": 3, "b": 0, "c": 0, "d": 2}

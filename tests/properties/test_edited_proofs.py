@@ -22,6 +22,8 @@ from tests.cases import sized
 from tests.properties.proof_edits import LIE, ExecutedChain, edited
 from tests.properties.proofs import EXAMPLE, outsiders_facts
 
+pytestmark = pytest.mark.slow
+
 EDITS = sized(400, 5_000)
 QUOTATION = re.compile(r'"(\\.|[^"\\])*"')
 WITHOUT_OWNER = re.compile(r"elm/usd(?! (of ash|for ash|\(account of ash\)|\(owner unknown\)))")

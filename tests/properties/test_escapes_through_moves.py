@@ -7,7 +7,7 @@ from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.properties.moving_markets import moving_market
 
-pytestmark = pytest.mark.filterwarnings("ignore")
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
 
 SUSPECT, ACCOUNT = "saver0", "saver0/cash"
 """It begins at the exchange east, with 10,000 USD in cash and as much in bonds."""

@@ -13,6 +13,8 @@ from tests.properties.expecting_markets import (
     with_true_expectations,
 )
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("seed", sized(range(3, 5), range(1, 101)))
 def test_a_fault_misses_the_same_expectations_in_the_file_and_as_an_option(seed):

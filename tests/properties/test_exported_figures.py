@@ -15,7 +15,7 @@ from tests.properties.governed_markets import governed_market
 from tests.properties.moving_markets import moving_market
 from tests.properties.verb_markets import draw_market
 
-pytestmark = pytest.mark.filterwarnings("ignore")
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
 
 LONG_OUTAGE_US = 8_000_000
 """No step of these markets is prompt if it takes this long."""

@@ -11,6 +11,8 @@ from tests.cases import sized
 from tests.properties import recount
 from tests.properties.figures import compare
 
+pytestmark = pytest.mark.slow
+
 SITUATIONS = {
     2: "never-sent requests",
     3: "saturation",

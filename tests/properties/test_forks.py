@@ -2,11 +2,15 @@
 
 from collections import Counter
 
+import pytest
+
 from tests.cases import sized
 from tests.properties.attacks import Trial
 from tests.properties.chain_relations import CHAIN_RELATIONS, judge_chain
 from tests.properties.fork_relations import Ledgers
 from tests.properties.forks import fork_market
+
+pytestmark = pytest.mark.slow
 
 
 def test_every_relation_of_the_chain_applies_and_holds_in_generated_forks():

@@ -14,6 +14,8 @@ from tests.mutants.further import MUTANTS
 from tests.properties.generated import CAPPED, Run, alarms, run
 from tests.properties.relations import RELATIONS, ten_times_slower, violation
 
+pytestmark = pytest.mark.slow
+
 SLOW_NETWORK = 1017
 """A seed without faults or loss, whose PBFT time-outs are shorter than the time of a block."""
 

@@ -9,6 +9,8 @@ from tests.cases import sized
 from tests.properties.governed_markets import governed_market
 from tests.simulation.steps.verb_market import codes
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("seed", sized(range(6), range(200)))
 def test_generated_governance_passes_all_checks_and_every_verb_ends(seed):

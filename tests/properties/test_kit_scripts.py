@@ -16,7 +16,7 @@ from scenarios.faults.network import Mangle
 from tests.cases import sized
 
 # Drawn scripts have faults that touch nothing, and heal faults that can't be healed.
-pytestmark = pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")]
 
 Call = tuple[str, tuple[Any, ...], dict[str, Any]]
 """The name of a method of ``Player`` or else of ``Cluster``, with its arguments."""

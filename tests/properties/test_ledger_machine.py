@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_state_machine_as_test
@@ -24,6 +25,8 @@ from tests.cases import sized
 from tests.reach import must_reach, reached
 from tests.unit.ledger.samples import bid_body, dvp_body
 from tests.unit.ledger.support import AUCTION_DAY, GENESIS, MILLION, SETTLEMENT_DAY, Desk, money
+
+pytestmark = pytest.mark.slow
 
 parties = st.sampled_from([p.id for p in GENESIS.parties])
 accounts = st.sampled_from([*(a.id for a in GENESIS.accounts), "nowhere"])

@@ -11,6 +11,8 @@ from tests.cases import sized
 from tests.properties.governed_markets import governed_market
 from tests.properties.moving_markets import moving_market
 
+pytestmark = pytest.mark.slow
+
 BOUNDS = {"count": "3", "duration": "2s", "rate": "1/s", "share": "90%", "money": "5.00 USD"}
 OTHER_LIMITS = (
     "expect.within=1s", "expect.within=1h", "expect.min_height=900", "expect.max_view_changes=0",

@@ -11,6 +11,8 @@ from tests.cases import sized
 from tests.properties.moving_markets import INVESTORS, moving_market
 from tests.simulation.steps.verb_market import codes
 
+pytestmark = pytest.mark.slow
+
 
 def ran(document):
     with warnings.catch_warnings():

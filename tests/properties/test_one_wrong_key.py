@@ -18,6 +18,8 @@ from scenarios.support.rng import Stream
 from scenarios.syntax.toml_writer import to_toml
 from tests.properties.documents import places
 
+pytestmark = pytest.mark.slow
+
 OTHER_TYPES: tuple[Any, ...] = ("x", 7, Decimal("0.5"), True, ["x"], {"x": 1})
 Change = tuple[tuple[str | int, ...], Any]
 """The path of a key, and "delete", "misspell" or a tuple with its new value."""

@@ -1,7 +1,11 @@
 """The escapes and outages reported for generated days agree with their chains and traces."""
 
+import pytest
+
 from tests.cases import sized
 from tests.properties.order_days import examine
+
+pytestmark = pytest.mark.slow
 
 SEEDS = sized((0, 1, 2, 3, 70_094), range(71_000, 71_200))
 """In the last of the sample, a payment shares the order's instant."""

@@ -12,6 +12,8 @@ from nodes.ledger.issuance import offers
 from tests.cases import sized
 from tests.properties.random_powers import ROLES, effects_of, market, short_queue
 
+pytestmark = pytest.mark.slow
+
 PAIRS = (
     "central-bank bank", "licensor exchange", "licensor registrar", "exchange bank",
     "ministry bank", "ministry vault", "central-bank licensor",

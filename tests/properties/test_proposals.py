@@ -89,6 +89,7 @@ def filled_in(proposed: dict[str, Any], truth: dict[str, Any]) -> dict[str, Any]
     return merged(answered(proposed), answers)
 
 
+@pytest.mark.slow
 @settings(max_examples=sized(10, 60), deadline=None)
 @pytest.mark.parametrize("kind", CLEAN)
 @given(data=st.data())

@@ -15,6 +15,8 @@ from tests.properties.real_days import in_real_days
 from tests.properties.relations import ALL_RELATIONS, violation
 from tools.acceptance.generated import OF_REAL_DAYS
 
+pytestmark = pytest.mark.slow
+
 SEEDS = (3, 14, 4, 9)
 
 

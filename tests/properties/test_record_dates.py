@@ -12,6 +12,8 @@ from nodes.ledger.settlement import entitlement, restraint
 from tests.properties.record_dates import walk
 from tests.simulation.shipped.broken_guards import Patch, claims_forgotten, late_issues_lose
 
+pytestmark = pytest.mark.slow
+
 
 def test_ledger_matches_the_model_on_coupon_claims_of_trades_and_auctions() -> None:
     claimed = {

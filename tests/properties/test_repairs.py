@@ -12,6 +12,7 @@ ORDINARY_S = 120
 as the phase of each timer and the next leader depend on the moment of the repair."""
 
 pytestmark = [
+    pytest.mark.slow,
     pytest.mark.parametrize("protocol", ["pbft", "qbft"]),
     pytest.mark.parametrize("seed", sized([9, 18, 22], range(200))),
 ]

@@ -29,6 +29,8 @@ from tests.cases import sized
 from tests.properties.documents import places
 from tests.reach import must_reach, reached
 
+pytestmark = pytest.mark.slow
+
 
 @cache
 def known_words() -> tuple[str, ...]:

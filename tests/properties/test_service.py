@@ -5,6 +5,8 @@ import pytest
 from tests.cases import sized
 from tests.properties.service import SECOND, downtime, fault_free, littles_law, quorum_loss
 
+pytestmark = pytest.mark.slow
+
 
 def test_reported_periods_without_a_quorum_match_those_computed_from_the_faults():
     found = [quorum_loss(seed) for seed in range(sized(8, 12))]

@@ -21,6 +21,8 @@ from tests.properties import settlement_oracle as oracle
 from tests.properties.settlement_markets import market, nested_outages
 from tests.unit.dashboard.support import finish, in_view, live, screen
 
+pytestmark = pytest.mark.slow
+
 OUTCOMES = ("on_time", "late", "failed", "open")
 
 

@@ -15,6 +15,8 @@ from tests.properties.site_relations import load
 from tests.properties.sites import site_market
 from tests.unit.cli.printed import brief, fits_one_screen
 
+pytestmark = pytest.mark.slow
+
 LIMITS = [{"name": "longest_recovery", "op": "<=", "value": "1s"}]
 LANE = re.compile(r"^  (\S.*?) +[=X~.?]{10,}  (.*(?:\n {18,}.*)*)", re.MULTILINE)
 

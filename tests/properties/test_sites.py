@@ -6,6 +6,8 @@ from tests.cases import sized
 from tests.properties.site_relations import Trial, done_verbs_explain_the_holdings, survey
 from tests.properties.sites import site_market
 
+pytestmark = pytest.mark.slow
+
 SEEDS = (160, 201, 166, 19, 3017, 20_200)
 """With ``STRANDED``, these markets meet every relation. The last one once had an unknown cause."""
 STRANDED = 235

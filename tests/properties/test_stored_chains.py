@@ -4,6 +4,8 @@ import pytest
 
 from tests.properties.stored_chains import GENERATORS, false_alarm
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("seed", range(len(GENERATORS)))
 def test_a_generated_run_with_faults_raises_no_alarm(seed):

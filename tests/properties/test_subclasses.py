@@ -24,6 +24,8 @@ from scenarios.loader import load_text
 from scenarios.support.rng import Stream
 from tests.cases import sized
 
+pytestmark = pytest.mark.slow
+
 QUERIES = (Request, EntryRequest, FetchProof, *QUESTIONS)
 """The messages that a validator may answer from its ledger, without its replica."""
 SEEDS = {"pbft": (1, 6, 13, 14), "qbft": (4, 10, 0, 8), "besu": (3, 1), "raft": (1, 2, 3, 5)}

@@ -8,6 +8,7 @@ from decimal import Decimal
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -16,6 +17,8 @@ from scenarios.schema import Scenario
 from tests.cases import sized
 from tests.reach import must_reach, reached
 from tests.unit.scenarios.registers import BOND, ISIN, bid_book, holdings, imported
+
+pytestmark = pytest.mark.slow
 
 SCALES = {
     1: [""],

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, rule
@@ -10,6 +11,8 @@ from nodes.ledger.execution import Ledger
 from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.properties.two_ledgers import START, TwoLedgers, walk
+
+pytestmark = pytest.mark.slow
 
 
 class Machine(RuleBasedStateMachine):

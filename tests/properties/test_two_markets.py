@@ -14,6 +14,8 @@ from tests.properties.two_markets import TwoMarkets, walk
 from tests.simulation.shipped import broken_guards
 from tests.simulation.shipped.broken_guards import Patch
 
+pytestmark = pytest.mark.slow
+
 
 class Machine(RuleBasedStateMachine):
     """Executes blocks of random transactions on both ledgers."""

@@ -16,6 +16,8 @@ from nodes.ledger.values.records import Claim, Claims
 from scenarios.support.rng import Stream
 from tests.properties.two_orders import TwoOrders
 
+pytestmark = pytest.mark.slow
+
 
 def walk(seed: int, count: int = 250) -> TwoOrders:
     """Run ``count`` random transactions on both ledgers, one per block."""

@@ -14,6 +14,8 @@ from scenarios.plan.submissions import plan_of
 from scenarios.support.rng import Stream
 from tests.cases import sized
 
+pytestmark = pytest.mark.slow
+
 BANKS = ("ash", "elm", "oak")
 REGISTER = {"file": "holders.csv", "text": "Holder,Custodian,Asset,Amount\nfund,ash,USD,700.00"}
 SAME_FIGURES = (

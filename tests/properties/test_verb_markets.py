@@ -11,6 +11,8 @@ from chainsim import vary
 from tests.cases import sized
 from tests.properties.verb_markets import breaches, draw_market, observe
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("schema", [5, 6])
 def test_generated_markets_end_alike_with_and_without_short_faults(schema):

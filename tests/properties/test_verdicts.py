@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.cases import sized
 from tests.properties.verdicts import judged
+
+pytestmark = pytest.mark.slow
 
 
 def test_passing_run_has_no_open_request_and_no_lagging_validator() -> None:

@@ -28,6 +28,8 @@ from tests.properties.voter_relations import (
 from tests.unit.dashboard.support import label, live, screen, until
 from tests.unit.report.conftest import recorded
 
+pytestmark = pytest.mark.slow
+
 BRIEFLY = 'at = "1s", for = "2s"'
 FAILED_ONCE = (2094, 4125, 4162)
 """Seeds with flapping links in a halt, a full disk under Besu, and a diverged relay."""

@@ -4,7 +4,7 @@ import pytest
 
 from tests.situations.steps import AGREEMENT, CATCH_UP, agree, decide, others
 
-pytestmark = pytest.mark.seeds(1)
+pytestmark = [pytest.mark.slow, pytest.mark.seeds(1)]
 
 
 def test_a_laggard_catches_up_on_an_idle_network(cluster):

@@ -6,7 +6,7 @@ from msgspec.structs import replace
 from chainsim import Attack
 from tests.situations.steps import agree, decide, others
 
-pytestmark = pytest.mark.seeds(1)
+pytestmark = [pytest.mark.slow, pytest.mark.seeds(1)]
 
 
 class ForgesVotes(Attack):

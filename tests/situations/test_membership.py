@@ -4,7 +4,7 @@ import pytest
 
 from tests.situations.steps import agree, decide, others
 
-pytestmark = pytest.mark.seeds(1)
+pytestmark = [pytest.mark.slow, pytest.mark.seeds(1)]
 
 
 def test_a_new_epoch_with_the_same_members_goes_on_deciding(cluster):

@@ -4,7 +4,7 @@ import pytest
 
 from tests.situations.steps import agree, decide, others
 
-pytestmark = pytest.mark.seeds(1)
+pytestmark = [pytest.mark.slow, pytest.mark.seeds(1)]
 
 
 def test_a_validator_resumes_its_view_change_after_a_restart(cluster):

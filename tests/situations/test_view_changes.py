@@ -4,7 +4,7 @@ import pytest
 
 from tests.situations.steps import AGREEMENT, agree, decide, enter_view, others
 
-pytestmark = pytest.mark.seeds(1)
+pytestmark = [pytest.mark.slow, pytest.mark.seeds(1)]
 
 
 def test_a_stuck_view_change_ends_when_a_laggard_returns(cluster):

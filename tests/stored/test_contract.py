@@ -41,12 +41,14 @@ def resolves(name: str) -> bool:
     return True
 
 
+@pytest.mark.slow
 def test_released_commands_fields_and_signatures_still_exist(release: Path) -> None:
     released = (release / "names.txt").read_text("utf-8").splitlines()
     assert len(released) > 1000
     assert sorted(set(released) - set(names())) == []
 
 
+@pytest.mark.slow
 def test_public_api_page_shows_only_public_names() -> None:
     shown = {f"{module}.{name}" for module, main_names in MODULES.items() for name in main_names}
     assert "chainsim.run" in shown
@@ -64,6 +66,7 @@ def test_later_releases_add_public_names_only_through_the_public_api_page() -> N
     assert releases_with("documented.txt")[-1] == LAST_DOCUMENTED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", sorted({command for each in OUTPUTS for command in each}))
 def test_json_csv_and_api_results_keep_their_released_fields(chainsim, command: str) -> None:
     released = {field for each in OUTPUTS for field in each.get(command, "").split()}
@@ -80,6 +83,7 @@ def stress_test(chainsim, commit: str, form: str) -> tuple[str, str]:
     return (folder / f"runs.{form}").read_text("utf-8"), done.stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("commit", STRESS_TESTS)
 def test_a_stress_test_keeps_its_released_csv_columns(chainsim, commit: str) -> None:
     tables = stress_test(chainsim, commit, "csv")
@@ -87,6 +91,7 @@ def test_a_stress_test_keeps_its_released_csv_columns(chainsim, commit: str) -> 
     assert [column for column in current if column in released] == released
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("commit", STRESS_TESTS)
 def test_a_stress_test_keeps_its_released_json_fields(chainsim, commit: str) -> None:
     outputs = stress_test(chainsim, commit, "json")

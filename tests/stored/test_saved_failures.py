@@ -13,6 +13,8 @@ from scenarios.market.genesis import under_rules
 from tests.simulation.markets.market_day import down, executed, pay, run, scenario, script
 from tests.stored.releases import STORED
 
+pytestmark = pytest.mark.slow
+
 STEPS = script(pay("9s", "a", "b"), pay("10s", "b", "c", more=', expect_code = "E_FREE_BAL"'))
 """With ``PAUSE``, the second payment overtakes its funding unless it waits."""
 PAUSE = down("a", "8s", "12s")

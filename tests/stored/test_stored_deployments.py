@@ -22,7 +22,10 @@ from tests.stored.releases import releases_with_deployment
 from tests.stored.upgraded import collected, operate, restored
 from tests.unit.processes.network import VALIDATORS, Network
 
-pytestmark = pytest.mark.usefixtures("equal_scenarios_load_once", "shared_signature_verdicts")
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.usefixtures("equal_scenarios_load_once", "shared_signature_verdicts"),
+]
 
 DEPLOYMENTS = [
     (commit, sample)

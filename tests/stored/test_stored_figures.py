@@ -55,6 +55,7 @@ def prepared(case: str, tmp_path: Path) -> tuple[Path, Any]:
     return folder, summary
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", [RECOUNTED, DIVERGING])
 def test_each_figure_in_a_report_is_the_recorded_one(chainsim, tmp_path: Path, case: str) -> None:
     """``test_stored_runs.py`` checks the same on the reports of the unchanged runs."""

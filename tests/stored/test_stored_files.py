@@ -51,6 +51,7 @@ def loaded_texts() -> set[bytes]:
     return set()
 
 
+@pytest.mark.slow
 def test_every_released_scenario_file_loads(
     release: Path, tmp_path: Path, loaded_texts: set[bytes]
 ) -> None:
@@ -86,6 +87,7 @@ def test_the_failures_in_a_released_sweep_journal_keep_their_numbers_of_events()
     assert events == [1164, 1883]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", PLAIN_SWEEPS, indirect=True)
 def test_resuming_a_sweep_keeps_the_results_in_a_released_journal(chainsim, release: Path) -> None:
     (journal,) = Path(shutil.copytree(release / "sweep", "runs")).glob("*/journal.jsonl")
@@ -119,6 +121,7 @@ def released_examples(monkeypatch) -> None:
     monkeypatch.setattr("chainsim.protocols.external.protocol_code._seen", {})
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("released_examples")
 @pytest.mark.parametrize(
     ("sample", "version"),
@@ -146,6 +149,7 @@ def test_resuming_a_released_sweep_of_a_node_keeps_its_passed_seed_and_warns_of_
     assert "The remaining seeds may be drawn differently" in notice
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("released_examples")
 @pytest.mark.parametrize("commit", sized(NODE_SWEEPS[-1:], NODE_SWEEPS[1:]))
 def test_resuming_a_released_sweep_runs_its_failed_seed_again_and_keeps_the_saved_find(
@@ -165,6 +169,7 @@ def test_resuming_a_released_sweep_runs_its_failed_seed_again_and_keeps_the_save
         assert (folder / file.relative_to(stored)).read_bytes() == file.read_bytes()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("hash_seed", "resumed"), [("7", 1), ("8", 0)])
 def test_a_released_sweep_with_a_hash_seed_resumes_only_under_that_seed(
     chainsim, hash_seed: str, resumed: int

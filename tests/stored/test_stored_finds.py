@@ -61,6 +61,7 @@ def recorded_summary(folder: Path) -> dict:
     return json.loads((folder / "summary.json").read_bytes())
 
 
+@pytest.mark.slow
 @each_fork
 def test_a_stored_find_takes_all_its_steps_and_forks_with_its_flawed_protocol(file: Path) -> None:
     summary = api.run(str(file)).summary
@@ -69,6 +70,7 @@ def test_a_stored_find_takes_all_its_steps_and_forks_with_its_flawed_protocol(fi
     assert (summary.schedule.skipped, summary.warnings) == (0, ())
 
 
+@pytest.mark.slow
 @each_fork
 def test_a_stored_find_passes_and_decides_with_the_repaired_protocol(file: Path) -> None:
     """A warning would mean that the steps name messages or timers that no longer exist."""
@@ -88,6 +90,7 @@ def test_stored_steps_of_a_byzantine_node_and_a_slow_disk_have_their_recorded_ef
     assert {path: repeated.get(path) for path in recorded} == recorded
 
 
+@pytest.mark.slow
 def test_the_content_of_a_stored_lie_has_its_recorded_effect() -> None:
     schedule = api.run(str(LIE_WITH_CONTENT / "scenario.toml")).summary.schedule
     assert schedule.skipped == 0
@@ -102,6 +105,7 @@ def test_open_run_has_the_recorded_summary_of_a_stored_find(folder: Path) -> Non
     assert {path: opened.get(path) for path in recorded} == recorded
 
 
+@pytest.mark.slow
 @each_folder
 def test_replay_verifies_a_stored_find_or_names_the_other_version(
     chainsim: Chainsim, folder: Path

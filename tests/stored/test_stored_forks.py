@@ -24,6 +24,8 @@ from tests.stored.runs import (
 )
 from tests.unit.cli.conftest import Chainsim
 
+pytestmark = pytest.mark.slow
+
 MIX = "on a mix of branches A and B"
 
 

@@ -23,7 +23,10 @@ from tests.unit.processes.network import Network
 
 __all__ = ["blocking", "submit"]
 
-pytestmark = pytest.mark.usefixtures("equal_scenarios_load_once", "shared_signature_verdicts")
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.usefixtures("equal_scenarios_load_once", "shared_signature_verdicts"),
+]
 
 RESULT_FIELDS = {
     *("number", "code", "detail", "height", "index", "latency_us", "chain", "repeated"),

@@ -88,6 +88,7 @@ def test_a_released_proof_still_proves_its_recorded_fact(
     assert_keeps_fields_and_values(verified, commit, f"{kind}-verified.json")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("commit", "kind"), list(PROOFS))
 def test_a_new_proof_from_a_stored_run_proves_the_same_fact_under_the_released_genesis(
     chainsim: Chainsim, run: str, commit: str, kind: str
@@ -100,6 +101,7 @@ def test_a_new_proof_from_a_stored_run_proves_the_same_fact_under_the_released_g
     assert_keeps_fields_and_values(verified, commit, f"{kind}-verified.json")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("commit", SOURCES)
 def test_a_stored_run_exports_its_released_genesis(
     chainsim: Chainsim, run: str, commit: str
@@ -110,6 +112,7 @@ def test_a_stored_run_exports_its_released_genesis(
     assert_keeps_fields_and_values(exported, commit, "genesis.json")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("commit", SOURCES)
 def test_verify_gives_the_released_json_for_a_stored_run(
     chainsim: Chainsim, run: str, commit: str
@@ -118,6 +121,7 @@ def test_verify_gives_the_released_json_for_a_stored_run(
     assert_keeps_fields_and_values(verified, commit, "chain-verified.json")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("commit", "kind"), list(PAGES))
 def test_show_gives_the_released_json_for_a_stored_run(
     chainsim: Chainsim, run: str, commit: str, kind: str
@@ -126,6 +130,7 @@ def test_show_gives_the_released_json_for_a_stored_run(
     assert_keeps_fields_and_values(shown, commit, f"{kind}-shown.json")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("commit", ["696ca9d", "a97a702"])
 def test_show_reads_a_released_final_state_without_executing_a_block(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch, run: str, commit: str
@@ -136,6 +141,7 @@ def test_show_reads_a_released_final_state_without_executing_a_block(
     assert_keeps_fields_and_values(shown, commit, "programme-shown.json")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("commit", "edit"),
     [
@@ -153,6 +159,7 @@ def test_verify_finds_an_edit_of_the_tables_that_it_relies_on(
     assert json.loads(chainsim("verify", run, "--json").stdout)["intact"] is False
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("commit", ["a97a702"])
 def test_a_stored_run_exports_every_column_of_its_released_workbook(
     chainsim: Chainsim, run: str, commit: str

@@ -106,6 +106,7 @@ def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
 REPORTED = (FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE, NAMED, EXTENDED, CREDIT, STANDBY)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "run", sized([*REPORTED, MIXED, OWN_CHECK, VERBS, GOVERNED], RUNS), indirect=True
 )
@@ -152,6 +153,7 @@ def test_the_report_of_a_stored_run_shows_its_recorded_summary(
         assert "balances at the end" in page
 
 
+@pytest.mark.slow
 def test_charts_use_the_recorded_trace_if_the_replay_of_a_stored_run_diverges(
     tmp_path: Path,
 ) -> None:
@@ -174,6 +176,7 @@ def test_charts_use_the_recorded_trace_if_the_replay_of_a_stored_run_diverges(
     assert any("enters view 1" in moment.text for moment in observed.timeline.moments)
 
 
+@pytest.mark.slow
 def test_a_stored_run_exports_as_a_perfetto_trace(chainsim: Chainsim, tmp_path: Path) -> None:
     done = chainsim("report", copied(FORK, tmp_path), "--format", "perfetto")
     assert done.returncode == 0, done.stderr
@@ -181,6 +184,7 @@ def test_a_stored_run_exports_as_a_perfetto_trace(chainsim: Chainsim, tmp_path: 
     assert {"view 0", "block 10"} <= {event["name"] for event in events}
 
 
+@pytest.mark.slow
 def test_replay_verifies_a_stored_run_or_says_why_it_cannot(chainsim: Chainsim, run: str) -> None:
     done = chainsim("replay", run, "--verify")
     if run == REAL:
@@ -197,6 +201,7 @@ def test_replay_verifies_a_stored_run_or_says_why_it_cannot(chainsim: Chainsim, 
     assert "first at milestone " in done.stdout
 
 
+@pytest.mark.slow
 def test_replay_of_a_diverging_stored_run_prints_the_new_result_and_exits_5(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
@@ -205,6 +210,7 @@ def test_replay_of_a_diverging_stored_run_prints_the_new_result_and_exits_5(
     assert "safety: violated" in done.stdout
 
 
+@pytest.mark.slow
 def test_forensics_names_the_culprits_of_a_stored_fork(chainsim: Chainsim, tmp_path: Path) -> None:
     """The fork lies before the first difference, so the logs up to there prove it."""
     done = chainsim("forensics", copied(FORK, tmp_path), "--json")
@@ -217,6 +223,7 @@ def test_forensics_names_the_culprits_of_a_stored_fork(chainsim: Chainsim, tmp_p
         assert chainsim("verify", proof["evidence"]).returncode == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [BESU, LATER_BESU, INVESTIGATED_BESU])
 def test_forensics_names_the_culprits_of_a_stored_fork_under_besu_rules(
     chainsim: Chainsim, tmp_path: Path, name: str
@@ -227,6 +234,7 @@ def test_forensics_names_the_culprits_of_a_stored_fork_under_besu_rules(
     assert (found["culprits"], [fork["sequence"] for fork in found["forks"]]) == (["v1", "v3"], [3])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "run", [name for name in RUNS if name not in (*FORKED, *EXTERNALS, RAFT, *LONG)], indirect=True
 )
@@ -239,6 +247,7 @@ def test_forensics_reports_no_fork_for_a_stored_run_without_one(
     assert done.stdout.startswith("No fork: ")
 
 
+@pytest.mark.slow
 def test_the_saved_timeline_of_a_stored_external_run_shows_its_fork_without_the_program(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
@@ -264,6 +273,7 @@ def test_stored_evidence_files_still_verify(chainsim: Chainsim, tmp_path: Path) 
         assert chainsim("verify", str(file)).stdout.startswith("Proven: exchange-")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", ["beancount", "csv", "goaml"])
 def test_a_stored_chain_exports_as_beancount_csv_and_goaml(
     chainsim: Chainsim, run: str, form: str
@@ -274,6 +284,7 @@ def test_a_stored_chain_exports_as_beancount_csv_and_goaml(
         assert Path(f"chain.{form}").exists()
 
 
+@pytest.mark.slow
 def test_compare_accepts_stored_runs_and_finds_a_run_equal_to_itself(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
@@ -287,6 +298,7 @@ def test_compare_accepts_stored_runs_and_finds_a_run_equal_to_itself(
     assert "values differ" in done.stdout
 
 
+@pytest.mark.slow
 def test_the_scenario_of_a_stored_run_gives_its_recorded_exit_code(
     chainsim: Chainsim, run: str
 ) -> None:
@@ -299,6 +311,7 @@ def test_the_scenario_of_a_stored_run_gives_its_recorded_exit_code(
     assert code == (2 if run in EXTERNALS else summary_of(run)["exit_code"])  # it needs --exec
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["shrink", "when"])
 def test_the_shrink_and_when_commands_refuse_a_stored_run_whose_violation_is_expected(
     chainsim: Chainsim, tmp_path: Path, command: str
@@ -343,6 +356,7 @@ def test_a_run_folder_of_a_later_format_is_refused(
     )
 
 
+@pytest.mark.slow
 def test_report_and_forensics_work_without_a_trace_and_the_report_says_it_is_missing(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
@@ -358,6 +372,7 @@ def test_report_and_forensics_work_without_a_trace_and_the_report_says_it_is_mis
     assert "another version recorded the run" in done.stderr
 
 
+@pytest.mark.slow
 def test_report_reads_a_truncated_trace_up_to_the_damage(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:

@@ -11,6 +11,7 @@ import json
 from pathlib import Path
 
 import msgspec
+import pytest
 
 import chainsim as api
 from chainsim.trace.recorder import read_trace
@@ -18,6 +19,8 @@ from chainsim.trace.records import Final, Moved, Routed
 from scenarios.loader import load
 from scenarios.places.standby_spec import Standby
 from tests.stored.runs import BOTH_SITES, RUNS, STANDBY
+
+pytestmark = pytest.mark.slow
 
 FOLDER = RUNS[STANDBY]
 TRACE = FOLDER / "trace.jsonl.gz"

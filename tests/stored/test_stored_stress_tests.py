@@ -97,6 +97,7 @@ def test_the_worst_starts_of_a_released_stress_test_decode_without_loss(commit: 
     assert_decodes_without_loss(stored_folder(commit, FINISHED) / "starts.jsonl", Searched)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("commit", sized(RELEASES[-1:], RELEASES))
 def test_resuming_an_older_stress_test_keeps_its_folder_and_gives_its_fields_in_a_new_one(
     chainsim: Chainsim, commit: str
@@ -114,6 +115,7 @@ def test_resuming_an_older_stress_test_keeps_its_folder_and_gives_its_fields_in_
     assert sorted(fields - set(json_keys(json.loads(done.stdout)))) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("commit", RELEASES)
 def test_a_released_stress_test_resumes_with_all_its_rows_if_only_the_version_is_equal(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch, commit: str
@@ -129,6 +131,7 @@ def test_a_released_stress_test_resumes_with_all_its_rows_if_only_the_version_is
     assert journal.read_bytes().startswith(stored)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("commit", sized(SEARCHING_RELEASES[-1:], SEARCHING_RELEASES))
 def test_an_interrupted_stress_test_ends_without_a_new_search_if_only_the_version_is_equal(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch, commit: str

@@ -13,6 +13,8 @@ from chainsim.trace.records import AccessChanged, LaneEnded
 from tests.stored.releases import STORED
 from tests.stored.runs import GOVERNED, MOVED, OUTSIDER, RETIRED, RUNS, TRADING, UNSEATED, VERBS
 
+pytestmark = pytest.mark.slow
+
 SAMPLES = STORED / "54e9525"
 LATER_SAMPLES = STORED / "696ca9d"
 

@@ -10,6 +10,8 @@ from chainsim.api.chains import verify_folder
 from tests.stored import runs
 from tests.unit.chain.edits import DERIVED, each_edit, execute, tables
 
+pytestmark = pytest.mark.slow
+
 MIXED = (
     runs.FORK,
     runs.BESU,

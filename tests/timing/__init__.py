@@ -1,1 +1,1 @@
-"""Measures tests, and decides which are slow, and so left out of ``make test``."""
+"""Divides the tests into quick and slow ones, and into the sessions of CI, and measures them."""

@@ -13,10 +13,16 @@ from pathlib import Path
 import pytest
 
 from chainsim.support.wall_clock import now_ns, seconds_since
-from tests.timing.clocks import cpu_seconds
-from tests.timing.slow_list import function_of
 
 PRINTED_FUNCTIONS = 30
+
+
+def cpu_seconds() -> float:
+    """The CPU time of this process, and of its child processes that have ended."""
+    import resource  # Windows lacks it, and doesn't measure tests
+
+    usages = map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
+    return sum(usage.ru_utime + usage.ru_stime for usage in usages)
 
 
 @dataclass
@@ -61,7 +67,7 @@ class Totals:
     def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, object, object]:
         start_ns, start_cpu_s = now_ns(), cpu_seconds()
         result = yield
-        total = self._totals[function_of(item.nodeid)]
+        total = self._totals[item.nodeid.partition("[")[0]]
         total.add(seconds_since(start_ns), cpu_seconds() - start_cpu_s, cases=1)
         return result
 

@@ -41,6 +41,7 @@ def test_each_classic_scenario_has_coverage_expectations_and_all_its_seeds(name:
     assert len(seeds) == pbft.CLASSIC_SEEDS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("area", sorted(acceptance.AREAS))
 def test_sampled_acceptance_run_has_fewer_steps_than_the_full_one_and_its_own_journal(
     area: str,

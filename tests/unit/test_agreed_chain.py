@@ -9,6 +9,8 @@ from chainsim.runs.build import build
 from nodes.block import Block
 from scenarios.loader import load
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def blocks() -> tuple[Block, ...]:

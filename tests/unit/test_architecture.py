@@ -103,6 +103,7 @@ def test_each_driver_orders_effects_with_the_shared_host(driver: str) -> None:
     assert ".apply(" in source
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_the_digest_is_the_same_if_liveness_is_the_only_check(
     protocol: str, monkeypatch: pytest.MonkeyPatch
@@ -114,6 +115,7 @@ def test_the_digest_is_the_same_if_liveness_is_the_only_check(
     assert (len(with_one.checks), with_one.digest) == (1, with_all.digest)
 
 
+@pytest.mark.slow
 def test_only_the_chain_package_contains_sql() -> None:
     sources = (ROOT / "chainsim").rglob("*.py")
     sql = re.compile(r"\b(SELECT|PRAGMA|INSERT INTO) ")

@@ -66,6 +66,7 @@ def test_seats_reports_that_two_of_six_may_hold_the_lead():
     assert report["goals"]["veto"] == {"possible": 2, "certain": 3, "max_members": None}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("n", "fields", "warns"), [(6, {}, True), (7, {}, False), (6, LATE, False), (6, RAFT, False)]
 )

@@ -135,6 +135,7 @@ def assert_agrees(value: float, rows: list[Counter[str]], column: str) -> None:
     assert abs(mean(samples) - value) < 4 * error
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("n", "cities", "owners", "mtbf", "years"),
     [
@@ -153,6 +154,7 @@ def test_shared_failures_agree_with_a_monte_carlo_simulation(
     assert_agrees(found.outages_per_year, rows, "outages")
 
 
+@pytest.mark.slow
 def test_estimated_downtime_is_within_twice_its_stated_error_of_the_exact_result(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -166,6 +168,7 @@ def test_estimated_downtime_is_within_twice_its_stated_error_of_the_exact_result
     assert found.outages_per_year == pytest.approx(right.outages_per_year, rel=0.05)
 
 
+@pytest.mark.slow
 def test_failovers_of_a_stable_leader_agree_with_a_monte_carlo_simulation() -> None:
     members = [Validator(id=f"v{i}", city=f"c{i % 4}") for i in range(7)]
     times: Times = {("validator", f"v{i}"): (300 * (i + 1), 1) for i in range(7)}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
+import pytest
 from msgspec.structs import replace
 
 from chainsim.explore.sweep.ledger_run import run_on_ledger
@@ -11,6 +12,8 @@ from scenarios.loader import load
 from tools.mutation.guards import NOTICED, Observer
 from tools.mutation.measure import isolated
 from tools.mutation.places import places
+
+pytestmark = pytest.mark.slow
 
 STEPS = """workload=[{ kind = "script", steps = [
   { at = "1s", from = "sbp", tx = "FREEZE", body = { party = "exchange-a", order = "one" } },

@@ -8,6 +8,8 @@ import pytest
 
 from tests.sources import MODULES, imported
 
+pytestmark = pytest.mark.slow
+
 
 def test_modules_outside_consensus_have_no_import_cycle() -> None:
     """The parts of a replica name each other's types, and ``chainsim`` imports its API lazily."""

@@ -31,6 +31,7 @@ def sale(tmp_path_factory):
     return market, *(results_of(str(path), {"as_release": it}) for it in ("0.13.0", "0.14.0"))
 
 
+@pytest.mark.slow
 def test_cash_in_a_securities_account_is_an_unexplained_difference(sale):
     market, usual, named = sale
     assert usual["steps"] == named["steps"] == ["OK"]
@@ -38,6 +39,7 @@ def test_cash_in_a_securities_account_is_an_unexplained_difference(sale):
     assert reported == ("unexplained", "balances, cash in ida/safe instead of ida/cash")
 
 
+@pytest.mark.slow
 def test_a_correction_explains_neither_a_new_failure_nor_a_further_difference(sale):
     market, usual, named = sale
 
@@ -50,6 +52,7 @@ def test_a_correction_explains_neither_a_new_failure_nor_a_further_difference(sa
     assert judged({"refused": "an error"}, named) == "unexplained"
 
 
+@pytest.mark.slow
 def test_a_comparison_of_nothing_fails():
     journal, scale = Journal(), Scale(1)
     refused = {release: {"1": (previous.REFUSED, "")} for release in previous.RELEASES}

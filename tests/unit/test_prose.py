@@ -99,6 +99,7 @@ def readers(tree: ast.Module, constants: set[str]) -> list[tuple[str, ast.expr]]
     return visitor.found
 
 
+@pytest.mark.slow
 def test_only_the_parsers_of_hashed_and_stored_texts_read_prose() -> None:
     files = sorted(file for package in PACKAGES for file in (SOURCE / package).rglob("*.py"))
     files = [file for file in files if not file.is_relative_to(TERMINAL)]

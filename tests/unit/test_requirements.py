@@ -10,6 +10,7 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
 from tests.sources import ROOT
+from tests.timing.quick import is_slow_file
 
 SETUP = configparser.ConfigParser()
 SETUP.read(ROOT / "setup.cfg", "utf-8")
@@ -17,6 +18,7 @@ PACKAGES = {"chainsim", "consensus", "nodes", "scenarios"}
 EXTRAS = {
     "run": [],
     "report": ["report"],
+    "quick": ["quick-test"],
     "test": ["report", "test"],
     "dev": ["report", "test", "browser-test", "docs", "dev"],
 }
@@ -29,12 +31,21 @@ def declared(extras):
     return {canonicalize_name(Requirement(line).name) for line in lines if line}
 
 
+def locked(lock):
+    text = (ROOT / f"requirements/{lock}.lock").read_text("utf-8")
+    return set(re.findall(r"(?m)^([\w.-]+)==", text))
+
+
 @pytest.mark.parametrize("lock", EXTRAS)
 def test_a_lock_contains_every_package_of_its_extras(lock):
-    text = (ROOT / f"requirements/{lock}.lock").read_text("utf-8")
-    assert declared(EXTRAS[lock]) <= set(re.findall(r"(?m)^([\w.-]+)==", text))
+    assert declared(EXTRAS[lock]) <= locked(lock)
 
 
+def test_the_extra_test_includes_what_the_quick_tests_need():
+    assert declared(["quick-test"]) < declared(["test"])
+
+
+@pytest.mark.slow
 def test_the_report_imports_only_declared_packages():
     modules = set()
     folders = (ROOT / "chainsim/report", ROOT / "chainsim/studies/planning/charts")
@@ -49,18 +60,33 @@ def test_the_report_imports_only_declared_packages():
 @pytest.mark.parametrize("script", ["Makefile", "requirements/install.sh", "requirements/wheel.sh"])
 def test_a_locked_installation_resolves_no_dependencies(script):
     commands = (ROOT / script).read_text("utf-8").replace("\\\n", " ").splitlines()
-    locked = [command for command in commands if "--require-hashes" in command]
-    assert locked
-    assert all("--no-deps" in command for command in locked)
+    installs = [command for command in commands if "--require-hashes" in command]
+    assert installs
+    assert all("--no-deps" in command for command in installs)
 
 
-def test_tests_import_only_what_make_test_installs():
+def imported_on_collection(path):
+    """The top-level names that a test file imports, also through the tests' support modules."""
+    pending, seen = [path], set()
+    while pending:
+        text = pending.pop().read_text("utf-8")
+        unguarded, *_ = text.split("\npytest.importorskip(")
+        modules = set(re.findall(r"(?m)^(?:import|from(?= \S+ import)) ([\w.]+)", unguarded))
+        for module in modules - seen:
+            support = ROOT / f"{module.replace('.', '/')}.py"
+            if module.startswith("tests.") and support.exists():
+                pending.append(support)
+        seen |= modules
+    return {module.partition(".")[0] for module in seen}
+
+
+@pytest.mark.slow
+def test_tests_import_only_what_their_make_target_installs():
     """CI installs more packages, so it would not notice that ``make test`` fails in a clone."""
-    lock = (ROOT / "requirements/test.lock").read_text("utf-8")
-    locked = set(re.findall(r"(?m)^([\w.-]+)==", lock))
+    quick, everything = locked("quick"), locked("test")
     providers = packages_distributions()
     for path in (ROOT / "tests").rglob("test_*.py"):
-        unguarded, *_ = path.read_text("utf-8").split("\npytest.importorskip(")
-        modules = set(re.findall(r"(?m)^(?:import|from(?= \S+ import)) (\w+)", unguarded))
-        for module in (modules & providers.keys()) - PACKAGES - {"tests", "tools"}:
-            assert locked & set(map(canonicalize_name, providers[module])), f"{path}: {module}"
+        installed = everything if is_slow_file(path) else quick
+        modules = imported_on_collection(path) & providers.keys()
+        for module in modules - PACKAGES - {"tests", "tools"}:
+            assert installed & set(map(canonicalize_name, providers[module])), f"{path}: {module}"

@@ -44,6 +44,7 @@ def played(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[tuple[str, i
     return calls
 
 
+@pytest.mark.slow
 def test_playing_a_scenario_returns_exit_code_digest_and_unmet_expectations() -> None:
     good = play("quick", 3, scenarios.FAST)
     assert (good["exit_code"], good["why"], good["missed"]) == (0, [], [])
@@ -67,6 +68,7 @@ def test_exception_in_a_run_is_recorded_as_exit_70_for_that_seed(
     assert (outcome["exit_code"], outcome["why"]) == (70, ["ZeroDivisionError: by zero"])
 
 
+@pytest.mark.slow
 def test_sweep_runs_each_seed_once_and_prints_failures(
     played: list[tuple[str, int]], capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -90,6 +92,7 @@ def test_sweep_runs_each_seed_once_and_prints_failures(
     assert len(played) == 7
 
 
+@pytest.mark.slow
 def test_interrupted_sweep_resumes_without_repeating_seeds(
     played: list[tuple[str, int]],
     monkeypatch: pytest.MonkeyPatch,
@@ -167,6 +170,7 @@ def _journal(path: Path, changes: dict[str, dict[str, Any]]) -> Journal:
     return journal
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("changes", "short"),
     [

@@ -4,6 +4,8 @@ import pytest
 
 from tests.sources import ROOT
 
+pytestmark = pytest.mark.slow
+
 COUNTING = """
 from tests import shipped_runs
 

@@ -6,6 +6,8 @@ import ast
 import re
 from collections.abc import Iterator
 
+import pytest
+
 from tests.sources import PACKAGES, ROOT, SOURCES
 
 
@@ -39,6 +41,7 @@ def test_the_scanner_finds_uses_of_the_builtins_hash_and_id() -> None:
     assert unstable_builtins("x.id\nx.hash\nid_ = 1\ndef f(id): return id") == []
 
 
+@pytest.mark.slow
 def test_no_source_file_uses_the_builtins_hash_or_id() -> None:
     found = [
         f"{path}:{use}" for path in SOURCES for use in unstable_builtins(path.read_text("utf-8"))
@@ -97,6 +100,7 @@ def imports_a_test_module(source: str) -> bool:
     return any(re.search(r"\btest_", ast.unparse(node)) for node in nodes)
 
 
+@pytest.mark.slow
 def test_no_test_or_tool_imports_a_test_module() -> None:
     assert imports_a_test_module("def f():\n    from tests.test_a import b")
     assert imports_a_test_module("from tests import (\n    a,\n    test_b,\n)")

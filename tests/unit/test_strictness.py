@@ -6,6 +6,8 @@ import pytest
 
 from tests.sources import ROOT
 
+pytestmark = pytest.mark.slow
+
 SKIPPING = """
 import pytest
 

@@ -55,6 +55,7 @@ def test_released_path_of_a_tool_imports_the_same_module(name: str) -> None:
     assert import_module(f"tests.{name}") is import_module(f"tools.{name}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_released_path_of_a_tool_runs_as_a_program(name: str) -> None:
     done = python("-m", f"tests.{name}", "--help")
@@ -62,16 +63,19 @@ def test_released_path_of_a_tool_runs_as_a_program(name: str) -> None:
     assert done.stdout.startswith("usage: ")
 
 
+@pytest.mark.slow
 def test_only_tests_and_the_acceptance_tool_import_from_the_tests_package() -> None:
     allowed = ("tests", "tools.acceptance")
     assert {name for name in importers_of("tests") if not name.startswith(allowed)} == set()
 
 
+@pytest.mark.slow
 def test_only_test_files_and_the_tables_of_the_manual_import_tools() -> None:
     allowed = re.compile(r"tools\b|tests\.docs\.|tests\.(\w+\.)*test_\w+$")
     assert {name for name in importers_of("tools") if not allowed.match(name)} == set()
 
 
+@pytest.mark.slow
 def test_no_module_of_tests_that_a_tool_uses_imports_a_tool() -> None:
     reached = {name for name in imports() if name.startswith("tools")}
     while more := {it for name in reached for it in imports().get(name, ())} - reached:
@@ -89,6 +93,7 @@ def project(tmp_path: Path) -> Path:
     return tmp_path
 
 
+@pytest.mark.slow
 def test_a_users_package_named_tools_does_not_hide_the_tools_of_the_clone(project: Path) -> None:
     done = python("-m", "chainsim", "bench", "--growth", "freezes=2", cwd=project)
     assert "the wrong tools" not in done.stderr

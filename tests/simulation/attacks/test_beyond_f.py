@@ -11,6 +11,8 @@ from chainsim.runs.build import build
 from tests.simulation.faults.two_sites import SECOND, run, scenario
 from tests.unit.dashboard.support import label, live, screen, until
 
+pytestmark = pytest.mark.slow
+
 PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 
 

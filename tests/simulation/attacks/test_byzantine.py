@@ -21,6 +21,8 @@ from tests.simulation.attacks.byzantine_cases import (
 )
 from tests.simulation.runs import Run
 
+pytestmark = pytest.mark.slow
+
 
 def test_every_byzantine_behaviour_has_a_damage_test() -> None:
     attacks = {name.partition(",")[0] for name in DAMAGE}

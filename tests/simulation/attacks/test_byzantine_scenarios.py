@@ -26,6 +26,8 @@ from tests.properties.fork_relations import investigate_scenario
 from tests.shipped_runs import ShippedRun
 from tests.simulation.attacks import weakened
 
+pytestmark = pytest.mark.slow
+
 Patch = AbstractContextManager[None]
 
 FAST = "consensus.signatures=fast"

@@ -7,6 +7,8 @@ from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
 
+pytestmark = pytest.mark.slow
+
 TEXT = """schema = 3
 name = "censored"
 duration = "20s"

@@ -14,6 +14,8 @@ from nodes.ledger.context import TxContext
 from tests.simulation.attacks.forks import forgetting, forked
 from tests.unit.dashboard.support import live, until
 
+pytestmark = pytest.mark.slow
+
 
 def overtaken(*settings: str, further: tuple[str, ...] = ()) -> Simulation:
     """v2 executes branch A for two seconds and is then cut off. v3 executes the longer branch B."""

@@ -18,6 +18,8 @@ from tests.cases import sized
 from tests.properties.fork_relations import investigate_scenario
 from tests.simulation.runs import BASE, Run
 
+pytestmark = pytest.mark.slow
+
 EXPECT = '\n[expect]\nsafety = "violated"\nliveness = "ignore"\n'
 SIZES = (4, 5, 6, 7)
 SEEDS = (1, 2, 3, 4)

@@ -16,6 +16,8 @@ from scenarios.schema import Scenario
 from tests.properties.fork_relations import Ledgers, judge_fork
 from tests.simulation.attacks.forks import conspiracy, forgetting, forked
 
+pytestmark = pytest.mark.slow
+
 BOTH = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 FAST = "consensus.signatures=fast"
 HELPERS = ["v1", "v2", "v3"]

@@ -23,6 +23,8 @@ from tests.cases import sized
 from tests.simulation.attacks import weakened
 from tests.simulation.runs import MALLORY, Run
 
+pytestmark = pytest.mark.slow
+
 FEW = ("consensus.block_max_txs=4",)
 """A network that a single client can keep busy."""
 

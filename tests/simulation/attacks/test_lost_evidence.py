@@ -12,6 +12,8 @@ from consensus.qbft.agreement import Agreement
 from scenarios.loader import load_text
 from tests.mutants.edits import table
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """
 schema = 4
 name = "evidence"

@@ -23,6 +23,8 @@ from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text
 from tests.stored.runs import DIVERGED, RUNS
 
+pytestmark = pytest.mark.slow
+
 both = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 BARE = 'kind = "outsider", at = "1s"'
 

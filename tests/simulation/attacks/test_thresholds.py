@@ -14,6 +14,8 @@ from tests.simulation.attacks.thresholds import (
     succeeds,
 )
 
+pytestmark = pytest.mark.slow
+
 GOALS = {
     "silence": Goal.HALT_BY_SILENCE,
     "veto-all": Goal.HALT,

@@ -16,6 +16,8 @@ from nodes.observer import Observer
 from nodes.observer_round import Round
 from scenarios.loader import load_text
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """
 schema = 1
 name = "checked"

@@ -7,6 +7,8 @@ import pytest
 from chainsim.protocols.external import commands
 from tests.mutants.counterexamples import COUNTEREXAMPLES, FOLDER
 
+pytestmark = pytest.mark.slow
+
 ROWS = {row.name: row for row in COUNTEREXAMPLES}
 REMEDY = "if the checks are right, make counterexamples finds another scenario"
 

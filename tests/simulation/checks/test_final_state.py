@@ -10,6 +10,8 @@ from chainsim.results.validators.final_state import standings
 from consensus.pbft.replica import Replica
 from tests.simulation.runs import Run
 
+pytestmark = pytest.mark.slow
+
 HALF_DOWN = '[[faults]]\nkind = "crash"\nnodes = ["v1", "v2"]\nat = "1s"'
 
 

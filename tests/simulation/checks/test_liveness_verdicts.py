@@ -16,6 +16,8 @@ from scenarios.loader import load_text
 from tests.cases import sized
 from tests.mutants.further import MUTANTS
 
+pytestmark = pytest.mark.slow
+
 ONE_LEADER = "chainsim.examples.one_leader:OneLeader"
 
 

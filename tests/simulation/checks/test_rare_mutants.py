@@ -10,6 +10,8 @@ from chainsim.explore.sweep.outcome import run_scenario
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 
+pytestmark = pytest.mark.slow
+
 BASE = """
 schema = 1
 name = "rare"

@@ -18,6 +18,8 @@ from scenarios.loader import load, load_text
 from tests.mutants import by_hand
 from tests.mutants.edits import table
 
+pytestmark = pytest.mark.slow
+
 LOST_COMMITS = """
 [[faults]]
 kind = "mangle"

@@ -7,6 +7,8 @@ import pytest
 from chainsim.explore.mutants import Planted, planted
 from tests.simulation.runs import Run
 
+pytestmark = pytest.mark.slow
+
 SPARSE = ("duration=200s", "workload[0].rate=4/m", "workload[0].stop=170s")
 SLOW = ("network.latency.low=300ms", "network.latency.high=400ms", "consensus.status_interval=2s")
 JITTERY = (*SLOW, "network.latency.low=1ms", "network.latency.high=280ms")

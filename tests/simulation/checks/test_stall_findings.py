@@ -15,6 +15,8 @@ from chainsim.runs import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """
 name = "stall"
 duration = "6s"

@@ -94,6 +94,7 @@ def test_invalid_qbft_settings_are_refused_with_their_place(settings, message):
         scenario(*settings)
 
 
+@pytest.mark.slow
 def test_full_blocks_wait_for_the_block_period():
     result = run(
         "consensus.besu={blockperiodseconds=5, requesttimeoutseconds=10}",
@@ -127,6 +128,7 @@ def test_idle_chain_makes_empty_blocks_and_includes_a_request_in_the_next_block_
     assert blocks == [(about(10), 0), (about(20), 0), (about(24), 1)]
 
 
+@pytest.mark.slow
 def test_validators_linked_only_through_a_hub_decide_past_checkpoints_with_gossip():
     result = run(HUB, "workload[0].stop=30s")
     assert block_gaps(result) == [about(1)] * 29
@@ -134,6 +136,7 @@ def test_validators_linked_only_through_a_hub_decide_past_checkpoints_with_gossi
     run(HUB, "consensus.qbft.gossip=false", "duration=20s", exit_code=4)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("timeout", "outage"), [(2, 2 + 4 + 8), *sized([], [(1, 1 + 2 + 4)])])
 def test_three_consecutive_failed_proposers_cost_three_doubling_timeouts(timeout, outage):
     result = run(
@@ -146,6 +149,7 @@ def test_three_consecutive_failed_proposers_cost_three_doubling_timeouts(timeout
     assert result.service.periods[1].length_us == about(outage)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("faults", [BOTH_RETURN, ONE_RETURNS])
 def test_outage_lasts_until_restarted_validators_reach_the_round_of_the_others(faults):
     # Round 9 is the first to last over 300 s, and rounds 0 to 8 take 511 s.
@@ -153,15 +157,18 @@ def test_outage_lasts_until_restarted_validators_reach_the_round_of_the_others(f
     assert (outage.reason.kind, outage.length_us) == ("rounds-apart", about(511))
 
 
+@pytest.mark.slow
 def test_early_round_change_resumes_within_three_status_intervals():
     assert last_outage(run(f"faults=[{BOTH_RETURN}]", EARLY, RESEND)).length_us < 3 * SECOND
 
 
+@pytest.mark.slow
 def test_early_round_change_without_resending_waits_for_the_end_of_the_round():
     outage = last_outage(run(f"faults=[{BOTH_RETURN}]", EARLY))
     assert (outage.reason.kind, outage.until_us) == ("next-round", about(6 + 511))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("transport", [[], ["network.transport=tcp"]])
 def test_outage_outlasts_a_healed_partition_until_the_next_round_begins(transport):
     settings = (
@@ -176,22 +183,26 @@ def test_outage_outlasts_a_healed_partition_until_the_next_round_begins(transpor
     assert max(block_gaps(run(*settings, RESEND))) < 260 * SECOND
 
 
+@pytest.mark.slow
 def test_restarting_all_validators_ends_a_stall_and_adds_a_note_that_it_was_unsafe():
     result = run(f"faults=[{ONE_RETURNS}, {RESTART}]")
     assert result.chain[5].batch.time_us == about(402)
     assert "safety was not guaranteed at height 6: v1, v2, v3" in notes(result)
 
 
+@pytest.mark.slow
 def test_restart_of_one_validator_that_forgets_its_round_adds_no_safety_note():
     assert not notes(run('faults=[{kind="restart", node="v1", when={event="prepared"}}]'))
 
 
+@pytest.mark.slow
 def test_capped_round_timeout_ends_a_stall_only_together_with_early_round_change():
     capped = (f"faults=[{ONE_RETURNS}]", "consensus.besu.maxrequesttimeoutseconds=8")
     assert last_outage(run(*capped, EARLY, RESEND)).length_us < (3 + 8) * SECOND
     assert not run(*capped, "duration=6m", exit_code=4).chain[5:]
 
 
+@pytest.mark.slow
 def test_besu_restart_scenario_forks_only_if_validators_forget_their_round():
     def agrees(*settings):
         result = build(load("besu-restart-forks", ["consensus.signatures=fast", *settings])).run()

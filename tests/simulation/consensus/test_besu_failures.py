@@ -15,6 +15,8 @@ from chainsim.studies.planning.bottleneck import identify
 from chainsim.studies.planning.utilisation import Utilisation
 from scenarios.loader import load_text
 
+pytestmark = pytest.mark.slow
+
 SECOND = 1_000_000
 BASE = """
 schema = 1

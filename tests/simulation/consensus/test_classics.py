@@ -21,6 +21,8 @@ from nodes.mempool import Mempool
 from scenarios.loader import load
 from tests.cases import sized
 
+pytestmark = pytest.mark.slow
+
 SLOT = 25
 """The slot that goes wrong, in the two files that name one."""
 SEEDS = sized([1], [1, 2])

@@ -10,6 +10,7 @@ DIVERGENCE = 1
 """The seed of an outage with a full window, after which the quorum needs a view change."""
 
 
+@pytest.mark.slow
 def test_liveness_fails_if_the_doubling_of_a_full_window_outlasts_it(monkeypatch):
     monkeypatch.setattr(Timeouts, "stable_moved", lambda _self: None)
     assert "liveness" in Repair(DIVERGENCE, "pbft", 7200).alarms

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
+
 from chainsim.dashboard.app import App
 from chainsim.runs.build import build
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import live, screen, until
+
+pytestmark = pytest.mark.slow
 
 TEXT = """
 schema = 2

@@ -72,6 +72,7 @@ def test_validators_connected_only_to_one_hub_count_as_live_only_under_the_crash
     assert taking_part("abcde", cut, 3) == []
 
 
+@pytest.mark.slow
 def test_five_validators_serve_with_two_down_and_have_no_quorum_with_three() -> None:
     two = build(scenario(crash('"random:f"'), n=5)).run()
     assert sum(not node.up for node in two.end.nodes.values()) == 2
@@ -114,6 +115,7 @@ def test_protocol_that_never_replaces_its_leader_misses_its_declared_bound() -> 
     assert 4_000_000 < liveness.findings[0].at_us < 7_000_000  # undeclared: 15 s after the crash
 
 
+@pytest.mark.slow
 def test_liveness_is_not_judged_if_a_raft_leader_can_send_but_not_receive() -> None:
     deaf = 'kind = "link"; to = "primary"; loss = 1.0; at = "2s"'
     liveness = check(build(scenario(deaf)).run(), "liveness")
@@ -121,22 +123,26 @@ def test_liveness_is_not_judged_if_a_raft_leader_can_send_but_not_receive() -> N
     assert "may disrupt elections" in liveness.detail
 
 
+@pytest.mark.slow
 def test_raft_with_timeouts_too_short_for_its_network_fails_liveness_after_a_long_wait() -> None:
     liveness = check(build(scenario(latency="700ms")).run(), "liveness")
     assert liveness.findings[0].at_us > 25 * 2 * 4 * 700_000
 
 
+@pytest.mark.slow
 def test_declared_bound_is_enforced_on_a_slow_network() -> None:
     stalled = scenario(protocol=f"{__name__}:GivesUpAfterOneTerm", latency="700ms")
     stalled = replace(stalled, faults=scenario(crash('"v0", "v1", "v2"') + '; for = "1s"').faults)
     assert check(build(stalled).run(), "liveness").findings[0].at_us < 30_000_000
 
 
+@pytest.mark.slow
 def test_declared_bound_is_extended_while_a_fault_slows_the_links() -> None:
     slow = 'kind = "link"; from = ["v0", "v1", "v2"]; latency = "700ms"; at = "0s"; for = "60s"'
     assert build(scenario(slow, protocol="PromptRaft")).run().exit_code == 0
 
 
+@pytest.mark.slow
 def test_retransmissions_that_saturate_the_links_do_not_hide_a_stall() -> None:
     text = SCENARIO.format(n=3, protocol=f"{__name__}:OnlyRetransmits", latency="5ms")
     result = build(load_text(text, overrides=["network.bandwidth=30kbit/s"])).run()
@@ -144,6 +150,7 @@ def test_retransmissions_that_saturate_the_links_do_not_hide_a_stall() -> None:
     assert check(result, "liveness").findings[0].category == "deadlock"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bandwidth", ["100Mbit/s", "30kbit/s"])
 def test_message_flood_that_reaches_the_message_limit_fails_liveness(
     bandwidth: str, monkeypatch
@@ -165,6 +172,7 @@ def test_yearly_downtime_of_three_raft_validators_counts_double_failures_and_ele
     assert 200_000 < failover.gap_us < 2_000_000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["random", "swarm", "pct"])
 def test_faults_generated_for_raft_on_ordered_links_are_only_those_that_it_tolerates(
     strategy: str,
@@ -184,18 +192,21 @@ def test_byzantine_strategies_are_refused_for_raft(strategy: str) -> None:
         draws("Raft", strategy, 1)
 
 
+@pytest.mark.slow
 def test_twins_attack_on_an_opaque_protocol_takes_effect_and_violates_no_check() -> None:
     outcomes = [run_scenario(it, memoise=True) for it in draws(OPAQUE_PBFT, "twins", 3)]
     assert any("fault:byzantine" in it.coverage for it in outcomes)
     assert not any(it.found for it in outcomes)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["Raft", "OrderedRaft"])
 def test_sweep_of_correct_raft_judges_every_run_and_finds_nothing(protocol: str) -> None:
     outcomes = [run_scenario(it, memoise=True) for it in draws(protocol, "swarm", sized(4, 12))]
     assert [(it.seed, it.found) for it in outcomes if it.found or it.undecided] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("events", [("checkpoint",), ("block", "checkpoint")])
 def test_expected_event_that_the_protocol_does_not_expose_is_marked_not_applicable(
     events: tuple[str, ...],

@@ -26,6 +26,8 @@ from nodes.observer import Observer
 from scenarios import loader
 from scenarios.tables.expect_spec import MILESTONES
 
+pytestmark = pytest.mark.slow
+
 
 def run(
     seed: int = 1, *overrides: str, kinds: tuple[type, ...] = ()

@@ -7,6 +7,8 @@ import pytest
 from chainsim.support.exit_codes import ExitCode
 from tests.simulation.runs import Run
 
+pytestmark = pytest.mark.slow
+
 AWAY = '\n[[faults]]\nkind = "isolate"\nnode = "rpc"\nat = "1200ms"\nfor = "2s"\n'
 
 

@@ -16,6 +16,8 @@ from consensus import crypto
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import SMALL, Chainsim, chainsim
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["chainsim"]
 
 SIGNED = SMALL.replace('"fast"', '"ed25519"')

@@ -9,6 +9,8 @@ from consensus.causes import Cause
 from consensus.qbft import rounds
 from tests.simulation.runs import Run
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_silent_proposer_costs_a_round_at_each_of_its_turns() -> None:
     c = cluster(protocol="qbft")

@@ -41,11 +41,13 @@ def quiet(*settings: str) -> Scenario:
     return load_text(QUIET, overrides=(*RAFT, *settings))
 
 
+@pytest.mark.slow
 def test_quick_meets_its_expectations_under_raft() -> None:
     result = build(load("quick", RAFT), memoise=True).run()
     assert [it.name for it in (*result.checks, *result.expectations) if not it.ok] == []
 
 
+@pytest.mark.slow
 def test_raft_passes_all_checks_including_liveness_under_random_faults() -> None:
     base = load("explore-base", RAFT)
     for seed in range(3):
@@ -57,6 +59,7 @@ def test_single_validator_decides_alone() -> None:
     assert build(quiet("validators=1")).run().metrics["transactions_final"] == 2
 
 
+@pytest.mark.slow
 def test_rule_03_raft_request_latency_includes_two_fsyncs() -> None:
     load = ("duration=60s", "workload[0].rate=1/s", "workload[0].start=5s", "workload[0].stop=15s")
     fast, slow = (build(quiet(*load, f"disk.fsync={ms}ms")).run().metrics for ms in (1, 101))
@@ -84,6 +87,7 @@ def test_rule_14_entry_that_the_leader_sent_and_then_lost_was_not_committed() ->
     assert result.chain[1].batch.requests == ()
 
 
+@pytest.mark.slow
 def test_idle_time_is_skipped_while_a_validator_is_cut_off_and_finality_stays_equal() -> None:
     fault = 'faults=[{kind="isolate", node="v0", at="10s", for="220s"}]'
     recorder, skips = Recorder(), []
@@ -95,6 +99,7 @@ def test_idle_time_is_skipped_while_a_validator_is_cut_off_and_finality_stays_eq
         assert skipping[name] == simulated[name]
 
 
+@pytest.mark.slow
 def test_validator_removal_under_raft_adds_a_note_instead_of_a_violation() -> None:
     settings = (*RAFT, "workload[1].stop=14s", "duration=26s")
     result = build(load("revoked-validator-leaves", settings), memoise=True).run()
@@ -119,6 +124,7 @@ def test_model_checker_refuses_raft() -> None:
         bound_of(quiet(), views=1, timeouts=1, requests=1, plain=False, symmetry=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "elections"),
     [

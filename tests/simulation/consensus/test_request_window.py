@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from chainsim.results.judging.verdict import full_windows, lag
 from chainsim.results.summary import FaultLine, NodeLine, Term
 from chainsim.runs.build import build
@@ -27,6 +29,7 @@ request_timeout = "6s"
 """
 
 
+@pytest.mark.slow
 def test_request_window_is_the_bottleneck_despite_one_saturated_validator_downlink():
     simulation = build(load_text(SLOW_MEMBER, overrides=["validators[3].downlink=280kbit"]))
     measured = Utilisation(simulation, SECOND, 21 * SECOND)

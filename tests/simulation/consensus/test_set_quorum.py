@@ -63,6 +63,7 @@ def test_the_quorum_of_each_size_of_set(setting, sizes):
     assert [quorum_size(n, FaultBound(quorum=setting)) for n in (1, 3, 4, 6, 10)] == sizes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(("n", "quorum"), SPLITS)
 def test_a_partition_forks_exactly_if_two_quorums_can_be_disjoint(n, quorum, protocol):
@@ -71,12 +72,14 @@ def test_a_partition_forks_exactly_if_two_quorums_can_be_disjoint(n, quorum, pro
     assert checks["no-honest-accused"].ok
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "besu", Subclass])
 def test_the_textbook_formula_forks_six_validators(protocol):
     detail = checks_after_split(6, "2f+1", protocol)["agreement"].detail
     assert 'a fork; the setting consensus.quorum = "2f+1" is unsafe: it lets 3 of 6' in detail
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("quorum", "crashed", "serves"), [(2, ["v2", "v3"], True), ("n", ["v3"], False)]
 )
@@ -86,12 +89,14 @@ def test_the_figures_follow_the_setting(quorum, crashed, serves):
     assert (service.time_us("no-quorum") == 0) == serves
 
 
+@pytest.mark.slow
 def test_a_cheat_is_named_beside_the_setting():
     faults = [{"kind": "byzantine", "nodes": ["v0", "v1"], "behaviour": "collude"}]
     fork = run(BASE, {"validators": 8, "consensus.quorum": 5, "faults": faults}).summary.fork
     assert (fork.culprits, fork.unsafe_quorum) == (("v0", "v1"), UnsafeQuorum(5, 5, 8, 6))
 
 
+@pytest.mark.slow
 def test_evidence_is_judged_by_the_quorum_of_its_run(tmp_path):
     faults = [
         {"kind": "crash", "node": "v0", "at": "2s"},
@@ -107,6 +112,7 @@ def test_evidence_is_judged_by_the_quorum_of_its_run(tmp_path):
         judged(evidence, None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("quorum", "sizes"), [(3, [3, 3, 3]), ("n", [4, 5, 4])])
 def test_a_number_stays_and_a_formula_follows_the_validators(quorum, sizes):
     c = cluster(scenario="sandbox", quorum=quorum)
@@ -125,6 +131,7 @@ def proof_of_cash(done):
     return prove(done.folder, done.chain.holders(genesis.currency))[0].proof, genesis
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_no_proof_with_too_few_signers_verifies(protocol, tmp_path, monkeypatch):
     done = run(BASE, {"consensus.quorum": 2, "consensus.protocol": protocol}, out=tmp_path)
@@ -139,6 +146,7 @@ def test_no_proof_with_too_few_signers_verifies(protocol, tmp_path, monkeypatch)
     assert outsiders_facts(proof, genesis) is None
 
 
+@pytest.mark.slow
 def test_a_proof_under_a_quorum_of_all_needs_the_safe_quorum(tmp_path):
     proof, genesis = proof_of_cash(run(BASE, {"consensus.quorum": "n"}, out=tmp_path))
     (segment,) = proof.segments

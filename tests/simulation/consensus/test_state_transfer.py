@@ -12,6 +12,8 @@ from chainsim.trace.records import Executed, Installed, Reached, Record
 from scenarios.loader import load
 from tools.acceptance.catch_up import Point, measure
 
+pytestmark = pytest.mark.slow
+
 LAG = "checkpoint-lag-state-transfer"
 FORGED = "state-transfer-source-lies"
 

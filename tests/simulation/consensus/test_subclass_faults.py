@@ -29,6 +29,8 @@ from scenarios.errors import ScenarioErrors
 from scenarios.loader import load
 from tests.cases import sized
 
+pytestmark = pytest.mark.slow
+
 TWO_PHASE = "chainsim.examples.two_phase:TwoPhase"
 
 

@@ -12,6 +12,8 @@ from scenarios.loader import load_text
 from tests.mutants import by_hand
 from tests.mutants.edits import Edit, table
 
+pytestmark = pytest.mark.slow
+
 NEAR, FAR = 3, 14
 """The numbers of missed blocks after which v3 needs blocks, and a state."""
 AWAY = '[[faults]]\nkind = "isolate"\nnode = "v3"\nat = "1ms"\nfor = "3s"\n'

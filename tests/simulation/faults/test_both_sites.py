@@ -43,6 +43,7 @@ genesis.accounts = [
 LONG_DAY = "calendar.hours=09:00-15:00"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "outage",
     [
@@ -60,6 +61,7 @@ def test_a_node_cannot_escape_from_an_outage_of_both_sites(outage):
     assert not failed_checks(summary)
 
 
+@pytest.mark.slow
 def test_a_fault_of_both_sites_follows_a_node_that_another_fault_moves():
     silent = fault("byzantine", "v0", 1, None, BOTH + ', behaviour = "silent"')
     slow = fault("slow", "v0", 1, None, BOTH + ", factor = 3.0")
@@ -84,6 +86,7 @@ def test_a_resolved_scenario_has_the_field_only_if_it_is_stated():
     assert 'sites = "both"' in resolved_toml(scenario(faults=[fault("crash", "v0", more=BOTH)]))
 
 
+@pytest.mark.slow
 def test_a_halt_of_four_hours_at_both_sites_misses_the_objective_also_on_the_dashboard():
     market = load_text(MARKET, overrides=[LONG_DAY])
     summary = chainsim.run(market).summary
@@ -96,6 +99,7 @@ def test_a_halt_of_four_hours_at_both_sites_misses_the_objective_also_on_the_das
     assert shown["time_down"] == summary.measured["time_down"].value >= 4 * HOUR
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("target", "more", "has_hint"),
     [
@@ -112,6 +116,7 @@ def test_the_story_hints_at_sites_if_standbys_replace_an_owner(target, more, has
     assert bool(story_of(summary, market).hint) == has_hint
 
 
+@pytest.mark.slow
 def test_stress_hits_the_standbys_of_an_owner_and_the_software_but_not_of_a_city(tmp_path):
     path = tmp_path / "halt.toml"
     path.write_text(MARKET, encoding="utf-8")

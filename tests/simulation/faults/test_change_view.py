@@ -9,6 +9,8 @@ from chainsim.runs.build import build
 from chainsim.testing import WrongUse, cluster
 from consensus.pbft.replica import Replica
 
+pytestmark = pytest.mark.slow
+
 both_protocols = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 
 

@@ -51,6 +51,7 @@ def warnings(*settings, text=KENYA):
     return "\n".join(item for item in read if isinstance(item, str))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "late"),
     [(DECLARED, 100_00), ((*DECLARED, "schema=3"), 0), ((REGISTER, "schema=3"), 130_00)],
@@ -84,6 +85,7 @@ def test_party_inherits_the_city_of_its_validator_unless_it_states_one():
     assert "sbp is in karachi" in warnings(*settings, "schema=3", fault, text=CASH)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "who"), [((), "east, west;"), ((REGISTER, "cities=[]"), "v0, v1, v2, v3;")]
 )

@@ -15,6 +15,8 @@ from chainsim.support.exit_codes import ExitCode
 from tests.cases import sized
 from tests.simulation.runs import MALLORY, Run
 
+pytestmark = pytest.mark.slow
+
 CLIENT = "dealer-a"
 PAYMENTS = 40
 """The number of payments in the ``BASE`` scenario."""

@@ -13,6 +13,8 @@ from consensus.pbft.normal_case import NormalCase
 from consensus.protocol import CLOCK_DRIFT_US
 from tests.simulation.runs import Run
 
+pytestmark = pytest.mark.slow
+
 
 def fault(kind: str, fields: str) -> str:
     return f'\n[[faults]]\nkind = "{kind}"\n{fields}\n'

@@ -18,6 +18,8 @@ from tests.mutants.recovery import MUTANTS
 from tests.unit.dashboard.support import live, screen, until
 from tests.unit.protocols.external.support import cli
 
+pytestmark = pytest.mark.slow
+
 
 def market(protocol, nodes=("v1",), *faults, **tables):
     return {

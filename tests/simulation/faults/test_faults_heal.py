@@ -14,6 +14,8 @@ from scenarios.support.rng import PPM
 from tests.simulation.faults.disturbances import DISTURBANCES
 from tests.simulation.runs import LATER, LATER_US, MALLORY, Run
 
+pytestmark = pytest.mark.slow
+
 TIMES = {
     "change-view": 'at = "1s"',
     "late-start": 'at = "2s"',

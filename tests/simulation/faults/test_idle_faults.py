@@ -14,6 +14,8 @@ from chainsim.simulation.faults.idle import ONE_AT_A_TIME
 from scenarios.loader import load_text
 from tests.simulation.markets.market_day import down, pay, scenario, script
 
+pytestmark = pytest.mark.slow
+
 BASE = """
 schema = 1
 name = "idle"

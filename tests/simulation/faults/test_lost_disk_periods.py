@@ -4,6 +4,8 @@ import pytest
 
 from tests.simulation.figures.service_runs import SECOND, run
 
+pytestmark = pytest.mark.slow
+
 LOSS = 'kind = "crash", mode = "amnesia", node = "v1", at = "1s", for = "1s"'
 
 

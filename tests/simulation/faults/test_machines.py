@@ -71,6 +71,7 @@ class Run:
 # Cores
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("cores", "verify", "sign", "execute"),
     [(1, 900, 300, 50), (2, 900, 300, 50), (5, 2000, 0, 0), (8, 4000, 4000, 700)],
@@ -92,6 +93,7 @@ def test_cores_do_not_speed_up_a_single_signature() -> None:
         assert Run(*alone, f"cpu.cores={cores}").latency_us == pytest.approx(22_000, abs=10)
 
 
+@pytest.mark.slow
 def test_cpu_at_half_load_reports_50_percent_busy_and_delays_no_request() -> None:
     load = ('workload[0].rate="200/s"', 'consensus.block_interval="1us"', 'validators=[{id="v0"}]')
     run = Run(*load, 'validators[0].cpu={cores=4,verify="10ms"}', period=(SECOND, 2 * SECOND))
@@ -103,6 +105,7 @@ def test_cpu_at_half_load_reports_50_percent_busy_and_delays_no_request() -> Non
 # Links
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("transport", TRANSPORTS)
 @pytest.mark.parametrize(("kbit", "payload"), [(500, 0), (4000, 3000)])
 def test_downlink_limits_all_senders_together(transport, kbit, payload) -> None:
@@ -128,6 +131,7 @@ def test_downlink_limits_all_senders_together(transport, kbit, payload) -> None:
     assert (found.resource, found.settings[0]) == ("downlink", "validators[0].downlink")
 
 
+@pytest.mark.slow
 def test_downlink_as_fast_as_the_uplink_does_not_delay_a_lone_message() -> None:
     def arrival_us(*settings: str) -> float:
         (request,) = Run('network.bandwidth="1Mbit"', *settings).messages("delivered", "request")
@@ -137,11 +141,13 @@ def test_downlink_as_fast_as_the_uplink_does_not_delay_a_lone_message() -> None:
     assert arrival_us('network.downlink="250kbit"') == 4
 
 
+@pytest.mark.slow
 def test_time_on_a_downlink_extends_the_liveness_deadlines() -> None:
     run = Run(*SHORT, 'network.downlink="160kbit"', "clients.payload_bytes=60000")
     assert run.latency_us > 2 * 3 * SECOND  # the request, then the proposal
 
 
+@pytest.mark.slow
 def test_service_timeline_names_an_overloaded_downlink() -> None:
     timeouts = ('consensus.request_timeout="2s"', 'consensus.view_change_timeout="2s"')
     run = Run(*timeouts, 'workload[0].rate="200/s"', 'network.downlink="100kbit"')
@@ -158,6 +164,7 @@ def test_uplink_bandwidth_of_the_primary_sets_the_gap_between_copies_of_its_prop
 # Values of single validators
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("slow", ['cpu.execute="1s"', 'disk.fsync="1s"', 'downlink="1kbit"'])
 def test_slow_validators_delay_a_result_only_if_the_client_needs_them(slow) -> None:
     quorum = 'clients.replies="quorum"'
@@ -165,6 +172,7 @@ def test_slow_validators_delay_a_result_only_if_the_client_needs_them(slow) -> N
     assert Run(quorum, f"validators[2].{slow}", f"validators[3].{slow}").latency_us > SECOND
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "named"),
     [
@@ -180,6 +188,7 @@ def test_bottleneck_names_the_per_validator_setting_that_causes_it(setting, name
 # Payloads
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [300, 60_000])
 def test_request_payload_adds_to_message_and_disk_sizes_but_is_allocated_only_once(size) -> None:
     load = 'workload[0].rate="5/s"'
@@ -211,6 +220,7 @@ SEVEN = "validators=[{}]".format(
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("replies", "count"), [('"f+1"', 3), ("4", 4), ('"quorum"', 5)])
 def test_client_waits_for_the_chosen_number_of_replies(replies, count) -> None:
     run = Run(SEVEN, f"clients.replies={replies}")
@@ -225,6 +235,7 @@ def test_replies_outside_the_safe_and_live_range_are_refused(replies, message) -
         load_text(BASE, "machines", (SEVEN, f"clients.replies={replies}"))
 
 
+@pytest.mark.slow
 def test_client_that_reaches_too_few_validators_is_reported_as_cut_off() -> None:
     cuts = (f'{{kind="link",from="{v}",to="dealer-a",loss=1.0,at="0s",for="60s"}}' for v in VS[2:])
     case = (*SHORT, 'workload[0].rate="20/s"', f"faults=[{','.join(cuts)}]")
@@ -238,6 +249,7 @@ def test_client_that_reaches_too_few_validators_is_reported_as_cut_off() -> None
 # Block size
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(("limit", "payload", "count"), [(14_000, 1000, 10), (1, 0, 1)])
 def test_block_is_proposed_as_soon_as_it_reaches_the_byte_limit(
@@ -257,6 +269,7 @@ def test_block_is_proposed_as_soon_as_it_reaches_the_byte_limit(
         assert identify(run.utilisation).settings[0] == "consensus.block_max_bytes"
 
 
+@pytest.mark.slow
 def test_raising_block_max_bytes_fits_more_large_requests_into_a_block() -> None:
     large = (*BURST, "clients.payload_bytes=10000")
     assert max(map(len, Run(*large).blocks)) == 256 * 1024 // 10_120

@@ -7,6 +7,8 @@ from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
 from tests.simulation.figures.service_runs import SECOND, impaired
 
+pytestmark = pytest.mark.slow
+
 
 def losing(senders, receivers):
     return f'{{ kind = "link", from = {senders}, to = {receivers}, loss = 1.0, at = "0s" }}'

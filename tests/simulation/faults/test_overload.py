@@ -13,7 +13,7 @@ from tests.simulation.faults.overload import (
     goodput_share,
 )
 
-pytestmark = pytest.mark.parametrize("protocol", PROTOCOLS)
+pytestmark = [pytest.mark.slow, pytest.mark.parametrize("protocol", PROTOCOLS)]
 
 
 def test_load_of_twice_the_capacity_keeps_goodput_high_and_causes_no_view_change(protocol) -> None:

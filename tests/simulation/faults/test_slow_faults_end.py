@@ -6,6 +6,8 @@ from chainsim.simulation.devices.slowdown import finish_us
 from scenarios.support.rng import PPM
 from tests.simulation.figures.service_runs import SECOND, impaired, run
 
+pytestmark = pytest.mark.slow
+
 
 def test_each_fault_stops_slowing_the_work_at_its_own_end():
     recoveries = ((100, 5 * PPM), (200, 2 * PPM))

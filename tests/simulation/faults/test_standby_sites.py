@@ -8,6 +8,8 @@ from chainsim.runs.build import build
 from tests.simulation.faults.two_sites import SECOND, failed_checks, fault, run, scenario
 from tests.unit.cli.printed import brief_words
 
+pytestmark = pytest.mark.slow
+
 STANDBY = 'validators[0].standby={ city = "london", after = "6s" }'
 POWER_CUT = fault("crash", "city:islamabad")
 AMNESIA = ', mode = "amnesia"'

@@ -7,7 +7,7 @@ from chainsim.runs.recorded import summarise
 from tests.simulation.figures.service_runs import SECOND
 from tests.simulation.markets.market_day import pay, scenario, script
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 OTHERS = ("treasury", "cb", "vault", "b", "c")
 NO_REQUESTS = '{ kind = "mangle", type = "request", drop = true, at = "5s", until = "60s" }'

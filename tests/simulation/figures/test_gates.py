@@ -316,6 +316,7 @@ def test_every_key_and_every_figure_has_a_mishap_that_fails_it() -> None:
     assert {*BOUNDS, *LIQUIDITY_BOUNDS, "value_escaped"} == set(METRICS)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", LIQUIDITY_BOUNDS)
 def test_bound_on_credit_or_urgent_payments_fails_for_a_large_payment(name: str) -> None:
     limit, large = LIQUIDITY_BOUNDS[name]
@@ -331,12 +332,14 @@ def test_bound_on_credit_or_urgent_payments_fails_for_a_large_payment(name: str)
         assert line.got != "nothing measured"
 
 
+@pytest.mark.slow
 def test_healthy_run_meets_every_gate_and_each_line_says_what_it_covered() -> None:
     healthy = lines("healthy").values()
     assert {line.name: line.got for line in healthy if not (line.ok and line.asked)} == {}
     assert [line.subject for line in healthy if not line.covered] == ["step"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("key", KEYS)
 def test_key_fails_for_the_reason_that_it_names(key: str) -> None:
     name, mishap, got = KEYS[key]
@@ -346,6 +349,7 @@ def test_key_fails_for_the_reason_that_it_names(key: str) -> None:
     assert run(mishap).exit_code
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BOUNDS)
 def test_bound_on_a_figure_fails_for_the_reason_that_it_names(name: str) -> None:
     line = lines(BOUNDS[name][1])[f"metric {name}"]
@@ -353,6 +357,7 @@ def test_bound_on_a_figure_fails_for_the_reason_that_it_names(name: str) -> None
     assert line.got != "nothing measured"
 
 
+@pytest.mark.slow
 def test_on_time_passes_a_late_transfer_but_counts_it_and_names_the_figure_that_fails() -> None:
     line = lines("late transfer")["obligations"]
     assert (line.ok, line.covered) == (True, "2 obligations, but not 1 other settlement")
@@ -365,6 +370,7 @@ def test_on_time_passes_a_late_transfer_but_counts_it_and_names_the_figure_that_
     )
 
 
+@pytest.mark.slow
 def test_lines_name_the_transactions_that_they_leave_out() -> None:
     absent = lines("payer stays down")
     assert absent["finality_p99"].ok
@@ -372,6 +378,7 @@ def test_lines_name_the_transactions_that_they_leave_out() -> None:
     assert "on 4 transactions, but not 3 unsent" in absent["liveness"].covered
 
 
+@pytest.mark.slow
 def test_unpaid_coupon_makes_the_delays_of_obligations_lower_bounds() -> None:
     stalled = lines("quorum stays down")
     delay, days = stalled["metric obligation_delay_max"], stalled["metric late_coupon_days"]
@@ -404,6 +411,7 @@ def last_line(*settings: str) -> ExpectationLine:
     return build(load_text(SMALL, overrides=settings)).run().expectations[-1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("sender", "ok"), [("birch", True), ("adler", False)])
 def test_limit_on_the_receipts_of_a_misspelt_sender_fails(sender: str, ok: bool) -> None:
     line = last_line(f'expect.receipts=[{{tx="TRANSFER", sender="{sender}", max=0}}]')
@@ -433,6 +441,7 @@ def test_downtime_of_a_network_in_which_nothing_can_fail_meets_no_bound() -> Non
     assert (line.ok, line.got[:16]) == (False, "nothing measured")
 
 
+@pytest.mark.slow
 def test_on_time_does_not_count_a_losing_bid_among_the_other_settlements() -> None:
     sale = auction(("c", 90, 500), ("a", 80, 300))
     result = market_day.run(sale, duration="40h", settings=["expect.obligations=on-time"])

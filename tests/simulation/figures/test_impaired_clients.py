@@ -7,7 +7,7 @@ from chainsim.runs.recorded import summarise
 from tests.simulation.figures.service_runs import SECOND, impaired, run
 from tests.simulation.markets.market_day import pay, scenario, script
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 DROP = 'kind = "mangle", from = "a", drop = true'

@@ -10,6 +10,8 @@ from scenarios.loader import load_text
 from tests.properties.voter_relations import PBFT, QBFT, RAFT, text_of
 from tests.unit.report.conftest import recorded
 
+pytestmark = pytest.mark.slow
+
 COLLUDE = (
     'kind = "byzantine", behaviour = "collude", nodes = ["v0", "v1"], groups = [["v2"], ["v3"]]'
 )

@@ -5,6 +5,8 @@ import pytest
 from chainsim.runs.build import build
 from scenarios.loader import load_text
 
+pytestmark = pytest.mark.slow
+
 SECOND, MINUTE = 1_000_000, 60_000_000
 TRADE = 'amount = "99000.00 PKR", quantity = "100000.00 PKR PIB-5Y-05MAR2024"'
 DAY = f"""

@@ -7,6 +7,8 @@ import pytest
 from scenarios.workload import WORKLOADS
 from tools.acceptance.outages import Draw, measure
 
+pytestmark = pytest.mark.slow
+
 
 def test_independent_calculation_confirms_the_reported_changes_and_races() -> None:
     result = measure(Draw("tight-cash", "quorum", "raft", 1))

@@ -11,7 +11,7 @@ from scenarios.loader import load_text
 from tests.simulation.figures.service_runs import SECOND, run
 from tests.unit.dashboard.support import label, live, screen, until
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 LOST_COMMITS = '{ kind = "mangle", type = "commit", drop = true, at = "2s", for = "80s" }'
 VETO = '{ kind = "byzantine", nodes = ["v0", "v1"], behaviour = "veto", at = "2s", for = "80s" }'

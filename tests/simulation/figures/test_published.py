@@ -7,6 +7,8 @@ import pytest
 from tools.acceptance import published, testbed
 from tools.acceptance.command import ROOT
 
+pytestmark = pytest.mark.slow
+
 PAGE = (ROOT / "docs/reference/validation.md").read_text(encoding="utf-8")
 
 

@@ -15,6 +15,8 @@ from chainsim.runs.recorded import summarise
 from scenarios.loader import load, load_text
 from tests.simulation.figures.service_runs import SECOND, impaired, run
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60 * SECOND
 local = datetime.datetime.fromisoformat
 BESU = (

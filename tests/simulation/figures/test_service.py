@@ -15,6 +15,7 @@ from tests.simulation.figures.service_runs import SECOND, impaired, run
 HOUR = 3600 * SECOND
 
 
+@pytest.mark.slow
 def test_a_city_blackout_lowers_availability_even_if_the_clients_are_down_too():
     summary = run(
         '{ kind = "crash", node = "city:karachi", at = "32m", for = "4h" }',
@@ -31,6 +32,7 @@ def test_a_city_blackout_lowers_availability_even_if_the_clients_are_down_too():
     assert "no service for 4 h from 32 min (no quorum: v0, v1, v2, v3 are down)" in verdict(summary)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_waiting_for_a_long_block_interval_is_no_outage(protocol):
     settings = f'consensus.protocol = "{protocol}"', 'consensus.block_interval = "15s"'
@@ -38,6 +40,7 @@ def test_waiting_for_a_long_block_interval_is_no_outage(protocol):
     assert summary.settlement.market["availability_ppm"] == 1_000_000
 
 
+@pytest.mark.slow
 def test_a_crash_of_the_primary_costs_a_retransmission_and_a_time_out():
     [period] = impaired(run('{ kind = "crash", node = "v0", at = "5s" }', stop="12s"))
     assert (period.state, period.cause) == ("changing-leader", "v0 is down")
@@ -60,6 +63,7 @@ def with_a_far_validator(tmp_path, protocol, fault):
     )  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("protocol", "down_ms"), [("pbft", 1000), ("qbft", 550), ("raft", 1100)])
 def test_a_change_of_leader_is_an_outage_although_a_far_link_could_explain_its_length(
     tmp_path, protocol, down_ms
@@ -70,6 +74,7 @@ def test_a_change_of_leader_is_an_outage_although_a_far_link_could_explain_its_l
     assert period.length_us == pytest.approx(1000 * down_ms, rel=0.3)
 
 
+@pytest.mark.slow
 def test_leader_pause_shorter_than_the_timeout_still_counts_as_an_outage(tmp_path):
     fault = '{ kind = "pause", node = "v0", at = "3s", for = "300ms" }'
     [period] = impaired(with_a_far_validator(tmp_path, "pbft", fault))
@@ -77,6 +82,7 @@ def test_leader_pause_shorter_than_the_timeout_still_counts_as_an_outage(tmp_pat
     assert period.until_us == pytest.approx(3_350_000, abs=50_000)
 
 
+@pytest.mark.slow
 def test_an_outage_that_ends_after_the_duration_is_a_lower_bound():
     faults = '{ kind = "crash", node = "v0", at = "4s" }'
     summary = run(faults, 'consensus.request_timeout = "30s"', stop="6s", duration="20s")
@@ -86,6 +92,7 @@ def test_an_outage_that_ends_after_the_duration_is_a_lower_bound():
     assert outage.length == "at least 16 s"
 
 
+@pytest.mark.slow
 def test_full_disks_lose_the_quorum_and_the_attempted_rounds_are_counted():
     faults = '{ kind = "full", nodes = ["v2", "v3"], at = "5s" }'
     summary = run(faults, 'consensus.protocol = "qbft"', stop="8s", n=5)
@@ -112,6 +119,7 @@ def test_a_silent_validator_does_not_count_towards_the_quorum():
     ]
 
 
+@pytest.mark.slow
 def test_a_flapping_link_that_the_quorum_needs_causes_an_outage_each_time_it_is_down():
     faults = """{ kind = "crash", node = "v3", at = "3s" },
         { kind = "flapping", from = "v1", down = "5s", up = "1s", at = "3s" }"""
@@ -124,12 +132,14 @@ def test_a_flapping_link_that_the_quorum_needs_causes_an_outage_each_time_it_is_
     assert last_s >= summary.virtual_time_us // SECOND - 5
 
 
+@pytest.mark.slow
 def test_a_client_that_is_cut_off_does_not_lower_availability():
     summary = run('{ kind = "isolate", node = "dealer-a", at = "2s", for = "15s" }', stop="5s")
     assert impaired(summary) == []
     assert [str(client) for client in summary.service.clients] == ["dealer-a cut off 15 s"]
 
 
+@pytest.mark.slow
 def test_lost_replies_are_a_stall_although_blocks_are_decided():
     faults = '{ kind = "mangle", type = "reply", drop = true, at = "2s", for = "20s" }'
     [outage] = run(faults, stop="5s").service.outages()
@@ -137,6 +147,7 @@ def test_lost_replies_are_a_stall_although_blocks_are_decided():
     assert 20 * SECOND <= outage.length_us < 29 * SECOND
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "cause"),
     [
@@ -183,6 +194,7 @@ def test_long_times_print_in_larger_units(count, text):
     assert seconds(count * SECOND) == text
 
 
+@pytest.mark.slow
 def test_back_off_of_ordered_links_after_a_cut_is_named_as_the_cause():
     clients = '"sbp", "dealer-a", "dealer-b", "dealer-c", "dealer-d"'
     faults = f'{{ kind = "isolate", nodes = [{clients}], at = "1s", for = "1800ms" }}'

@@ -4,6 +4,8 @@ import pytest
 
 import chainsim
 
+pytestmark = pytest.mark.slow
+
 MOVE = {"move": "exchange-a", "to": "exchange-b"}
 PAY = {"pay": "1000 USD SUKUK", "from": "gulf-fund", "to": "bank-a"}
 AWAY = {"kind": "crash", "node": "central-bank.desk", "at": "15s", "for": "30s"}

@@ -7,6 +7,8 @@ import pytest
 from chainsim.runs.build import build
 from scenarios.loader import load_text
 
+pytestmark = pytest.mark.slow
+
 SECOND = 1_000_000
 HOUR = 3600 * SECOND
 PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])

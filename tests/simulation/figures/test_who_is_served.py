@@ -14,6 +14,8 @@ from chainsim.results.story.wording import sentences_of
 from tests.simulation.faults.two_sites import SECOND, failed_checks, fault, run, scenario
 from tests.unit.dashboard.support import live, until
 
+pytestmark = pytest.mark.slow
+
 GATES = 'observers=[{ id = "gate", city = "london" }, { id = "relay", city = "dubai" }]'
 STANDBY = 'validators[0].standby={ city = "london", after = "6s" }'
 BESIDE = "expect.beside=undisturbed"

@@ -7,6 +7,8 @@ from chainsim.studies.planning.costs import measure
 from chainsim.studies.planning.horizon import horizon_of
 from scenarios.loader import load_text
 
+pytestmark = pytest.mark.slow
+
 HOUR = 3_600_000_000
 HOURS = 'calendar.hours = "09:00-15:00"'
 IDLE = '{ kind = "torn-write", node = "v3", at = "47h", for = "1s" }'

@@ -9,6 +9,8 @@ from chainsim.results.run_result import receipts_of
 from nodes.ledger import transactions as tx
 from tests.simulation.markets.market_day import broken, down, leg, pay, run, script, step
 
+pytestmark = pytest.mark.slow
+
 CREDIT = '{ kind = "intraday-credit", haircut = 20, parties = ["a"] }'
 SETTINGS = ["schema=4", "genesis.rules_version=7", "calendar.hours=09:00-17:00", "expect={}"]
 

@@ -13,6 +13,8 @@ from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.ranking import Ranking
 from tests.unit.cli.printed import brief_words
 
+pytestmark = pytest.mark.slow
+
 MARKET = """
 schema = 4
 name = "escape"

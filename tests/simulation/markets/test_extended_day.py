@@ -14,6 +14,8 @@ from chainsim.runs.build import build
 from scenarios.loader import ScenarioErrors
 from tests.simulation.markets.opening_hours_market import market
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60_000_000
 HOUR = 60 * MINUTE
 QUORUM = '["v0", "v1"]'

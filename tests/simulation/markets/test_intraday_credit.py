@@ -19,6 +19,8 @@ from tests.simulation.markets.market_day import (
     trade,
 )
 
+pytestmark = pytest.mark.slow
+
 MINUTE = HOUR // 60
 CREDIT = '{ kind = "intraday-credit", haircut = 20 }'
 SETTINGS = ["schema=4", "genesis.rules_version=7", "calendar.hours=09:00-17:00", "expect={}"]

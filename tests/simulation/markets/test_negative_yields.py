@@ -109,6 +109,7 @@ def gain(run, account):
     return sum(Decimal(row["delta_minor"]) / 100 for row in rows if row["height"])
 
 
+@pytest.mark.slow
 def test_italian_bill_of_october_2015_is_sold_above_par():
     scenario = market()
     run = checked(scenario)
@@ -117,6 +118,7 @@ def test_italian_bill_of_october_2015_is_sold_above_par():
     assert gain(run, "north/cash") == Decimal("-100027813.29")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "cut_off", "north", "saver"),
     [
@@ -149,6 +151,7 @@ def test_cut_off_and_prices_keep_the_sign_of_the_yields(settings, cut_off, north
     assert (gain(run, "north/cash"), gain(run, "saver/main")) == (-Decimal(north), -Decimal(saver))
 
 
+@pytest.mark.slow
 def test_bill_bought_above_par_is_redeemed_without_tax_or_refund():
     tax = f'{SERIES}.terms.tax={{ rate = 12.5, account = "treasury/tax" }}'
     settings = [
@@ -183,6 +186,7 @@ def scripted(rate_e4, *settings, sealed=False):
     return [(row["code"], row["detail"]) for row in run.transactions.rows()][-2:]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sealed", [False, True])
 def test_negative_bid_and_cut_off_are_malformed_before_rules_7(sealed):
     refusal = ("E_SCHEMA", "no transaction of a known type and form")
@@ -191,6 +195,7 @@ def test_negative_bid_and_cut_off_are_malformed_before_rules_7(sealed):
     assert scripted(-550, "genesis.rules_version=7", sealed=sealed) == [("OK", "")] * 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rate_e4", "code"),
     [(-450_000, "OK"), (-450_001, "E_PRICE"), (-500_000, "E_PRICE"), (-990_000, "E_PRICE")],
@@ -200,6 +205,7 @@ def test_negative_yield_must_give_a_price_of_at_most_ten_times_par(rate_e4, code
     assert scripted(rate_e4, "genesis.rules_version=7", in_720_days)[0][0] == code
 
 
+@pytest.mark.slow
 def test_auction_by_price_refuses_a_negative_cut_off():
     assert (
         scripted(-550, "genesis.rules_version=7", f"{SERIES}.terms.bids=price")[1][0] == "E_PRICE"

@@ -44,6 +44,7 @@ def transfers(start, stop, rate="6/m", extra=""):
     return f'{{ kind = "transfers", rate = "{rate}", {times}, {amounts}{extra} }}'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 def test_outage_counts_as_downtime_only_until_closing_time_and_payments_miss_the_close(protocol):
     summary = run(
@@ -64,6 +65,7 @@ def test_outage_counts_as_downtime_only_until_closing_time_and_payments_miss_the
     assert payers == {it.party: it.count for it in missed.payers}
 
 
+@pytest.mark.slow
 def test_an_outage_at_night_costs_no_uptime_and_a_late_request_belongs_to_the_next_day():
     summary = run(DAYS, transfers("26T14:00", "26T19:00"), outage=("26T15:30", "30T08:00"))
     figures = summary.figures
@@ -99,6 +101,7 @@ def payment(at, shillings, deadline=None, sender="east"):
     return f'{{ at = 2027-03-26T{at}:00, from = "{sender}", tx = "{kind}", body = {{ {body} }} }}'
 
 
+@pytest.mark.slow
 def test_expired_payments_miss_the_close_but_other_refusals_do_not_and_each_is_listed(tmp_path):
     steps = [
         payment("09:10", 1),
@@ -139,6 +142,7 @@ def test_expired_payments_miss_the_close_but_other_refusals_do_not_and_each_is_l
     assert shared == {("issuer/cash", "KES", "2027-03-26")}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("hours", "late"), [("09:00-15:00", 4), ("09:00-18:00", 0)])
 def test_the_close_is_the_cut_off_for_coupons_and_queued_payments(hours, late):
     summary = run(
@@ -211,6 +215,7 @@ def test_brief_toml_keeps_an_explicit_workload_time_that_equals_the_usual_defaul
     assert load_text(brief_toml(scenario)).workload == scenario.workload
 
 
+@pytest.mark.slow
 def test_trades_without_times_settle_before_the_close():
     trades = 'kind = "dvp", rate = "30/m", series = "B31", between = ["east", "west"], units = 1'
     summary = run(DAYS, f"{{ {trades} }}", settings=['duration="200s"'])
@@ -247,6 +252,7 @@ def test_yearly_downtime_counts_the_opening_hours_of_business_days():
     assert part.availability == pytest.approx(1 - part.hours_per_year / (260 * 6))
 
 
+@pytest.mark.slow
 def test_daily_costs_scale_the_measured_load_to_the_length_of_the_opening_hours():
     scenario = market('{ kind = "transfers", rate = "20/m" }', settings=['duration="400s"'])
     costs = measure(scenario, horizon_of(scenario, None, None, None))
@@ -263,6 +269,7 @@ def test_the_idle_cost_of_closed_hours_is_deducted_from_a_run():
     assert part.work == {"v0": Work(signatures=7, sent_bytes=70)}
 
 
+@pytest.mark.slow
 def test_the_dashboard_shows_that_the_market_is_closed_and_what_missed_the_close():
     scenario = market(transfers("26T09:00", "26T18:00"), outage=("26T13:30", "26T15:30"))
     app = in_view(App(live(scenario), 1_000), "consensus")

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from pathlib import Path
 
+import pytest
+
 from chainsim.chain.entries import read_chain
 from chainsim.results.money.summary.market_values import Liquidity
 from chainsim.results.storage import run_folder
@@ -13,6 +15,8 @@ from chainsim.runs.build import build
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load
 from tests.simulation.settlements.obligations_market import OVERDRAWN, scenario, totals
+
+pytestmark = pytest.mark.slow
 
 QUEUED = OVERDRAWN.replace("TRANSFER", "PAYMENT_QUEUE")
 

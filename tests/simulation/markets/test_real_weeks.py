@@ -64,6 +64,7 @@ def warnings_of(text="", *settings):
     return [it for it in found if "clock runs through" in it]
 
 
+@pytest.mark.slow
 @given(
     st.sets(st.sampled_from((0, 3, 5, 6))),
     st.sets(st.integers(1, 30)),
@@ -108,6 +109,7 @@ def test_workloads_plan_the_same_dates_and_times_as_under_schema_2(settings):
     assert (datetime.fromisoformat("2027-03-15 11:00"), "COUPON_PAY") in plan(3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("schema", "outcome", "down"), [(3, "on-time", 0), (2, "late", 7)])
 def test_a_repair_from_friday_evening_ends_on_saturday_only_under_schema_3(schema, outcome, down):
     scenario = week(COUPONS, f"schema={schema}", HOURS, outage("2027-03-12T18:00:00", "24h"))
@@ -118,6 +120,7 @@ def test_a_repair_from_friday_evening_ends_on_saturday_only_under_schema_3(schem
     assert stored.clock.at(stored.service.length_us) == "2027-03-16 23:00"
 
 
+@pytest.mark.slow
 def test_a_coupon_paid_after_the_weekend_is_66_hours_but_one_business_day_late():
     dates = (
         "genesis.series[0].issue_date=2026-03-12",
@@ -131,6 +134,7 @@ def test_a_coupon_paid_after_the_weekend_is_66_hours_but_one_business_day_late()
     assert result.summary.figures["late_coupon_days"] == 1
 
 
+@pytest.mark.slow
 def test_a_payment_of_friday_that_settles_on_saturday_is_late():
     scenario = week(payment("2027-03-12T20:00:00"), outage("2027-03-12T19:00:00", "8h", ["alder"]))
     totals = chainsim.run(scenario).summary.money.details.totals
@@ -138,6 +142,7 @@ def test_a_payment_of_friday_that_settles_on_saturday_is_late():
     assert wording.result(total, 24 * HOUR_US) == "3 h late"
 
 
+@pytest.mark.slow
 def test_an_outage_on_saturday_belongs_to_that_day_and_the_weekend_lowers_no_rate():
     summary = chainsim.run(week(TRANSFERS, outage("2027-03-13T06:00:00", "6h"))).summary
     [(uptime_ppm, day, _)] = days_with_outages(summary)
@@ -145,6 +150,7 @@ def test_an_outage_on_saturday_belongs_to_that_day_and_the_weekend_lowers_no_rat
     assert summary.figures["offered_rate"] == 1
 
 
+@pytest.mark.slow
 def test_an_auction_settled_on_saturday_has_that_date_and_needs_fridays_liquidity():
     absence = outage("2027-03-12T12:00:00", "24h", ["cb"])
     summary = chainsim.run(week(AUCTION, "calendar.start=2027-03-11", absence)).summary
@@ -152,6 +158,7 @@ def test_an_auction_settled_on_saturday_has_that_date_and_needs_fridays_liquidit
     assert [it.date for it in summary.money.liquidity] == [FRIDAY]
 
 
+@pytest.mark.slow
 def test_maintenance_on_the_weekend_is_named_as_such_and_hides_no_shorter_outage():
     maintenance = outage("2027-03-13T06:00:00", "6h")
     alone = chainsim.run(week(COUPONS, HOURS, maintenance)).summary

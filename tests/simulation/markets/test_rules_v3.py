@@ -109,6 +109,7 @@ def define(terms):
     return (1, "mof+sbp", "SERIES_DEFINE", f'id="B", {terms}')
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("version", "coupon_cents"), [(3, 30_000), (2, 0)])
 def test_buyer_who_settles_on_a_saturday_gets_the_coupon_that_it_paid_interest_for(
     version, coupon_cents
@@ -120,6 +121,7 @@ def test_buyer_who_settles_on_a_saturday_gets_the_coupon_that_it_paid_interest_f
     assert len(notes(result)) == (version == 2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("version", "coupon_cents"), [(3, 30_000), (2, 0)])
 def test_newly_added_holiday_does_not_cost_a_buyer_its_coupon(version, coupon_cents):
     series = f'{{id="B", issue_date=2025-09-06, maturity_date=2028-03-06, {BOND}, '
@@ -192,6 +194,7 @@ def test_one_currency_is_exchanged_for_another_at_once(version, code, euros):
     assert (held(result, "ann/a", "EUR"), held(result, "bank/a")) == (euros, euros * 10 // 9)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("settles_s", [12, 32])
 def test_tax_on_a_coupon_follows_the_holders_country_also_in_a_late_issue(settles_s):
     terms = f"issue_date=2025-09-04, maturity_date=2028-03-04, {BOND}, terms={{tax={TAX}}}"
@@ -236,6 +239,7 @@ def test_auction_settles_on_its_settlement_date_at_the_exact_price_of_a_simple_y
     assert held(run(steps, series), "mof/cash") == 994_412  # 10,000 / (1 + 1.7 % x 119/360)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("version", "code"), [(3, "OK"), (2, "E_BACKING")])
 def test_redeemed_sukuk_frees_its_asset(version, code):
     terms = 'instrument="sukuk", denomination="100.00 USD", issuer_account="mof/cash", '
@@ -250,6 +254,7 @@ def test_redeemed_sukuk_frees_its_asset(version, code):
     assert held(result, "bank/a") == 10_000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("version", "face"), [(3, 100_000), (2, 0)])
 def test_order_that_was_reserved_before_a_suspension_settles(version, face):
     series = f'{{id="B", issue_date=2026-03-04, maturity_date=2028-03-04, {BOND}}}'

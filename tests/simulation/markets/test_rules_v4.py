@@ -51,6 +51,7 @@ def text(steps: str = "", holders: str = "", version: int = 4) -> str:
     """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("source", "fund", "tax"),
     [
@@ -91,6 +92,7 @@ def warnings(source: str) -> list[str]:
     return [it for it in found if "rules version" in str(it)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "step", [OPEN, OPEN.replace("at=", 'expect_code="OK", at='), rate(3, "fund", 0)]
 )

@@ -65,6 +65,7 @@ def assert_passes(scenario: Scenario) -> None:
     assert result.exit_code == 0, [it for it in (*result.checks, *result.expectations) if not it.ok]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fields", "version", "coupon"),
     [
@@ -82,6 +83,7 @@ def test_coupon_follows_the_terms_after_an_outage_on_its_day(fields, version, co
     assert_passes(scenario)
 
 
+@pytest.mark.slow
 def test_yield_bid_in_the_last_period_pays_the_price_of_simple_interest() -> None:
     """146 days remain, and 38 have accrued: 102.5 / 1.036 - 0.52054795 is 98.417676 clean."""
     fields = (EQUAL, SIMPLE, "terms.bids=yield", "maturity_date=2028-01-25")

@@ -34,6 +34,7 @@ def outcomes(run):
     return dict(zip(run.settlements["reference"], run.settlements["outcome"], strict=True))
 
 
+@pytest.mark.slow
 def test_urgent_rows_of_a_log_go_first_and_have_their_own_figures():
     run = chainsim.run(market(), ["faults=[]"])
     money, table = run.summary.money, run.settlements
@@ -51,6 +52,7 @@ def test_urgent_rows_of_a_log_go_first_and_have_their_own_figures():
     ]
 
 
+@pytest.mark.slow
 def test_without_urgent_payments_their_figures_are_unknown_and_meet_no_bound():
     bound = 'expect.metric=[{name="urgent_unsettled", op="<=", value="0.00 EUR"}]'
     run = chainsim.run(market('meanings = { Priority = "ignore" }'), ["faults=[]", bound])
@@ -61,6 +63,7 @@ def test_without_urgent_payments_their_figures_are_unknown_and_meet_no_bound():
     ]
 
 
+@pytest.mark.slow
 def test_backlog_gives_the_cash_to_the_same_payments_as_an_undisturbed_day():
     halt = 'faults=[{kind="crash", node="city:north", at="10h", for="3h"}]'
     settled = outcomes(chainsim.run(market(), [halt]))
@@ -71,11 +74,13 @@ def test_backlog_gives_the_cash_to_the_same_payments_as_an_undisturbed_day():
     }
 
 
+@pytest.mark.slow
 def test_summary_names_urgent_value_that_settled_after_the_close():
     money = chainsim.run(market(), ["faults[0].at=11h", "faults[0].for=6h"]).summary.money
     assert "unsettled, 900.00 EUR late;" in next(wording.urgent(money))
 
 
+@pytest.mark.slow
 def test_screened_row_has_the_urgent_figures_of_its_full_run():
     [row] = chainsim.vary(
         market(), {"faults[0].at": ["11h"]}, rank="urgent_delay", screen=True
@@ -85,6 +90,7 @@ def test_screened_row_has_the_urgent_figures_of_its_full_run():
         assert round(money.amount("EUR", "urgent_delay") / MINUTE_US) == 218
 
 
+@pytest.mark.slow
 def test_stress_test_without_urgent_payments_does_not_call_them_unharmed(tmp_path):
     ordinary, page = market('ignore = ["Priority"]'), tmp_path / "stress.html"
     (path := tmp_path / "market.toml").write_text(ordinary)
@@ -94,6 +100,7 @@ def test_stress_test_without_urgent_payments_does_not_call_them_unharmed(tmp_pat
     assert "Urgent unsettled value is unknown." in page.read_text()
 
 
+@pytest.mark.slow
 def test_transfers_can_be_urgent():
     assert set(chainsim.run(market(), [TRANSFERS, "faults=[]"]).settlements["urgent"]) == {True}
 
@@ -116,6 +123,7 @@ def test_urgency_that_is_unclear_or_impossible_is_refused(options, settings, mes
         chainsim.run(market(options), settings)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "settings", "message"),
     [

@@ -12,6 +12,8 @@ from tests.simulation.membership.governed_market import MARKET
 from tests.simulation.steps.verb_market import codes, executed, outcomes
 from tests.stored.releases import STORED
 
+pytestmark = pytest.mark.slow
+
 PROTOCOLS = ["pbft", "qbft"]
 NO_SEAT = (
     "E_DEADLINE (east had not caught up when its admission ended; "

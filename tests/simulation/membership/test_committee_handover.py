@@ -4,10 +4,14 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from chainsim.runs.build import Simulation, build
 from nodes.client import Client
 from nodes.observer import Observer
 from scenarios.loader import load_text
+
+pytestmark = pytest.mark.slow
 
 BASE = """
 schema = 1

@@ -43,6 +43,7 @@ def removed_and_story(scenario):
     return removed, ". ".join((*story.faults, *story.defences, *events(summary, scenario)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_three_of_seven_survive_a_removal_by_not_signing(protocol):
     removed, story = removed_and_story(network(coalition(3), REMOVAL, protocol=protocol))
@@ -52,6 +53,7 @@ def test_three_of_seven_survive_a_removal_by_not_signing(protocol):
     assert "no attack" not in story
 
 
+@pytest.mark.slow
 def test_a_refusal_to_sign_is_an_effect_of_the_fault():
     summary = chainsim.run(network(coalition(3), REMOVAL)).summary
     fault, removal = summary.effective_faults
@@ -59,12 +61,14 @@ def test_a_refusal_to_sign_is_an_effect_of_the_fault():
     assert "v2: refused to sign a removal" in fault.what_each_did(summary.clock)
 
 
+@pytest.mark.slow
 def test_two_of_seven_cannot_prevent_a_removal():
     removed, story = removed_and_story(network(coalition(2), REMOVAL))
     assert removed == ["v0"]
     assert "v0: accepted, with 5 honest signatures and 5 required; v1 refused to sign" in story
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("censors", "is_needed"),
     [
@@ -81,6 +85,7 @@ def test_the_story_says_if_a_removal_needed_byzantine_signatures(censors, is_nee
     assert ("assumes that the Byzantine v1 and v2 agreed to sign" in story) is is_needed
 
 
+@pytest.mark.slow
 def test_members_neither_send_nor_sign_a_scripted_removal():
     step = scripted_removal(cosigners=["v2", "v4", "v5", "v6"])
     scenario = network(coalition(3), steps=[step])

@@ -11,6 +11,8 @@ from scenarios.loader import load_text, resolved_toml
 from tests.cases import sized
 from tests.unit.dashboard.support import live, until
 
+pytestmark = pytest.mark.slow
+
 MARKET = """
 schema = 6
 name = "market"

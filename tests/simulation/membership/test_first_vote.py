@@ -6,6 +6,8 @@ import pytest
 
 from tests.simulation.runs import Run
 
+pytestmark = pytest.mark.slow
+
 ADMISSION = """
 [[observers]]
 id = "east"

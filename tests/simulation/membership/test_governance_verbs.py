@@ -56,6 +56,7 @@ def assert_sound(net):
     assert net.reproduces()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_new_exchange_is_licensed_and_its_vote_keeps_the_ledger_going(protocol):
     run = chainsim.run(loaded(f'consensus.protocol = "{protocol}"{NEW_EXCHANGE}'))
@@ -66,6 +67,7 @@ def test_new_exchange_is_licensed_and_its_vote_keeps_the_ledger_going(protocol):
     assert "first `admit` another" in outcomes(run)[7]
 
 
+@pytest.mark.slow
 @pytest.mark.trio
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 async def test_cheat_is_replaced_in_an_async_test(network, protocol):
@@ -81,6 +83,7 @@ async def test_cheat_is_replaced_in_an_async_test(network, protocol):
         assert (await net.party("east").balance()).free("USD") == 5_00
 
 
+@pytest.mark.slow
 def test_verbs_of_one_pause_wait_for_the_governance_that_they_need():
     net = started()
     regulator, ministry = net.party("regulator"), net.party("ministry")
@@ -97,6 +100,7 @@ def test_verbs_of_one_pause_wait_for_the_governance_that_they_need():
     assert_sound(net)
 
 
+@pytest.mark.slow
 def test_verbs_fail_with_an_onboarding_and_succeed_when_all_are_repeated():
     net = started()
     regulator, ministry = net.party("regulator"), net.party("ministry")
@@ -117,6 +121,7 @@ def test_verbs_fail_with_an_onboarding_and_succeed_when_all_are_repeated():
     assert_sound(net)
 
 
+@pytest.mark.slow
 def test_repeated_licence_opens_the_account_that_a_pause_prevented():
     net = started()
     regulator, ministry = net.party("regulator"), net.party("ministry")
@@ -128,6 +133,7 @@ def test_repeated_licence_opens_the_account_that_a_pause_prevented():
     assert net.party("north").pay("1.00 USD", to="east").ok
 
 
+@pytest.mark.slow
 def test_revoke_says_whether_the_seat_goes_too():
     net = started()
     regulator, ministry = net.party("regulator"), net.party("ministry")
@@ -144,6 +150,7 @@ def test_revoke_says_whether_the_seat_goes_too():
     assert_sound(net)
 
 
+@pytest.mark.slow
 def test_newcomer_that_never_catches_up_is_told_as_such_and_can_be_expelled():
     net = started()
     ministry = net.party("ministry")
@@ -157,6 +164,7 @@ def test_newcomer_that_never_catches_up_is_told_as_such_and_can_be_expelled():
     assert_sound(net)
 
 
+@pytest.mark.slow
 def test_expulsion_waits_for_a_slow_newcomer_while_the_market_goes_on():
     run = chainsim.run(
         loaded("""
@@ -172,6 +180,7 @@ def test_expulsion_waits_for_a_slow_newcomer_while_the_market_goes_on():
     assert executed(run)[1:] == ["NOOP", "TRANSFER", "VALIDATOR_UPDATE", "VALIDATOR_UPDATE"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("at_once", "reason"),
     [
@@ -187,6 +196,7 @@ def test_admission_is_open_if_the_run_ends_before_the_node_can_vote(at_once, rea
     assert outcomes(run) == [f"no result ({reason})"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wait", ["true", "false"])
 def test_change_of_seats_that_a_fault_overtakes_is_sent_again(wait):
     run = chainsim.run(
@@ -199,6 +209,7 @@ def test_change_of_seats_that_a_fault_overtakes_is_sent_again(wait):
     assert "VALIDATOR_UPDATE E_STATE" in executed(run)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wait", ["true", "false"])
 def test_absent_licensor_delays_only_the_expulsion_that_needs_an_admission(wait):
     run = chainsim.run(
@@ -216,6 +227,7 @@ def test_absent_licensor_delays_only_the_expulsion_that_needs_an_admission(wait)
     assert [type_ for type_ in executed(run) if type_ != "NOOP"].index("PARTY_REGISTER") == 2
 
 
+@pytest.mark.slow
 def test_client_of_a_revoked_exchange_moves_to_another_custodian():
     net = started()
     assert net.party("south").onboard("ann").ok
@@ -226,6 +238,7 @@ def test_client_of_a_revoked_exchange_moves_to_another_custodian():
     assert net.party("ann").pay("5.00 USD", to="ann/new").ok
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_clients_and_nodes_find_the_network_after_all_first_validators_are_gone(protocol):
     net = started(f'consensus.protocol = "{protocol}"')
@@ -240,6 +253,7 @@ def test_clients_and_nodes_find_the_network_after_all_first_validators_are_gone(
     assert_sound(net)
 
 
+@pytest.mark.slow
 def test_another_validator_can_propose_while_the_first_is_cut_off():
     net = cluster(n=5)
     net.partition(["r0"])
@@ -248,6 +262,7 @@ def test_another_validator_can_propose_while_the_first_is_cut_off():
     assert not first.done
 
 
+@pytest.mark.slow
 def test_later_expulsion_of_the_file_is_signed_by_a_typed_newcomer():
     net = started('steps = [{ at = "20s", expel = "south" }]')
     assert net.party("ministry").admit("late").ok
@@ -256,6 +271,7 @@ def test_later_expulsion_of_the_file_is_signed_by_a_typed_newcomer():
     assert_sound(net)
 
 
+@pytest.mark.slow
 def test_fault_of_membership_means_its_verb_in_a_running_network():
     net = cluster(n=5)
     with pytest.warns(Untested, match="can't undo"):

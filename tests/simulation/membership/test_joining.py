@@ -17,6 +17,8 @@ from scenarios.loader import load_text, resolved_toml
 from scenarios.schema import Scenario
 from tests.unit.dashboard.support import finish, live, until
 
+pytestmark = pytest.mark.slow
+
 MARKET = """
 schema = 6
 name = "market"

@@ -18,6 +18,8 @@ from scenarios import loader
 from tests.simulation.runs import LATER, LATER_US, Run
 from tests.unit.pbft.bench import Bench
 
+pytestmark = pytest.mark.slow
+
 VOTES = {"pre-prepare", "prepare", "commit", "checkpoint", "view-change", "new-view"}
 
 

@@ -36,20 +36,24 @@ def outcome(*settings):
     return summary.transactions.by_code["OK"], failed, warning
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setting", ["schema=4", "genesis.rules_version=7"])
 def test_older_rules_allow_the_takeover_with_a_warning(setting):
     assert outcome(setting) == (4, [], ["authority"])
 
 
+@pytest.mark.slow
 def test_the_steps_of_a_refused_party_neither_stall_the_run_nor_hold_up_others():
     assert outcome() == (1, [], [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("at", ["1s", "2s"])
 def test_a_jointly_registered_party_acts_once_it_is_registered(at):
     assert outcome(JOINTLY, f"{STEPS}[1].at={at}") == (4, [], [])
 
 
+@pytest.mark.slow
 def test_the_takeover_fails_the_run_if_ledger_and_audit_both_lack_the_rule(monkeypatch):
     monkeypatch.setattr(parties, "is_admitted_jointly", lambda *_: False)
     monkeypatch.setattr(authority, "PRIVILEGED", ())

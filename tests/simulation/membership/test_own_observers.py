@@ -9,6 +9,8 @@ import chainsim
 from consensus.observers import Observers
 from consensus.pbft.replica import Replica
 
+pytestmark = pytest.mark.slow
+
 
 def nobody(node):
     return False

@@ -23,6 +23,8 @@ from tests.properties.governed_markets import governed_market
 from tests.simulation.stories.event_table import events
 from tests.unit.dashboard.support import arrive, finish, live, screen, small, until, unwatched
 
+pytestmark = pytest.mark.slow
+
 MARKET = """
 schema = 5
 name = "roster"

@@ -38,6 +38,7 @@ def balance_line(summary):
     return line.name, line.ok
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("steps", "name", "amount", "account", "is_met"),
     [
@@ -84,6 +85,7 @@ def test_expectation_on_no_account_is_refused(name, problem):
         load_text(MARKET + JOINS + expecting(name, "0 USD"))
 
 
+@pytest.mark.slow
 def test_light_observer_watches_an_account_that_a_verb_opens():
     observer = 'observers = [{ id = "eye", light = true, watch = ["ann/cash", "ann"] }]\n'
     assert chainsim.run(MARKET + JOINS + observer).ok
@@ -142,6 +144,7 @@ steps = [{{ at = "9s", from = "vault", tx = "VAULT_ATTEST", body = {{ series = "
         loaded('"400 USD"', 1)
 
 
+@pytest.mark.slow
 def test_step_that_expects_a_wrong_unit_keeps_it():
     body = '{ series = "GOLD", bars = [{ serial = "a", fine_units = "5 oz" }] }'
     step = f'at = "2s", from = "vault", tx = "VAULT_ATTEST", body = {body}'

@@ -31,6 +31,7 @@ def digest_of(scenario):
 
 
 # Some faults of the disk have an effect only at a crash.
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")
 @pytest.mark.parametrize("kind", [kind for kind in FAULTS if kind not in VERB_OF])
 # Alone, these three have no effect, because they need a crash.
@@ -135,6 +136,7 @@ def test_prompt_names_the_fault_that_has_an_unknown_command_as_a_field():
         execute(live(), "loss 10%", None)
 
 
+@pytest.mark.slow
 def test_quorum_of_a_cluster_follows_its_protocol_its_setting_and_its_members():
     assert cluster(5, protocol="raft").quorum == 3
     assert cluster(6, quorum=3).quorum == 3
@@ -146,6 +148,7 @@ def test_quorum_of_a_cluster_follows_its_protocol_its_setting_and_its_members():
     assert network.quorum == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     [
@@ -166,6 +169,7 @@ def test_python_takes_the_text_of_the_option(line):
         assert kit.scenario.faults == expected
 
 
+@pytest.mark.slow
 def test_settings_and_arguments_complete_the_text_of_a_fault():
     (fault,) = api.load("sandbox", {"faults": ["crash v1"], "faults[0].for": "2s"}).faults
     kit = cluster(scenario="sandbox")

@@ -60,6 +60,7 @@ def test_each_label_belongs_to_one_figure():
         assert read_limit(f"{metric.label} <= 1s")["name"] == name
 
 
+@pytest.mark.slow
 def test_figures_and_checks_on_the_screens_work_as_input(screens, chainsim):
     summary, dashboard = screens
     run, network = api.run(OUTAGE), cluster(scenario=OUTAGE)
@@ -97,6 +98,7 @@ def holds(judge, name):
     return True
 
 
+@pytest.mark.slow
 def test_group_fails_with_any_of_its_checks():
     network = cluster(6, quorum=3)
     network.partition(["r0", "r1", "r2", "dealer-a"], ["r3", "r4", "r5", "dealer-b"])
@@ -107,6 +109,7 @@ def test_group_fails_with_any_of_its_checks():
         network.check("safety")
 
 
+@pytest.mark.slow
 def test_limit_on_money_takes_an_amount_as_people_write_it():
     limit = "unsettled value > 2 million PKR"
     run = api.run(TEXT, {"expect.metric": [limit]})
@@ -115,11 +118,13 @@ def test_limit_on_money_takes_an_amount_as_people_write_it():
         run.check(limit)
 
 
+@pytest.mark.slow
 def test_group_without_a_verdict_warns():
     with pytest.warns(NoVerdict, match="money"):
         cluster(4).check("money")
 
 
+@pytest.mark.slow
 def test_limit_option_outlasts_a_fault_and_fails_the_run_by_its_label(chainsim):
     crash = ("run", "--fault", "crash node=primary at=5s for=10s", "--limit")
     done = chainsim(*crash, "longest outage <= 1s", "--limit", "uptime >= 1%")
@@ -128,6 +133,7 @@ def test_limit_option_outlasts_a_fault_and_fails_the_run_by_its_label(chainsim):
     assert chainsim(*crash, "longest outage <= 1m").returncode == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("limit", "message"),
     [
@@ -151,6 +157,7 @@ def test_wrong_limit_gets_one_error_everywhere(chainsim, limit, message):
         cluster(scenario="quick").check(limit)
 
 
+@pytest.mark.slow
 def test_limits_as_text_equal_their_tables_and_survive_saving():
     texts = '["transactions final >= 1,000", "round changes == 0", "uptime_ppm > 5"]'
     tables = (

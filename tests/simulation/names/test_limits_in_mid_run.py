@@ -6,6 +6,8 @@ import chainsim
 from chainsim.testing import CheckFailed, cluster, kept_runs
 from chainsim.testing.network import make_network
 
+pytestmark = pytest.mark.slow
+
 TEXT = """
 schema = 6
 name = "limits"

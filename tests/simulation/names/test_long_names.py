@@ -10,6 +10,8 @@ import pytest
 import chainsim
 from chainsim.support.exit_codes import Refused
 
+pytestmark = pytest.mark.slow
+
 MARKET = """
 schema = 6
 name = "long-names"

@@ -360,6 +360,7 @@ CELLS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("use", "spelling", "interface"), CELLS)
 def test_name_gives_its_result_or_a_refusal_with_the_right_spelling(
     chainsim, use, spelling, interface

@@ -14,6 +14,7 @@ from tests.unit.dashboard.support import live, until
 GROWN = ["--validators=5", "consensus.signatures=fast"]
 
 
+@pytest.mark.slow
 def test_file_takes_names_and_positions_in_every_field_for_nodes():
     def written(one, other):
         trigger = f'when={{event="sent", node="{one}"}}'
@@ -47,6 +48,7 @@ def test_name_of_two_nodes_is_refused():
         api.load("sandbox", [twin, '--fault=crash node="Exchange A"'])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("node", ["city:Karachi", "owner:exchange-a", "all", "2"])
 def test_selector_means_the_same_in_a_file_at_the_prompt_and_in_the_kit(node):
     base = load("programme")
@@ -68,6 +70,7 @@ def test_readings_of_the_kit_take_positions_and_the_leader():
     assert network.replica("leader") is network.replica("r0")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["v0", "leader", '"Ministry of Finance"'])
 def test_prompt_heals_and_expels_a_node_by_any_name(name):
     run = live(load("sandbox", GROWN))

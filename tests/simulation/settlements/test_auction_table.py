@@ -11,6 +11,8 @@ from chainsim.results.money.summary.market_values import Auction
 from chainsim.runs.recorded import run_recorded
 from tests.simulation.stories.money_stories import auction, bid, story
 
+pytestmark = pytest.mark.slow
+
 NEW = "issue_date = 2026-03-03, maturity_date = 2027-03-03"
 M = 1_000_000
 

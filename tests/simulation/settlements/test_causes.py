@@ -19,7 +19,7 @@ from tests.simulation.markets.market_day import (
     trade,
 )
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 NO_QUORUM = "(no quorum: v2, v3 are down)"
 TRADE = script(*trade("9m", "10m", "12m"))

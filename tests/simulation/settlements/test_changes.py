@@ -1,5 +1,7 @@
 """The differences from the run without faults, with amounts that follow from the scenario."""
 
+import pytest
+
 from chainsim.results.changes.values import Cause
 from chainsim.results.service.periods import Period
 from chainsim.results.service.reasons import Reason
@@ -14,6 +16,8 @@ from tests.simulation.markets.market_day import (
     step,
     trade,
 )
+
+pytestmark = pytest.mark.slow
 
 COUPONS = """{ kind = "coupons", start = "0s", \
 declare_after = "9h", pay_after = "10h", redeem_after = "11h" }"""

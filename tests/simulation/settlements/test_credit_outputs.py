@@ -22,7 +22,7 @@ from chainsim.results.story.facts import story_of
 from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.ranking import Ranking
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 MARKET = """
 schema = 4

@@ -16,7 +16,7 @@ from chainsim.results.story.facts import story_of
 from scenarios.loader import load
 from tests.unit.dashboard.support import HOUR_US, in_view, live, screen, until
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 NAME = "bonds-as-collateral"
 MILLION = 1_000_000_00

@@ -11,7 +11,7 @@ from chainsim.results.money.summary.values import Settlements
 from chainsim.runs.baseline import BESIDE
 from tests.unit.cli.stress_market import MARKET, RATE
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 MINUTE_US = 60_000_000
 HALT = "faults[0].node=city:north"

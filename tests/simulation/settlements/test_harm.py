@@ -7,7 +7,7 @@ from chainsim.results.judging.verdict import full_verdict
 from chainsim.runs.baseline import BESIDE
 from tests.simulation.markets.euro_market import AUCTION, MARKET, OFFER, QUORUM, TRADE, pay, step
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 FOUR_BANKS = MARKET.replace(
     "parties = [", 'parties = [{ id = "cedar", role = "bank" }, { id = "elm", role = "bank" },'

@@ -12,7 +12,7 @@ from tests.cases import sized
 from tests.simulation.markets import euro_market
 from tests.unit.cli.stress_market import MARKET, RATE
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 NODES = ["alder", "v1", "v2", "v3", "cb", "alder.desk", "birch", "cedar"]
 

@@ -10,7 +10,7 @@ from chainsim.support.exit_codes import Refused
 from scenarios.tables.metrics import MONEY_FIGURES
 from tests.unit.cli.stress_market import MARKET, RATE
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 MINUTE_US = 60_000_000
 HALT = "faults[0].node=city:north"

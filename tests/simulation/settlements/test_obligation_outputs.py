@@ -24,6 +24,8 @@ from scenarios.loader import load_text
 from scenarios.schema import Scenario
 from tests.simulation.stories.money_stories import BOND, MARKET, offer, step, trade
 
+pytestmark = pytest.mark.slow
+
 TAX = 'terms = { tax = { account = "sbp/tax", rate = 15%s } }'
 MORE_SERIES = f"""{BOND}, {TAX % ""} }},
 {{ id = "T", instrument = "bill", denomination = "100.00 USD", issuer_account = "mof/cash", \

@@ -26,6 +26,8 @@ from tests.simulation.settlements.obligations_market import OVERDRAWN, scenario,
 from tests.unit.dashboard.support import in_view, live, screen, until
 from tests.unit.report.summaries import banner
 
+pytestmark = pytest.mark.slow
+
 SERVICED = """
 [[workload]]
 kind = "script"

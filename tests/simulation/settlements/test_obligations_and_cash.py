@@ -28,6 +28,8 @@ from tests.simulation.stories.money_stories import (
     trade,
 )
 
+pytestmark = pytest.mark.slow
+
 
 def owed(result: RunResult, kind: str) -> list[tuple[object, ...]]:
     """(outcome, creditor, amount) of each obligation of one kind."""

@@ -13,6 +13,8 @@ from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load_text
 from tests.unit.scenarios.bill_programme import TEXT
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def auctions(tmp_path_factory):

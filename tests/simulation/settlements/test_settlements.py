@@ -22,6 +22,8 @@ from tests.simulation.markets.euro_market import (
     step,
 )
 
+pytestmark = pytest.mark.slow
+
 BESIDE = 'expect.beside="undisturbed"'
 
 

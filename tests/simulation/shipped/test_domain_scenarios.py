@@ -16,6 +16,8 @@ from tests.cases import sized
 from tests.simulation.shipped.broken_guards import GUARDS, SLOW, Patch, forgetful_pages
 from tools.acceptance.ledger import SCENARIOS
 
+pytestmark = pytest.mark.slow
+
 FAST = "consensus.signatures=fast"
 
 

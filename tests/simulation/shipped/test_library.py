@@ -36,6 +36,7 @@ def test_each_scenario_skipped_here_has_a_test_in_ci_that_must_run_it(
     assert marks <= {"runs_shipped", "slow", "parametrize"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_every_shipped_scenario_meets_its_expectations_and_attributes_its_losses(
     shipped_run: ShippedRun, name: str

@@ -12,6 +12,8 @@ from tests.simulation.shipped.by_nature import EVERYWHERE, SOMEWHERE
 from tests.simulation.shipped.library import NAMES
 from tools.acceptance.scenarios import FAST
 
+pytestmark = pytest.mark.slow
+
 SAMPLE = (
     "add-and-remove-validator",
     "all-restart",

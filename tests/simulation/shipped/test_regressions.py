@@ -13,6 +13,8 @@ from chainsim.runs.regressions import FOLDER, keep
 from scenarios.loader import load
 from tests.mutants.counterexamples import saved
 
+pytestmark = pytest.mark.slow
+
 KEPT = sorted((Path(__file__).parents[3] / FOLDER).glob("*.toml"))
 
 

@@ -9,6 +9,8 @@ import pytest
 import chainsim
 from tests.simulation.markets.rounding import half_up
 
+pytestmark = pytest.mark.slow
+
 M = 1_000_000
 END = date(2024, 4, 30)
 MOVED = {date(2024, 4, 9): date(2024, 4, 14)}

@@ -18,6 +18,8 @@ from scenarios.faults.process import Crash
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 
+pytestmark = pytest.mark.slow
+
 SECOND = 1_000_000
 SCENARIO = """
 schema = 2

@@ -13,6 +13,8 @@ from tests.cases import sized
 from tests.properties.relations import run
 from tests.simulation.skipping.idle_nodes import ALARM_US
 
+pytestmark = pytest.mark.slow
+
 SECOND = 1_000_000
 QUIET = """
 schema = 4

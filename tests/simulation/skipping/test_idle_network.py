@@ -12,6 +12,8 @@ from consensus.common.back_off import BackOff
 from scenarios.loader import load_text
 from tests.cases import sized
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """
 schema = 1
 name = "idle"

@@ -13,6 +13,8 @@ from chainsim.trace.records import MessageMoved, Repeated
 from scenarios.loader import load_text
 from tests.properties.relations import as_if_long
 
+pytestmark = pytest.mark.slow
+
 SECOND = 1_000_000
 SCENARIO = """
 schema = 3

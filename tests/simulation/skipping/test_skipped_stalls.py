@@ -51,6 +51,7 @@ def stalled(protocol: str, stall: str, length: str) -> Scenario:
     return load_text("\n".join((SCENARIO, "validators = 4", PROTOCOLS[protocol], faults)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 @pytest.mark.parametrize(("stall", "seed"), sized([("split", 1)], list(product(STALLS, range(5)))))
 def test_a_skipped_stall_keeps_verdict_receipts_and_views(protocol, stall, seed) -> None:
@@ -66,6 +67,7 @@ def test_a_skipped_stall_keeps_verdict_receipts_and_views(protocol, stall, seed)
     assert fast.measures.history.views_attempted == slow.measures.history.views_attempted
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("protocol", "max_share"), [("pbft", 0.01), ("qbft", 0.03), ("capped-qbft", 0.02)]
 )
@@ -75,6 +77,7 @@ def test_few_messages_of_a_stall_of_four_hours_are_simulated(protocol, max_share
     assert sent - simulation.world.network.skipped < max_share * sent
 
 
+@pytest.mark.slow
 def test_no_time_is_skipped_while_a_lagging_validator_awaits_its_only_peers_turn() -> None:
     """v23 is the last to take its turn for v24, after about 15 STATUS without a change."""
     others = [f"v{index}" for index in range(23)]

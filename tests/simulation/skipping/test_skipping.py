@@ -26,6 +26,8 @@ from scenarios.schema import Scenario
 from tests.cases import sized
 from tests.properties.relations import as_if_long
 
+pytestmark = pytest.mark.slow
+
 SECOND = 1_000_000
 NEVER_NS = 1 << 62
 SCENARIO = """

@@ -14,6 +14,8 @@ from tests.cases import sized
 from tests.properties.relations import as_if_long
 from tests.simulation.skipping.idle_faults import EXAMPLES, SPAN, is_steady, scenario_with
 
+pytestmark = pytest.mark.slow
+
 PROTOCOLS = ("pbft", "qbft", "raft")
 VARIANTS = {
     "drift/millionth": ['kind = "drift", node = "primary", rate = 0.999999'],

@@ -10,6 +10,8 @@ from tests.properties import sales
 from tests.properties.sales import CLOSE_MS, auction, censor
 from tests.simulation.markets.market_day import broken, down, executed, outage, run, script, step
 
+pytestmark = pytest.mark.slow
+
 BIDS = ("c", 89, 400), ("a", 90, 300)
 ALL, WITHOUT_A = {"a": 300, "c": 200}, {"c": 400}
 MISSED = "1 bid of a missed the auction of B"

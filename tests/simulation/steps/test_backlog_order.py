@@ -52,6 +52,7 @@ def load(*settings, report=None):
     return load_text(MARKET, overrides=settings, report=report)
 
 
+@pytest.mark.slow
 def test_banks_that_return_together_lose_nothing_in_a_screened_or_full_run():
     starts = {"faults[0].at": ["2027-03-01T13:00..2027-03-01T13:00/1h"]}
     (row,) = chainsim.vary(load(), starts, screen=True, jobs=1).rows
@@ -59,6 +60,7 @@ def test_banks_that_return_together_lose_nothing_in_a_screened_or_full_run():
         assert money.impact("EUR").figure("value_failed_or_late") == 0
 
 
+@pytest.mark.slow
 def test_backlog_after_a_halt_needs_no_extra_liquidity_whenever_it_ends():
     scenario = load(
         "faults[0].node=city:islamabad",
@@ -111,6 +113,7 @@ workload = [{ kind = "transfers", rate = "20/s", arrivals = "random", start = "1
 """
 
 
+@pytest.mark.slow
 def test_overload_shows_in_the_backlog_and_latency_of_ordered_transfers():
     scenario = load_text(SLOW_NETWORK)
     row = measure(scenario, (), steady_load(scenario))

@@ -19,7 +19,7 @@ from tests.simulation.markets.market_day import (
     step,
 )
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 LOAN_AND_PAYMENT = script(pay("9h", "a", "b"), pay("10h", "b", "c"))
 IN_ORDER = [("a", "OK"), ("b", "OK")]

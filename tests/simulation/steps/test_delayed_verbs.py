@@ -18,6 +18,8 @@ from tests.simulation.steps.moving_market import (
 from tests.simulation.steps.verb_market import codes, executed, outcomes
 from tests.simulation.stories.event_table import events
 
+pytestmark = pytest.mark.slow
+
 ORDERS = [{}, {"wait": False}]
 
 

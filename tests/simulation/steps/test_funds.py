@@ -4,6 +4,8 @@ import pytest
 
 from tests.simulation.markets.market_day import broken, executed, outage, pay, rows, run, script
 
+pytestmark = pytest.mark.slow
+
 
 def log(*entries):
     """Each entry is (time, payer, payee, what); ``a`` opens with 100 EUR, and ``b`` with none."""

@@ -15,6 +15,8 @@ import chainsim
 from chainsim.testing import CheckFailed, cluster
 from scenarios.verbs import price_day
 
+pytestmark = pytest.mark.slow
+
 MARKET = """
 schema = 6
 name = "late-sale"

@@ -40,12 +40,14 @@ def final_s(run, client, type_):
     return [row["final_us"] / 1e6 for row in rows if row["final_us"]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("move", [MOVE, BY_ORDER, MOVE | {"wait": False}])
 def test_all_customers_leave_a_revoked_exchange_that_is_down(move):
     run = ran({"at": "2s", "revoke": "old"}, move, faults=[away("old", "1h")])
     assert held(run) == MOVED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wait", [{}, {"wait": False}])
 def test_one_investor_moves_to_a_bank_and_its_name_means_the_new_account(wait):
     run = ran(
@@ -57,6 +59,7 @@ def test_one_investor_moves_to_a_bank_and_its_name_means_the_new_account(wait):
     assert held(run) == expected
 
 
+@pytest.mark.slow
 def test_a_refused_customer_holds_back_no_other_and_a_repetition_fetches_the_rest():
     steps = {"freeze": "ida"}, MOVE | {"expect_code": "E_FROZEN"}
     run = ran(*steps)
@@ -65,6 +68,7 @@ def test_a_refused_customer_holds_back_no_other_and_a_repetition_fetches_the_res
     assert held(ran(*steps, {"unfreeze": "ida"}, MOVE | {"at": "20s"})) == MOVED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wait", [{}, {"wait": False}])
 @pytest.mark.parametrize("early_ms", [-3000, -1, 1, 60, 120, 180, 240, 300])
 def test_an_order_never_takes_anything_out_of_a_frozen_account(early_ms, wait):
@@ -77,12 +81,14 @@ def test_an_order_never_takes_anything_out_of_a_frozen_account(early_ms, wait):
     assert all(row["height"] < frozen["height"] for row in moves)
 
 
+@pytest.mark.slow
 def test_a_freeze_does_not_pass_the_order_of_a_licensor_that_is_cut_off():
     cut = {"kind": "isolate", "node": "regulator", "at": "9s", "for": "50s"}
     run = ran(BY_ORDER, order("11s", "FREEZE", account="joe/cash", amount="200 USD"), faults=[cut])
     assert not any(row["partition"] == "frozen" for row in run.postings.rows())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("move", [MOVE, BY_ORDER])
 def test_frozen_and_reserved_amounts_stay_and_are_listed(move):
     delivery = {"source": "ida/cash", "target": "north/cash", "amount": "1000 USD BOND"}
@@ -100,6 +106,7 @@ def test_frozen_and_reserved_amounts_stay_and_are_listed(move):
     assert left in covered(run)
 
 
+@pytest.mark.slow
 def test_a_recorded_coupon_is_listed_and_paid_to_the_old_account():
     calendar = {"start": date(2027, 3, 10), "day": "20s"}
     days = [{"kind": "days"}, {"kind": "coupons"}]
@@ -113,6 +120,7 @@ def test_a_recorded_coupon_is_listed_and_paid_to_the_old_account():
     assert not covered(after_payment)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wait", [{}, {"wait": False}])
 def test_an_absent_customer_delays_no_other_and_no_unrelated_step(wait):
     run = ran(
@@ -130,6 +138,7 @@ def test_an_absent_customer_delays_no_other_and_no_unrelated_step(wait):
     assert max(others + final_s(run, "cb", "FREEZE")) < 12
 
 
+@pytest.mark.slow
 def test_the_first_refusal_decides_although_a_later_customer_stays_away_for_a_day():
     move = MOVE | {"expect_code": "E_FROZEN"}
     # This payment shows that joe is absent, so his client doesn't get the move's transfer.
@@ -138,20 +147,24 @@ def test_the_first_refusal_decides_although_a_later_customer_stays_away_for_a_da
     assert "500.00 USD free in joe/cash" in outcomes(run)[2]
 
 
+@pytest.mark.slow
 def test_an_issue_to_a_moved_investor_goes_through_its_new_custodian():
     issue = {"issue": "1000 USD BOND", "to": "ida", "price": 50}
     run = ran({"revoke": "old"}, {"move": "ida", "to": "new"}, issue)
     assert held(run)["ida/new", "BOND"] == 3000
 
 
+@pytest.mark.slow
 def test_the_authorities_move_a_customer_that_is_away():
     assert held(ran(BY_ORDER, faults=[away("ida", "1h")])) == MOVED
 
 
+@pytest.mark.slow
 def test_an_order_against_the_new_custodian_waits_for_the_move():
     assert held(ran(MOVE, {"at": "10.001s", "suspend": "new"})) == MOVED
 
 
+@pytest.mark.slow
 def test_a_former_customer_is_not_pulled_back_and_a_return_opens_another_account():
     run = ran(
         {"move": "ida", "to": "south"},
@@ -164,6 +177,7 @@ def test_a_former_customer_is_not_pulled_back_and_a_return_opens_another_account
     assert held(run) == expected | {("ida/new", "USD"): 7}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("move", [MOVE, BY_ORDER, MOVE | {"wait": False}])
 def test_leftovers_go_to_the_named_custodian_and_change_no_name(move):
     run = ran(
@@ -179,6 +193,7 @@ def test_leftovers_go_to_the_named_custodian_and_change_no_name(move):
     assert len(final_s(run, "south", "ACCOUNT_OPEN")) == 1  # Joe has no leftovers.
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("move", [MOVE, BY_ORDER, BY_ORDER | {"wait": False}])
 @pytest.mark.parametrize(
     "frozen",
@@ -203,6 +218,7 @@ def test_a_frozen_customer_gets_no_new_account_until_the_move_is_repeated(move, 
     assert held(ran(*steps, *later)) == MOVED | {("joe/new", "USD"): 501}
 
 
+@pytest.mark.slow
 def test_a_second_move_opens_no_account_for_a_frozen_customer_either():
     refused = {"expect_code": "E_FROZEN"}
     run = ran({"freeze": "joe/cash"}, BY_ORDER | refused, {"move": "new", "to": "south"} | refused)
@@ -224,6 +240,7 @@ def test_a_move_that_outlasts_its_deadline_lists_what_arrived_meanwhile():
     assert remark.startswith("left behind: 9.00 USD free in ida/cash (it came later); ")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("frozen", [{}, {"amount": "200 USD"}])
 def test_a_check_fails_if_an_unordered_freeze_overtakes_the_authorities_move(frozen):
     cut = {"kind": "isolate", "node": "regulator", "at": "9s", "for": "20s"}
@@ -235,6 +252,7 @@ def test_a_check_fails_if_an_unordered_freeze_overtakes_the_authorities_move(fro
     assert "joe/cash" in failure
 
 
+@pytest.mark.slow
 def test_a_move_to_an_unlicensed_exchange_fails_and_changes_no_name():
     run = ran(
         {"move": "ida", "to": "applicant", "expect_code": "E_LICENCE"},
@@ -243,6 +261,7 @@ def test_a_move_to_an_unlicensed_exchange_fails_and_changes_no_name():
     assert held(run)["ida/cash", "USD"] == 999
 
 
+@pytest.mark.slow
 def test_a_failed_onboarding_holds_back_no_other_customer():
     run = ran(
         {"suspend": "old"},
@@ -252,6 +271,7 @@ def test_a_failed_onboarding_holds_back_no_other_customer():
     assert held(run) == MOVED
 
 
+@pytest.mark.slow
 def test_a_move_in_a_later_workload_decides_the_names_of_earlier_ones():
     first = {"kind": "verbs", "steps": [MOVE | {"at": "20s"}, PAYMENT]}
     second = {"kind": "verbs", "steps": [{"at": "5s", "move": "ida", "to": "south"}]}
@@ -260,6 +280,7 @@ def test_a_move_in_a_later_workload_decides_the_names_of_earlier_ones():
     assert held(run)["ida/south", "USD"] == 999
 
 
+@pytest.mark.slow
 def test_random_trades_follow_a_move():
     trades = {"kind": "trades", "rate": "2/s", "stop": "40s"}
     document = market({"at": "15s", "move": "old", "to": "new"}, workload=[trades])
@@ -296,6 +317,7 @@ def test_loading_refuses_a_move_that_makes_no_sense(step, problem):
         chainsim.load(market(step))
 
 
+@pytest.mark.slow
 def test_the_test_kit_moves_customers_and_its_saved_run_is_the_same(tmp_path):
     net = cluster(scenario=chainsim.load(market()))
     net.run_for("5s")

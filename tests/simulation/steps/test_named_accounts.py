@@ -5,6 +5,8 @@ import pytest
 import chainsim
 from tests.simulation.steps.verb_market import market
 
+pytestmark = pytest.mark.slow
+
 OPEN = 'at = "20s", tx = "ACCOUNT_OPEN", expect_code = "OK"'
 
 

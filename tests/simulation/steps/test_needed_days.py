@@ -146,12 +146,14 @@ def test_every_workload_states_whether_it_needs_days():
     assert [kind for kind, class_ in WORKLOADS.items() if "NEEDS_DAYS" not in vars(class_)] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NEEDS)
 def test_a_need_loads_as_if_the_file_ended_with_days(name):
     scenario, warned = warnings_of_days(text_of(NEEDS[name]))
     assert (scenario, warned) == (load_text(text_of(NEEDS[name], {"kind": "days"})), [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NO_NEEDS)
 def test_a_file_without_a_need_gets_neither_days_nor_a_warning(name):
     scenario, warned = warnings_of_days(text_of(NO_NEEDS[name]))
@@ -167,6 +169,7 @@ def test_the_window_of_a_scripted_series_needs_days():
     assert has_days(load_text(text_of(definition, verb(at="2h", pay="10 USD NEW"))))
 
 
+@pytest.mark.slow
 def test_a_file_that_opens_a_day_or_expects_none_stays_unchanged():
     opening = script("cb", "DAY_OPEN", {"date": date(2027, 3, 15)})
     refused = script("cb", "PRICE_FIX", PRICE, expect_code="E_DATE")
@@ -184,6 +187,7 @@ def test_short_days_begin_with_those_of_the_coupons():
     assert scenario.workload[-1] == Days(start=30_000_000)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("write", [brief_toml, resolved_toml])
 @pytest.mark.parametrize("name", ["coupons", "auction", "dated type", "payment in a window"])
 def test_a_saved_scenario_without_days_repeats_without_them(write, name):
@@ -194,6 +198,7 @@ def test_a_saved_scenario_without_days_repeats_without_them(write, name):
     assert not has_days(load_text(write(as_released), overrides=["consensus.protocol=qbft"]))
 
 
+@pytest.mark.slow
 def test_a_session_saved_after_a_refusal_for_lack_of_a_day_keeps_it(tmp_path):
     net = cluster(scenario=text_of())
     net.party("north").pay("10 USD SLOW", to="south")
@@ -221,6 +226,7 @@ def test_a_market_without_a_central_bank_stays_valid_and_warns():
     assert (has_days(scenario), len(warned)) == (False, 1)
 
 
+@pytest.mark.slow
 def test_no_generated_file_is_refused_for_lack_of_an_open_day():
     names = list(NEEDS)
     for seed in range(sized(len(names), 200)):
@@ -235,6 +241,7 @@ def test_no_generated_file_is_refused_for_lack_of_an_open_day():
         assert "no business day is open" not in details, (seed, chosen)
 
 
+@pytest.mark.slow
 def test_the_readmes_recipe_pays_a_coupon():
     run = ran("""
         schema = 6
@@ -259,6 +266,7 @@ def payouts(run, account="north/cash"):
     return sorted(row[1:] for row in rows if row[0] == account and row[1] in PAYOUTS)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("others", "fields"),
     [
@@ -277,6 +285,7 @@ def test_payouts_that_are_refused_for_lack_of_their_day_are_unpaid(others, field
     assert run.summary.settlement.market["final_by_value_date_ppm"] == 333_333
 
 
+@pytest.mark.slow
 def test_a_refused_repayment_is_unpaid_although_the_run_ends_before_the_close():
     genesis = tomllib.loads(MARKET)["genesis"]
     genesis["parties"][0]["balance"] = ["100 USD"]

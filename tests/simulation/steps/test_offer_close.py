@@ -5,6 +5,8 @@ import pytest
 from tests.properties.sales import censor
 from tests.simulation.markets.market_day import broken, executed, outage, rows, run
 
+pytestmark = pytest.mark.slow
+
 
 def sell(accounts, *faults, more="", settings=()):
     """Run an offer that is open for two seconds."""

@@ -22,6 +22,8 @@ from tests.simulation.markets.market_day import (
     trade,
 )
 
+pytestmark = pytest.mark.slow
+
 CHAIN = script(pay("9h", "a", "b"), pay("10h", "b", "c"))
 GOLD_SALE = """
 { kind = "commodity", start = "0s", series = "GOLD", price = 4389.32 },

@@ -5,6 +5,8 @@ import pytest
 from chainsim.runs.build import build
 from scenarios.loader import load_text
 
+pytestmark = pytest.mark.slow
+
 HOUR = 3_600_000_000
 OUTAGE = """
 name = "outage-at-maturity"

@@ -20,6 +20,8 @@ from tests.properties.order_days import (
     settled,
 )
 
+pytestmark = pytest.mark.slow
+
 PAIR = ["v0", "v1"]
 FLIGHT = payment(31, "elm", "alder", 4000)
 OUTAGE = {"kind": "crash", "nodes": PAIR, "for": "30s"}

@@ -27,6 +27,8 @@ from tests.simulation.steps.verb_market import (
     started,
 )
 
+pytestmark = pytest.mark.slow
+
 GOLD = '{ issue = "5 oz GOLD", to = "north" }'
 PAUSE = 'from = "ministry", cosigners = ["cb"], body = {}'
 

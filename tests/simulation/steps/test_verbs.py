@@ -66,6 +66,7 @@ def expectations(text: str, *settings: str) -> list:
     return list(summarise(scenario, build(scenario, Recorder()).run(), 0).expectations)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new"),
     [
@@ -86,6 +87,7 @@ def test_verbs_leave_the_balances_that_they_state(old, new):
     assert [line.got for line in lines if line.subject == "verb"] == ["OK"] * 5
 
 
+@pytest.mark.slow
 def test_verbs_without_times_days_or_calendar_run_in_their_order():
     text = with_steps(
         'issue = "$50", to = "carol"',
@@ -106,6 +108,7 @@ def test_verbs_without_times_days_or_calendar_run_in_their_order():
     assert sum(line.subject == "verb" for line in lines) == 15
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wait", ["true", "false"])
 @pytest.mark.parametrize(
     ("step", "code"),
@@ -149,6 +152,7 @@ def test_wrong_verb_is_refused_at_its_line_with_a_remedy(step, path, remedy):
     assert remedy in error.message
 
 
+@pytest.mark.slow
 def test_verb_stays_behind_an_issue_that_waits_for_the_first_day():
     issue = 'at = "0s", issue = "10 USD BOND", to = "bob"'
     text = with_steps(issue, 'at = "1s", pay = "5 USD BOND", from = "bob", to = "alice"')
@@ -161,6 +165,7 @@ def test_defaults_of_a_series_leave_a_wrong_genesis_to_validation(setting):
         load_text(MARKET.replace("calendar =", "#"), overrides=[setting])
 
 
+@pytest.mark.slow
 def test_trade_that_a_redemption_cancels_is_not_blamed_on_an_authority():
     away = '{ kind = "isolate", node = "bob", at = "20s", for = "59s" }, { kind = "partition"'
     text = (STORY + MARKET).replace('{ kind = "partition"', away)
@@ -170,6 +175,7 @@ def test_trade_that_a_redemption_cancels_is_not_blamed_on_an_authority():
     assert "the series was redeemed before the trade could settle" in reasons
 
 
+@pytest.mark.slow
 def test_series_that_is_bid_in_yields_needs_a_rate():
     text = with_steps('issue = "100 USD BOND", to = "bob"')
     text = text.replace('coupon = "5%"', 'coupon = "5%", terms.bids = "yield"')
@@ -205,6 +211,7 @@ def test_saved_scenario_keeps_its_verbs_and_their_lines(schema):
     assert load_text(brief_toml(scenario)).workload == scenario.workload
 
 
+@pytest.mark.slow
 def test_verbs_added_to_a_running_simulation_overlap_and_repeat_from_a_file():
     base = load_text(STORY + MARKET)
     common = {"at": 10_000_001, "wait": False, "to": "bob"}
@@ -224,6 +231,7 @@ def test_verbs_added_to_a_running_simulation_overlap_and_repeat_from_a_file():
     assert [verb.outcome for verb in added] == [verb.outcome for verb in followed]
 
 
+@pytest.mark.slow
 def test_an_auction_uses_the_only_account_of_a_brief_party():
     text = """
     [expect]
@@ -254,11 +262,13 @@ def told(text: str) -> str:
     return " ".join(console.file.getvalue().split())
 
 
+@pytest.mark.slow
 def test_summary_names_all_who_lacked_cash():
     issues = (f'issue = "900 USD BOND", to = "{buyer}"' for buyer in ("bob", "carol"))
     assert re.search("(bob and carol|carol and bob) lacked the cash", told(with_steps(*issues)))
 
 
+@pytest.mark.slow
 def test_summary_gives_only_the_first_reason_of_a_failed_sale():
     text = told(
         with_steps(
@@ -272,6 +282,7 @@ def test_summary_gives_only_the_first_reason_of_a_failed_sale():
     assert text.count("refused sale") == 1
 
 
+@pytest.mark.slow
 def test_summary_calls_no_offer_an_auction_and_says_what_pays_coupons():
     issues = (f'issue = "10 USD BOND", to = "{buyer}"' for buyer in ("bob", "carol"))
     text = told(with_steps('issue = "$50", to = "carol"', *issues).replace('"20s"', '"8s"'))
@@ -297,6 +308,7 @@ def test_implied_days_are_real_unless_the_run_needs_short_ones(buyer, settings, 
     assert load_text(text, overrides=settings).calendar.day == day_s * 10**6
 
 
+@pytest.mark.slow
 def test_bill_at_face_value_and_a_wait_for_its_offer_run_with_warnings():
     text = with_steps(
         'issue = "$50", to = "carol"',

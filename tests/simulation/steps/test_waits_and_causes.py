@@ -19,6 +19,8 @@ from nodes.ledger.transactions import decode
 from tests.simulation.steps.verb_market import market, ran
 from tests.simulation.stories.event_table import events
 
+pytestmark = pytest.mark.slow
+
 SECOND = 1_000_000
 PAY = '{ pay = "1 USD", from = "north", to = "south" }'
 SALE = '{ sell = "1000 USD BOND", from = "bank-a", to = "bank-b", for = "990 USD" }'

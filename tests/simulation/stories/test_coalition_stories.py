@@ -10,6 +10,8 @@ from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
 from tests.simulation.stories.event_table import events
 
+pytestmark = pytest.mark.slow
+
 NETWORK = """
 schema = 4
 name = "cartel"

@@ -18,6 +18,8 @@ from chainsim.runs.recorded import summarise
 from scenarios.loader import load, load_text
 from tests.unit.dashboard.support import live, screen, until
 
+pytestmark = pytest.mark.slow
+
 SECOND = 1_000_000
 BOTH = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 SCENARIO = """

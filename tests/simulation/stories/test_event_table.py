@@ -18,6 +18,8 @@ from tests.simulation.stories.event_table import events, rows
 from tests.unit.chain.browse.market import market
 from tests.unit.cli.printed import brief, invoke
 
+pytestmark = pytest.mark.slow
+
 NAME = "<b>Elm</b> [red]&"
 REFUSED = {"pay": "1 USD", "from": "ivy", "to": "ash", "expect_code": "E_FROZEN"}
 

@@ -58,6 +58,7 @@ def test_the_events_have_one_customers_moves_in_order_and_its_refused_transactio
     assert table[3].startswith("refused move transaction | ")
 
 
+@pytest.mark.slow
 def test_a_move_is_no_settlement_payment_or_turnover(run):
     settlements = execute(run.folder, "SELECT kind, payer, payee FROM settlements")
     assert settlements == [
@@ -77,6 +78,7 @@ def test_a_move_is_no_settlement_payment_or_turnover(run):
     assert "ivy" not in {need.party for need in run.summary.money.liquidity}
 
 
+@pytest.mark.slow
 def test_statements_and_the_journal_name_the_move(run):
     deals = [deal for each in run.chain.account("ivy/elm").statements for deal in each.deals]
     assert [(deal.kind, deal.change.major) for deal in deals] == [("move", 300), ("move", 5)]
@@ -88,6 +90,7 @@ def test_statements_and_the_journal_name_the_move(run):
     assert (text.count('"move to another custodian"'), text.count("TRANSFER")) == (2, 2)
 
 
+@pytest.mark.slow
 def test_a_move_that_a_fault_prevents_costs_its_customer_nothing():
     move = {"move": "ivy", "to": "elm", "expect_code": "any"}
     crash = {"kind": "crash", "node": "elm", "at": "0s"}
@@ -100,6 +103,7 @@ def test_a_move_that_a_fault_prevents_costs_its_customer_nothing():
     assert changes.costs == ()
 
 
+@pytest.mark.slow
 def test_the_dashboard_shows_a_move_without_its_placeholders():
     app = App(live(chainsim.load(market({"move": "ivy", "to": "elm"}, schema=6))), 1_000)
     until(app.run, 5_000_000)

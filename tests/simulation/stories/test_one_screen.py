@@ -34,6 +34,7 @@ def lanes(text):
     return {name: (strip, " ".join(remark.split())) for name, strip, remark in found}
 
 
+@pytest.mark.slow
 def test_calm_run_has_no_timeline_and_no_row_without_news(calm):
     text = brief(calm, encoding="ascii")
     assert not lanes(text)
@@ -41,6 +42,7 @@ def test_calm_run_has_no_timeline_and_no_row_without_news(calm):
     assert re.search(r"everything holds: \d+ checks and 2 expectations\n", text)
 
 
+@pytest.mark.slow
 def test_summary_keeps_the_height_when_all_validators_are_down():
     crash = 'faults = [{ kind = "crash", nodes = ["v0", "v1", "v2", "v3"], at = "10s" }]'
     text = brief(chainsim.run(NETWORK + crash).summary, encoding="ascii")
@@ -129,6 +131,7 @@ def test_money_that_still_waits_opens_the_summary_before_its_unfinished_steps():
     assert "Bank A was absent (no result)" in words
 
 
+@pytest.mark.slow
 def test_a_row_names_the_missed_expectations_that_an_added_fault_set_aside(tmp_path):
     path = tmp_path / "network.toml"
     path.write_text(NETWORK + "expect = { min_height = 9999, max_view_changes = 0 }")
@@ -145,6 +148,7 @@ def test_lane_tells_an_even_split_from_an_isolation(calm):
     assert remark.startswith("network split, with 2 validators on one side")
 
 
+@pytest.mark.slow
 def test_concern_stays_when_the_story_is_cut(calm):
     doubt = replace(calm.checks[0], doubt="a check is in doubt")
     faults = tuple(
@@ -184,6 +188,7 @@ parties = [
 """
 
 
+@pytest.mark.slow
 def test_full_screen_tells_the_outage_once_and_counts_further_failed_steps():
     run = chainsim.run(WEEK)
     text = " ".join(brief(run.summary, run.scenario).split())
@@ -210,6 +215,7 @@ def test_run_that_a_fault_lengthened_gives_its_downtime_and_no_share(tmp_path):
     assert lanes(text)["service"][1] == "down for 10 min"
 
 
+@pytest.mark.slow
 def test_refusal_of_another_step_does_not_follow_an_unpaid_payment():
     steps = """steps = [
   { at = 2027-04-12T10:00:00, pay = "500 KES", from = "lake", to = "coast", \

@@ -9,7 +9,7 @@ from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from tests.unit.cli.printed import brief_words
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 MARKET = """
 schema = 4

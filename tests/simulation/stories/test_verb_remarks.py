@@ -7,6 +7,8 @@ import chainsim
 from chainsim.results.summary import ExpectationLine
 from tests.unit.cli.printed import brief
 
+pytestmark = pytest.mark.slow
+
 PROGRAMME = """
 schema = 6
 name = "remarks"

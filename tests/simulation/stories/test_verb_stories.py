@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 from msgspec.structs import replace
 
 import chainsim
@@ -12,6 +13,8 @@ from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
 from tests.simulation.stories.event_table import events
+
+pytestmark = pytest.mark.slow
 
 MARKET = """
 schema = 6

@@ -22,7 +22,7 @@ from tests.unit.cli.printed import brief_words
 from tests.unit.dashboard.support import finish, live
 from tests.unit.report.summaries import banner
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 PAYMENTS = script(pay("1m", "c", "b"), pay("3m", "a", "b"), pay("9m", "c", "b"))
 

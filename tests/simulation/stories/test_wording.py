@@ -6,6 +6,8 @@ import json
 import subprocess
 import sys
 
+import pytest
+
 from chainsim.dashboard.model.facts import run_info
 from chainsim.results.summary import to_json
 from chainsim.runs.build import build
@@ -13,6 +15,8 @@ from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
 from tests.simulation.stories.nonsense import facts_of
 from tests.sources import ROOT
+
+pytestmark = pytest.mark.slow
 
 NO_QUORUM = """
 schema = 3

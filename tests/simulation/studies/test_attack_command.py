@@ -14,6 +14,8 @@ from tests.properties.random_powers import short_queue
 from tests.simulation.attacks import weakened
 from tests.simulation.studies.attacked_markets import examine, generated
 
+pytestmark = pytest.mark.slow
+
 SMALL = {"consensus.signatures": "fast", "validators": 5, "faults": []}
 
 

@@ -10,6 +10,8 @@ from chainsim.studies.attack.plans import Planner
 from chainsim.studies.attack.values import Aim
 from tests.properties.random_powers import short_queue
 
+pytestmark = pytest.mark.slow
+
 BOND = {"id": "BOND", "instrument": "bond", "coupon": "4%", "maturity_date": date(2030, 3, 1)}
 
 

@@ -24,6 +24,8 @@ from tests.simulation.studies.capacity_cases import (
     search,
 )
 
+pytestmark = pytest.mark.slow
+
 SECOND_US = 1_000_000
 
 

@@ -11,6 +11,8 @@ from scenarios.loader import load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.support.keys import Keys
 
+pytestmark = pytest.mark.slow
+
 PAYMENTS = (("10h", "a", "b", 100), ("11h", "b", "a", 70), ("12h", "a", "b", 20))
 MARKET = """
 schema = 3

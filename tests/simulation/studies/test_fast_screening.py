@@ -20,6 +20,8 @@ from nodes.ledger.queues import queue_rules
 from tests.simulation.studies.screened_day import DAY
 from tools.acceptance.screening import both_paths
 
+pytestmark = pytest.mark.slow
+
 STEP = '[[workload.steps]]\nat = 2027-03-01T16:50:00\nfrom = "a"\n'
 STREAM = """[[workload]]
 kind = "transfers"

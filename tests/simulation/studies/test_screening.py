@@ -45,6 +45,7 @@ def values(result):
     }
 
 
+@pytest.mark.slow
 def test_a_screened_test_has_the_values_worked_out_by_hand_and_confirms_the_worst_three():
     result = vary(DAY, AT_THE_CLOSE, screen=True)
     assert values(result) == {
@@ -59,6 +60,7 @@ def test_a_screened_test_has_the_values_worked_out_by_hand_and_confirms_the_wors
     assert result.verdict.startswith("0 of 3 runs fail")
 
 
+@pytest.mark.slow
 def test_a_row_that_its_full_run_demotes_lets_the_next_one_be_confirmed(monkeypatch):
     true_row = rows.screened_row
 
@@ -88,6 +90,7 @@ def test_a_row_that_stops_early_has_the_figures_of_one_that_runs_to_the_end(monk
     assert replace(early, total_harm=(same_delay,)) == whole
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("protocol", "kind", "node", "at"),
     [
@@ -110,6 +113,7 @@ def test_auctions_loans_and_coupons_cost_the_same_as_in_a_full_run(protocol, kin
     assert replace(screened, extra_liquidity=0) == replace(full, extra_liquidity=0)
 
 
+@pytest.mark.slow
 def test_the_schedule_includes_the_slow_recovery_of_besu():
     def recovery_us(*settings):
         scenario = load(DAY, ["faults[0].node=city:north", "faults[0].for=20m", *settings])
@@ -120,6 +124,7 @@ def test_the_schedule_includes_the_slow_recovery_of_besu():
     assert recovery_us("consensus.protocol=besu") > 10 * MINUTE_US
 
 
+@pytest.mark.slow
 def test_a_screened_row_is_skipped_in_junit_and_has_no_figure_of_consensus(tmp_path, capsys):
     (path := tmp_path / "day.toml").write_text(DAY)
     options = "--vary", "faults[0].node=every:party", "--screen", "--csv"
@@ -134,6 +139,7 @@ def test_a_screened_row_is_skipped_in_junit_and_has_no_figure_of_consensus(tmp_p
 HEAVY = {"kind": "transfers", "rate": "10/s", "start": "10h", "stop": "10h2m"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "reason"),
     [
@@ -190,6 +196,7 @@ def test_a_long_stress_test_suggests_screening():
     assert "--screen" in variants.long_run_warning(seeds=10_000, jobs=1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("task", "error"),
     [
@@ -214,6 +221,7 @@ def run_screened(tmp_path, capsys, *options, text=DAY):
     return end.value.code, list(csv.DictReader(io.StringIO(printed.out))), printed.err
 
 
+@pytest.mark.slow
 def test_the_longest_halt_runs_in_full_once_although_it_costs_nothing():
     starts = ["2027-03-01T12:30:00", "2027-03-01T13:00:00"]
     varied = AT_THE_CLOSE | {"faults[0].at": starts}
@@ -223,6 +231,7 @@ def test_the_longest_halt_runs_in_full_once_although_it_costs_nothing():
     assert sorted(row.is_screened for row in halts) == [False, True]
 
 
+@pytest.mark.slow
 def test_a_strict_gate_fails_for_a_row_that_screening_would_not_confirm(tmp_path, capsys):
     bound = 'expect.metric=[{name="longest_wait",op="<=",value="1m"}]'
     code, rows, notes = run_screened(tmp_path, capsys, "--strict", "--set", bound)
@@ -231,6 +240,7 @@ def test_a_strict_gate_fails_for_a_row_that_screening_would_not_confirm(tmp_path
     assert "--strict runs every row in full" in notes
 
 
+@pytest.mark.slow
 def test_a_ledger_that_changes_its_validators_runs_every_row_in_full(tmp_path, capsys):
     six = '{ id = "v4", city = "east" }, { id = "v5", city = "hill" }, { id = "v2",'
     removal = """[[workload.steps]]
@@ -248,6 +258,7 @@ body = { change = "remove", validator = "v5" }
     assert "changes its validators" in notes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("victim", "number", "expected"),
     [
@@ -284,6 +295,7 @@ def test_the_size_of_a_test_is_known_before_its_scenarios_are_loaded():
     assert sizes == [(4, 1)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("protocol", "euros"), [("pbft", 300), ("raft", 0)])
 def test_the_first_payment_waits_for_a_dead_leader_only_if_no_heartbeat_reveals_it(protocol, euros):
     varied = {"faults[0].node": ["v0", "v1", "v2"]}

@@ -2,9 +2,13 @@
 
 import os
 
+import pytest
+
 from chainsim.results.storage.agreed_chain import AgreedChain
 from chainsim.runs.build import build
 from scenarios.loader import load
+
+pytestmark = pytest.mark.slow
 
 
 def test_reading_spilled_blocks_neither_uses_nor_moves_the_files_position():

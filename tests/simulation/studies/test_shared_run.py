@@ -20,6 +20,8 @@ from chainsim.studies.stress import shared_run
 from chainsim.studies.stress.shared_run import SharedRun, can_branch
 from tests.simulation.studies.screened_day import DAY
 
+pytestmark = pytest.mark.slow
+
 
 def outage(kind, node, time):
     return f'{{kind="{kind}",node="{node}",at=2027-03-01T{time},for="20m"}}'

@@ -20,6 +20,8 @@ from chainsim.studies.stress.shared_run import SharedRun
 from tests.simulation.studies.screened_day import DAY
 from tests.unit.cli.conftest import Chainsim, chainsim
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["chainsim"]
 
 

@@ -10,6 +10,8 @@ from chainsim.runs.build import build
 from chainsim.support.exit_codes import ExitCode
 from scenarios import loader
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """
 schema = 3
 name = "interrupted"

@@ -35,6 +35,7 @@ def test_every_party_gets_a_client_if_the_scenario_has_few_parties() -> None:
     assert len(build(_listed(FEW_PARTIES)).clients) == FEW_PARTIES
 
 
+@pytest.mark.slow
 def test_only_senders_and_targets_of_faults_have_a_client_among_many_parties() -> None:
     crash = parts.table("faults", kind="crash", node="d7", at="1s", for_="1s")
     cut = parts.table("faults", kind="link", to=["d9"], loss=0.5, at="1s", for_="1s")
@@ -43,6 +44,7 @@ def test_only_senders_and_targets_of_faults_have_a_client_among_many_parties() -
     assert simulation.run().exit_code == 0
 
 
+@pytest.mark.slow
 def test_cluster_submits_from_a_party_that_had_no_client() -> None:
     cluster = Cluster(_listed(FEW_PARTIES + 1))
     cluster.run_for("2s")
@@ -53,6 +55,7 @@ def test_cluster_submits_from_a_party_that_had_no_client() -> None:
     assert "late" in cluster.history("v0")
 
 
+@pytest.mark.slow
 def test_loader_refuses_more_senders_than_the_simulator_has_room_for() -> None:
     assert MAX_NODES == INSTANCES - 1
     investors = MAX_NODES - 6  # four validators; the ministry and the central bank also send
@@ -83,6 +86,7 @@ def test_auction_table_reads_each_figure_a_fixed_number_of_times(
     assert len(reads) <= 5 * 50
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "message"),
     [

@@ -31,6 +31,8 @@ from tests.simulation.faults.disturbances import DISTURBANCES
 from tests.simulation.runs import MALLORY
 from tests.simulation.studies.screened_day import DAY
 
+pytestmark = pytest.mark.slow
+
 STEADY = """
 schema = 4
 name = "steady"

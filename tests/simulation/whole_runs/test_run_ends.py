@@ -15,6 +15,8 @@ from nodes.validator import Validator
 from scenarios.loader import load_text
 from tests.simulation.runs import Run
 
+pytestmark = pytest.mark.slow
+
 
 def half_down(lasts: str) -> str:
     return f'\n[[faults]]\nkind = "crash"\nnodes = ["v1", "v2"]\nat = "1s"\nfor = "{lasts}"\n'

@@ -17,6 +17,8 @@ from consensus.pbft import view_change
 from scenarios.loader import load
 from tests.cases import sized
 
+pytestmark = pytest.mark.slow
+
 Make = Callable[..., Cluster]
 
 

@@ -15,6 +15,8 @@ from consensus.messages import PrePrepare
 from scenarios.loader import load_text
 from tests.simulation.runs import BASE
 
+pytestmark = pytest.mark.slow
+
 ROUGH = """
 [[faults]]
 kind = "crash"

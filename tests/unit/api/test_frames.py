@@ -12,6 +12,8 @@ import chainsim
 from tests.unit.scenarios.imported_tables import CLEAN, loaded, meaning
 from tests.unit.scenarios.registers import holdings
 
+pytestmark = pytest.mark.slow
+
 REGISTER = pd.DataFrame(
     {"Konto": ["bank-a/x", "bank-b/y"], "Amount": [0.1 + 0.2, 2], "Status": ["open", "shut"]}
 )

@@ -22,6 +22,8 @@ from chainsim.protocols.external import commands
 from tests.unit.cli.conftest import SMALL, environment
 from tests.unit.protocols.external.support import SCENARIO, command
 
+pytestmark = pytest.mark.slow
+
 
 def test_every_kind_of_source_gives_the_digest_of_the_command_line(cli, small):
     done = cli("run", small, "--json", "--seed", "9", "--set", "network.loss=0.1")

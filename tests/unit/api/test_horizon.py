@@ -86,6 +86,7 @@ def test_business_days_come_from_the_calendar_and_its_gaps_are_stated(
     assert words in horizon.basis
 
 
+@pytest.mark.slow
 def test_projected_traffic_of_a_business_day_matches_a_fully_simulated_day() -> None:
     """40 transfers in two hours, and then 22 idle hours, which send most of the bytes."""
     settings = {"consensus.signatures": "ed25519"}

@@ -101,6 +101,7 @@ def test_api_warns_before_a_run_but_not_on_loading() -> None:
         api.run(scenario)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("no_simulation")
 def test_attack_warns_of_the_empty_blocks_of_all_its_runs(chainsim: Chainsim, capsys) -> None:
     chainsim("new", "bill")

@@ -12,6 +12,8 @@ import pytest
 import chainsim
 from tests.unit.cli.conftest import ROOT, SMALL
 
+pytestmark = pytest.mark.slow
+
 TABLES = (
     "transactions",
     "postings",

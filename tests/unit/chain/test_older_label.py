@@ -9,6 +9,8 @@ from chainsim.api.chains import verify_folder
 from chainsim.chain.verdict import Unchecked, Verification
 from tests.unit.chain.edits import execute
 
+pytestmark = pytest.mark.slow
+
 
 def recorded(out, rules_version, **settings):
     scenario = {

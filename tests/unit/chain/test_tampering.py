@@ -32,7 +32,7 @@ from tests.unit.cli.conftest import chainsim
 
 __all__ = ["chainsim"]
 
-pytestmark = pytest.mark.usefixtures("shared_signature_verdicts")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_signature_verdicts")]
 
 ONE_LEADER = "chainsim.examples.one_leader:OneLeader"
 HOTSTUFF = "chainsim.examples.hotstuff:Repaired"

@@ -292,6 +292,7 @@ def test_every_transaction_type_has_an_audit_rule() -> None:
     assert set(RULES) == set(BODIES.values())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(sized(1, 2)))
 def test_random_programs_on_the_real_ledger_violate_no_money_property(seed: int) -> None:
     for both in (

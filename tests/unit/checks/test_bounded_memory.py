@@ -87,6 +87,7 @@ downtime = "100ms"
 """
 
 
+@pytest.mark.slow
 def test_a_buffer_overflow_is_detected_after_its_victims_restart() -> None:
     scenario = load_text(written(FLOOD_AND_CRASH, at=("100ms", "1s", "3s", "8s")))
     assert run_scenario(scenario).found == ()

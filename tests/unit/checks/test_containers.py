@@ -25,6 +25,8 @@ from scenarios.loader import load
 from tests.mutants.edits import Edit, table
 from tests.unit.pbft.transfer_bench import TransferBench, behind
 
+pytestmark = pytest.mark.slow
+
 EXEMPT = {
     "node.ledger": "the ledger's permanent records",
     "node._file._opening": "the genesis state",

@@ -19,6 +19,8 @@ from nodes.validator import Validator
 from scenarios.loader import load
 from tests.unit.checks.story import Act, Story
 
+pytestmark = pytest.mark.slow
+
 Mutant = Callable[[Ledger, Execution], Execution]
 
 

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from chainsim.checks.results import Numbers
+
+pytestmark = pytest.mark.slow
 
 
 @given(st.lists(st.integers(-2, 30) | st.just(1 << 70), max_size=60))

@@ -13,6 +13,8 @@ from consensus.protocol import Parameters
 from nodes.validator import BLOCKS_KEPT
 from scenarios import loader
 
+pytestmark = pytest.mark.slow
+
 BLOCKS = 400
 
 

@@ -16,6 +16,8 @@ from consensus.pbft import invariants as pbft
 from scenarios.loader import load
 from tests.mutants.edits import Edit, table
 
+pytestmark = pytest.mark.slow
+
 LOSSY = ("network.loss=0.2",)
 LAPSES: dict[str, Edit] = {
     "would not send block": (catch_up, "_follows", "now.stable >=", "now.stable >"),

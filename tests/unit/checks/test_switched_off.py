@@ -25,6 +25,8 @@ from scenarios.schema import Scenario
 from tests.mutants import by_hand
 from tests.mutants.edits import table
 
+pytestmark = pytest.mark.slow
+
 Bug = Callable[[], AbstractContextManager[None]]
 
 DOUBLED = """

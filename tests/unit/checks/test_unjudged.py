@@ -9,6 +9,8 @@ from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from scenarios.loader import load_text
 
+pytestmark = pytest.mark.slow
+
 EMPTY = """
 schema = 1
 name = "empty"

@@ -3,8 +3,12 @@
 import json
 from pathlib import Path
 
+import pytest
+
 from chainsim.api import attack
 from chainsim.support import stopping
+
+pytestmark = pytest.mark.slow
 
 
 def test_without_members_the_groups_are_listed(chainsim):

@@ -7,6 +7,8 @@ from chainsim.runs.baseline import SHARED
 from chainsim.runs.build import Simulation, build
 from scenarios.loader import load_text
 
+pytestmark = pytest.mark.slow
+
 TEXT = """
 schema = 3
 name = "compared"

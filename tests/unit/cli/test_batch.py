@@ -12,6 +12,8 @@ import pytest
 from chainsim.runs.build import Simulation
 from tests.unit.cli.conftest import SMALL
 
+pytestmark = pytest.mark.slow
+
 JUNIT = ("--junit", "reports/junit.xml")
 LATE = ("--set", "expect.within=1ms")
 

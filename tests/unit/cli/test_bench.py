@@ -19,6 +19,7 @@ from tools.acceptance.speed import TARGETS
 from tools.bench_medians import medians
 
 
+@pytest.mark.slow
 def test_explore_benchmark_derives_its_rates_from_cpu_time() -> None:
     found = row("explore", others.exploring(2), 1_000_000)
     assert (found.count, found.unit) == (2, "seeds")
@@ -28,11 +29,13 @@ def test_explore_benchmark_derives_its_rates_from_cpu_time() -> None:
     assert int(found.detail["median_deliveries"]) > 0
 
 
+@pytest.mark.slow
 def test_twins_benchmark_counts_its_work_in_schedules() -> None:
     found = row("twins", others.twins(3), 1_000_000)
     assert (found.count, found.unit) == (3, "schedules")
 
 
+@pytest.mark.slow
 def test_benchmark_fails_when_a_run_violates_a_property(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
         outcome, "unexpected", lambda *_: (outcome.Found("agreement", "safety", ""),)
@@ -41,6 +44,7 @@ def test_benchmark_fails_when_a_run_violates_a_property(monkeypatch: pytest.Monk
         others.exploring(1)
 
 
+@pytest.mark.slow
 def test_ledger_benchmark_updates_the_state_root_only_if_state_hashing_is_enabled(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -71,12 +75,14 @@ def test_replica_benchmark_delivers_only_requests_proposals_and_votes() -> None:
     assert work.delivered == 3 * (1 + proposals + prepares + commits), "and the requests"
 
 
+@pytest.mark.slow
 def test_transaction_benchmark_has_equal_digests_with_and_without_memoising() -> None:
     each, once = (network.transactions(400, memoise=memoise) for memoise in (False, True))
     assert each.count == once.count == 400
     assert each.detail["digest"] == once.detail["digest"]
 
 
+@pytest.mark.slow
 def test_trace_level_and_dashboard_do_not_change_the_benchmark_digest() -> None:
     works = [
         network.decisions(7, 3, level="off"),
@@ -87,6 +93,7 @@ def test_trace_level_and_dashboard_do_not_change_the_benchmark_digest() -> None:
     assert int(works[2].detail["frames"]) > 0
 
 
+@pytest.mark.slow
 def test_reference_loop_reports_a_plausible_event_rate() -> None:
     assert empty_heap_loop(10_000) > 10_000
 
@@ -119,6 +126,7 @@ def test_comparison_warns_of_changed_digests_and_missing_rows() -> None:
     assert not list(table.differences((_saved(),), {"decide-4": _saved()}))
 
 
+@pytest.mark.slow
 def test_bench_saves_a_row_and_compares_a_later_run_with_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -154,6 +162,7 @@ def test_bench_exits_2_for_an_unknown_row_or_invalid_comparison_file(
     assert message in " ".join(done.output.split()).replace(" │ ", "").replace("│ ", "")
 
 
+@pytest.mark.slow
 def test_failed_benchmark_subprocess_raises_benchmark_failed() -> None:
     with pytest.raises(BenchmarkFailed, match="no-such-row"):
         runner.measured("no-such-row")

@@ -41,6 +41,7 @@ def test_growth_ratios_exclude_fixed_costs_and_expose_quadratic_ones() -> None:
     assert not misses_goal(growth("validators", 10, cost(1), cost(10), cost(100)))
 
 
+@pytest.mark.slow
 def test_growth_benchmark_saves_a_row_at_the_given_size(tmp_path: Path) -> None:
     file = tmp_path / "growth.json"
     done = CliRunner().invoke(command, ["--growth", "transfers=3", "--save", str(file)])

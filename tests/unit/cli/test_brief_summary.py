@@ -12,6 +12,8 @@ from tests.golden.sample_summary import GOOD
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.cli.printed import brief
 
+pytestmark = pytest.mark.slow
+
 
 def test_terminal_gets_the_short_summary_unless_verbose(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch

@@ -17,6 +17,7 @@ from scenarios.workload.trades import Trades
 from tests.unit.cli.conftest import Chainsim
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "fields"),
     [
@@ -62,6 +63,7 @@ def test_options_and_dashboard_keep_an_expected_violation() -> None:
     assert load("colluders-fork", ["--fault=crash"]).expect == expect
 
 
+@pytest.mark.slow
 def test_too_many_byzantine_validators_may_run_and_their_fork_fails(chainsim: Chainsim) -> None:
     done = chainsim("run", "--fault", "collude ministry,exchange-a", "--set", "duration=21s")
     assert done.returncode == 3
@@ -79,12 +81,14 @@ def test_sandbox_pays_for_half_an_hour_in_the_dashboard(monkeypatch: pytest.Monk
     assert load("sandbox", for_dashboard(())).workload[0].stop >= 30 * 60_000_000
 
 
+@pytest.mark.slow
 def test_late_fault_delays_a_payment_of_the_sandbox(chainsim: Chainsim) -> None:
     summary = json.loads(chainsim("run", "--fault", "crash at=10:15 for=10s", "--json").stdout)
     assert (summary["exit_code"], summary["view_changes"]) == (0, 1)
     assert summary["finality_us"]["p99"] > 4_000_000
 
 
+@pytest.mark.slow
 def test_judgement_survives_in_the_run_folder(chainsim: Chainsim) -> None:
     run = chainsim("run", "quick", "--fault", "crash at=2s", "--set", "workload[0].rate=2/s")
     assert run.returncode == 0
@@ -92,6 +96,7 @@ def test_judgement_survives_in_the_run_folder(chainsim: Chainsim) -> None:
     assert chainsim("replay", "@last", "--verify").returncode == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "code"),
     [
@@ -105,6 +110,7 @@ def test_checks_and_own_expectations_decide(chainsim: Chainsim, options: str, co
     assert chainsim("run", *shlex.split(options)).returncode == code
 
 
+@pytest.mark.slow
 def test_comparison_of_sizes_prints_commands_with_the_options(chainsim: Chainsim) -> None:
     options = "--validators 4,5 --fault crash --rank longest_wait --jobs 1"
     assert "run sandbox --validators 5 --fault crash" in chainsim("run", *options.split()).stdout
@@ -147,6 +153,7 @@ faults = [{ kind = "crash", nodes = ["v0", "v1"], at = "10s", for = "10s" }]
 LATE_CRASH = "--fault=crash node=v3 at=30s for=1s"
 
 
+@pytest.mark.slow
 def test_added_fault_does_not_dilute_a_share_that_has_a_limit(chainsim: Chainsim) -> None:
     Path("outage.toml").write_text(OUTAGE)
     done = chainsim("run", "outage.toml", "--limit", "uptime >= 85%", LATE_CRASH, "--json")
@@ -164,6 +171,7 @@ def test_limit_on_a_share_gets_a_warning_if_an_added_fault_would_move_the_end(
     assert 'dilute "uptime"' in done.stderr
 
 
+@pytest.mark.slow
 def test_summary_tells_a_long_outage_and_names_who_is_down(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -174,6 +182,7 @@ def test_summary_tells_a_long_outage_and_names_who_is_down(
     assert "service stopped for 10." in " ".join(done.stdout.split())
 
 
+@pytest.mark.slow
 def test_programme_trades_past_a_late_fault_and_pauses_before_it(chainsim: Chainsim) -> None:
     done = chainsim("run", "programme", "--fault", "crash at=10:15 for=10s", "--json")
     summary = json.loads(done.stdout)
@@ -181,12 +190,14 @@ def test_programme_trades_past_a_late_fault_and_pauses_before_it(chainsim: Chain
     assert summary["height"] < 200
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["dashboard", "--help", "run --help", "run"])
 def test_first_attempts_name_the_live_programme(chainsim: Chainsim, command: str) -> None:
     done = chainsim(*command.split())
     assert "run programme --live" in done.stdout + done.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("at", "loads"), [("2h", 2), ("5d12h", 1)])  # the second is a Saturday
 def test_live_programme_outlasts_a_late_fault(
     monkeypatch: pytest.MonkeyPatch, at: str, loads: int

@@ -8,6 +8,8 @@ import chainsim as api
 from chainsim.api.chains import verify_folder
 from chainsim.chain.database import opened
 
+pytestmark = pytest.mark.slow
+
 MARKET = (Path(__file__).parents[2] / "simulation/steps/verb_market.toml").read_text("utf-8")
 LAST_PAYMENT = '{ pay = "1 oz GOLD"'
 NEW_VALIDATORS = '{ admit = "east" }, { expel = "v1" }, '

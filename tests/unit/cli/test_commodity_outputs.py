@@ -3,9 +3,13 @@
 import re
 from pathlib import Path
 
+import pytest
+
 from chainsim.dashboard.model.money import SeriesStatus
 from chainsim.dashboard.panels.money import _series
 from nodes.ledger.values.records import OPEN_ENDED
+
+pytestmark = pytest.mark.slow
 
 SCENARIO = """
 schema = 5

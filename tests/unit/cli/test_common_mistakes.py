@@ -44,6 +44,7 @@ def test_validate_applies_overrides():
     assert "duration: expected" in result.stderr
 
 
+@pytest.mark.slow
 def test_capacity_search_without_a_terminal_accepts_jobs_and_shows_progress_on_stderr():
     search = ["--vary", "network.loss=0..0.01", "--limit", "finality_p99 <= 1us", "--burst"]
     result = CliRunner().invoke(run.command, ["quick", *search, "--jobs", "1"])

@@ -17,7 +17,7 @@ from scenarios.loader import load
 from tests.unit.cli.conftest import SMALL, Chainsim
 from tests.unit.cli.stress_market import MARKET
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 
 @pytest.fixture(scope="module")

@@ -9,6 +9,8 @@ import pytest
 
 from tests.unit.cli.conftest import Chainsim
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     "compared", ["--validators=4,7", "--protocol=pbft,raft", "--vary=seed=1,2"]

@@ -25,6 +25,7 @@ from tests.cases import sized
 from tests.unit.cli.conftest import SMALL, Chainsim
 
 
+@pytest.mark.slow
 def test_costs_match_the_traffic_signatures_and_blocks_of_the_run() -> None:
     scenario = load("quick", ["consensus.signatures=fast"])
     costs, result = measure(scenario), build(load("quick")).run()  # with real signatures
@@ -37,6 +38,7 @@ def test_costs_match_the_traffic_signatures_and_blocks_of_the_run() -> None:
     assert sum(costs.lines.values()) > 200 * 100
 
 
+@pytest.mark.slow
 def test_trades_option_simulates_the_requested_daily_volume(chainsim: Chainsim) -> None:
     cheap = ("--set", "consensus.signatures=fast", "--set", "consensus.status_interval=30s")
     done = chainsim("costs", "quick", *cheap, "--trades", "10,000/day", "--json")
@@ -46,6 +48,7 @@ def test_trades_option_simulates_the_requested_daily_volume(chainsim: Chainsim) 
     assert (costs["trades_per_day"], costs["sustained"]) == (10_008, True)
 
 
+@pytest.mark.slow
 def test_traffic_equals_the_message_sizes_of_one_block_per_transfer() -> None:
     """PBFT with four validators and fast signatures, which must be priced as real ones."""
     scenario = load_text(SMALL, overrides=["consensus.status_interval=1h"])
@@ -60,6 +63,7 @@ def test_traffic_equals_the_message_sizes_of_one_block_per_transfer() -> None:
     assert costs.per_day(sum(costs.lines.values())) == pytest.approx(86_400 * expected, rel=0.03)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["dvp", *sized([], ["transfer"])])
 def test_disk_figures_match_the_files_of_a_run(kind: Kind, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("chainsim.studies.planning.trades.SAMPLE", sized(SAMPLE // 2, SAMPLE))
@@ -89,6 +93,7 @@ def test_disk_figures_match_the_files_of_a_run(kind: Kind, monkeypatch: pytest.M
     assert grows == (kind == "dvp"), "settled trades stay in the state"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("entries", [3_000, 8_000])
 def test_disk_estimate_matches_a_compacted_file_with_a_growing_state(entries: int) -> None:
     """Drives the real ``StoreFile`` with blocks that each add 20 entries to the state."""
@@ -119,6 +124,7 @@ def test_disk_estimate_matches_a_compacted_file_with_a_growing_state(entries: in
     assert estimate.total == pytest.approx(sum(map(stored_size, stored)), rel=0.05)
 
 
+@pytest.mark.slow
 def test_traffic_table_accounts_for_every_route() -> None:
     """Five cities have 20 routes between them, of 1 kB each, and send 2 kB within each."""
     lines = {f"{a} > {b}": 2000 if a == b else 1000 for a in "abcde" for b in "abcde"}
@@ -133,6 +139,7 @@ def test_traffic_table_accounts_for_every_route() -> None:
     }
 
 
+@pytest.mark.slow
 def test_costs_fails_for_more_trades_than_the_network_carries(
     chainsim: Chainsim, small: str
 ) -> None:
@@ -144,6 +151,7 @@ def test_costs_fails_for_more_trades_than_the_network_carries(
     assert max(map(len, done.stdout.splitlines())) <= 80
 
 
+@pytest.mark.slow
 def test_costs_prefers_a_shipped_scenario_to_a_run_of_that_name_and_says_which_it_used(
     chainsim: Chainsim,
 ) -> None:
@@ -167,6 +175,7 @@ def test_costs_rejects_an_invalid_trade_rate(chainsim: Chainsim, trades: str) ->
     assert "--trades must be between" in done.stderr
 
 
+@pytest.mark.slow
 def test_each_validator_has_its_own_traffic_and_the_primary_sends_the_most() -> None:
     settings = ['workload=[{kind="transfers", rate="20/s", stop="2s"}]', "validators=4"]
     costs = measure(load("quick", [*settings, 'cities=["karachi"]', "expect={}"]))

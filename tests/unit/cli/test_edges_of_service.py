@@ -9,6 +9,8 @@ from chainsim import run
 from chainsim.report.tables import key_figures
 from scenarios.loader import load_text, resolved_toml
 
+pytestmark = pytest.mark.slow
+
 TEXT = """
 schema = 6
 name = "edges"

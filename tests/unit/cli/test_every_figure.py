@@ -16,7 +16,7 @@ from chainsim.studies.stress.ranking import Ranking
 from scenarios.tables.metrics import METRICS
 from tests.unit.cli.stress_market import MARKET, RATE
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 LOWEST = {"count": 0, "share": 0, "duration": "0s", "rate": "1/h", "money": "0.00 EUR"}
 URGENT = ("genesis.rules_version=7", "workload[1].steps[4].body.urgent=true")

@@ -26,6 +26,8 @@ from tests.stored.releases import STORED
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.cli.kinds_of_run import COMMAND, KINDS
 
+pytestmark = pytest.mark.slow
+
 LINES = {
     "replay": "replay RUN EXEC",
     "compared": "replay RUN --verify EXEC",

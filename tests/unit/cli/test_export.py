@@ -27,6 +27,8 @@ from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import Chainsim
 
+pytestmark = pytest.mark.slow
+
 CASH = """
 schema = 1
 name = "cash-desk"

@@ -11,6 +11,8 @@ import python_calamine as calamine
 import chainsim as api
 from tests.properties.moving_markets import moving_market
 
+pytestmark = pytest.mark.slow
+
 FROZEN = {
     ("saver0/north", "USD", "free"): "party",
     ("saver0/north", "BOND", "free"): "party",

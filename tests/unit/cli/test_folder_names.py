@@ -21,6 +21,7 @@ LATIN_1 = pytest.param(
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("out", [LATIN_1, "file:runs", "a?b#c%41"])
 def test_run_in_a_folder_with_an_unusual_name_can_be_exported(
     chainsim: Chainsim, small: str, out: str

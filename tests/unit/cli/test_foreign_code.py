@@ -12,6 +12,8 @@ from chainsim.protocols.external import commands, wire
 from consensus.external import command_of, declaration_in
 from scenarios.loader import load
 
+pytestmark = pytest.mark.slow
+
 NODES = "consensus.protocol=tests.unit.cli.foreign_nodes"
 ALONE = ("--strategy", "protocol")
 

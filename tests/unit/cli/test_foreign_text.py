@@ -37,6 +37,7 @@ CONTROL_CHARACTERS = re.compile(
 )
 
 
+@pytest.mark.slow
 def test_untrusted_text_is_sanitised_in_terminal_html_and_csv(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
@@ -67,6 +68,7 @@ def test_chart_labels_have_no_control_characters() -> None:
     assert json.loads(harmless_json(encoded)) == [SHOWN, "a\\b\\u001b\n"]
 
 
+@pytest.mark.slow
 def test_name_keeps_its_script_in_the_summary_and_exports(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:

@@ -13,6 +13,8 @@ from chainsim.runs.recorded import Played, play, run_recorded
 from scenarios.loader import load
 from tests.unit.cli.conftest import Chainsim
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def forked(tmp_path_factory: pytest.TempPathFactory) -> Path:

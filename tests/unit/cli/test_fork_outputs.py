@@ -20,6 +20,8 @@ from chainsim.results.summary import RunSummary, from_json
 from tests.simulation.attacks.forks import forgetting, forked
 from tests.unit.cli.conftest import Chainsim
 
+pytestmark = pytest.mark.slow
+
 HEADING = "At 2027-03-01 00:00:05, the ledger forked at block 5"
 MARKUP = "<b>[red]Bank</b>"
 

@@ -12,6 +12,8 @@ from chainsim.runs.recorded import summarise
 from nodes.ledger.queues import queue_rules
 from scenarios.loader import load_text
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """
 schema = 3
 name = "full-queue"

@@ -22,6 +22,8 @@ from chainsim.studies.planning.variation import measure
 from chainsim.support.guard import TIMEOUT_VARIABLE
 from tests.unit.cli.conftest import Chainsim
 
+pytestmark = pytest.mark.slow
+
 MODULE = """import asyncio, dataclasses, signal, sys, chainsim
 from chainsim.examples.paxos import Paxos
 from consensus.pbft.replica import Replica

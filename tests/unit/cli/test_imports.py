@@ -11,6 +11,8 @@ import pytest
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.scenarios.registers import AUCTION, BOND, MARKET
 
+pytestmark = pytest.mark.slow
+
 SCRIPT = f"""
 [[workload]]
 kind = "script"

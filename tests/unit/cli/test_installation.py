@@ -37,6 +37,7 @@ def python_in(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]
     return subprocess.run(command, cwd=folder, env=env, capture_output=True, text=True, check=False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "use"),
     [
@@ -56,6 +57,7 @@ def test_api_and_command_line_name_a_module_that_hides_a_package(
     assert (done.returncode, done.stderr[: len(message)]) == (2, message)
 
 
+@pytest.mark.slow
 def test_plugin_leaves_a_project_its_own_modules_with_the_names_of_packages(tmp_path: Path) -> None:
     """With ``-P``, as under the command ``pytest``, the project joins the path after the plugin."""
     for name in ("consensus", "nodes", "scenarios"):
@@ -66,11 +68,13 @@ def test_plugin_leaves_a_project_its_own_modules_with_the_names_of_packages(tmp_
     assert "1 passed" in done.stdout, done.stdout + done.stderr
 
 
+@pytest.mark.slow
 def test_released_path_of_a_moved_module_works_as_the_first_import(tmp_path: Path) -> None:
     done = python_in(tmp_path, "-c", "import chainsim.cli.house as it; print(it.__name__)")
     assert done.stdout == "chainsim.cli.installation\n", done.stderr
 
 
+@pytest.mark.slow
 def test_python_without_assertions_is_refused() -> None:
     done = subprocess.run(
         [sys.executable, "-O", "-m", "chainsim", "--version"],
@@ -84,6 +88,7 @@ def test_python_without_assertions_is_refused() -> None:
     assert "Traceback" not in done.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "module", "message"),
     [
@@ -100,6 +105,7 @@ def test_import_that_fails_by_a_clash_of_names_says_what_to_rename(tmp_path, fil
     assert str(tmp_path / module.partition(".")[0]) in error
 
 
+@pytest.mark.slow
 def test_pytest_rewrites_a_projects_tests_but_not_the_installed_packages(tmp_path):
     # pytest marks the packages of an installed plugin in the same way.
     (tmp_path / "conftest.py").write_text(

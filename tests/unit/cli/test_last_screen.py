@@ -16,6 +16,8 @@ from chainsim.cli import options, output, run_output
 from chainsim.results.summary import CheckLine, ExpectationLine, RunSummary
 from tests.unit.cli.conftest import Chainsim
 
+pytestmark = pytest.mark.slow
+
 FOR_ENGINEERS = re.compile(r"(?<!-)\b[0-9a-f]{8,}\b|\brules? \d|kind = ")
 """A hash outside a folder's name, a rule's number, or a quoted fault."""
 STALL = """

@@ -55,6 +55,7 @@ def test_oversized_sheets_in_other_zipped_workbook_formats_are_refused(
         sheets(data.getvalue())
 
 
+@pytest.mark.slow
 def test_an_xls_file_with_a_stray_cell_is_refused() -> None:
     book, data = xlwt.Workbook(), BytesIO()
     book.add_sheet("Notes").write(65_000, 250, "x")
@@ -94,6 +95,7 @@ def test_deeply_nested_toml_is_refused(chainsim: Chainsim, line: str) -> None:
     assert (done.returncode, "nested too deeply" in done.stderr) == (2, True)
 
 
+@pytest.mark.slow
 def test_a_damaged_summary_or_chain_is_refused(chainsim: Chainsim) -> None:
     assert chainsim("run", "small.toml").returncode == 0
     [run] = Path("runs").glob("small-*")
@@ -114,6 +116,7 @@ def test_a_damaged_summary_or_chain_is_refused(chainsim: Chainsim) -> None:
         assert chainsim("forensics", str(run)).returncode in (0, 2)
 
 
+@pytest.mark.slow
 def test_a_journal_that_is_not_utf8_is_refused(chainsim: Chainsim) -> None:
     sweep = ("explore", "small.toml", "--seeds", "1", "--jobs", "1")
     chainsim(*sweep)

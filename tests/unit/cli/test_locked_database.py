@@ -9,6 +9,8 @@ import pytest
 
 from chainsim.chain import database
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def chain(chainsim, small, tmp_path, monkeypatch):

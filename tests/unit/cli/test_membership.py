@@ -16,6 +16,8 @@ from chainsim.runs.recorded import run_recorded
 from consensus.types import Committee, Member
 from scenarios.loader import load, load_text
 
+pytestmark = pytest.mark.slow
+
 
 def committee(epoch: int, names: str, key: bytes = b"k") -> Committee:
     return Committee(epoch, (Member(name, key) for name in names))

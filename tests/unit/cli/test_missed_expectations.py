@@ -12,6 +12,8 @@ from scenarios.errors import ScenarioErrors
 from scenarios.loader import brief_toml, load_text, resolved_toml
 from scenarios.reading.by_hand import changed_by_hand
 
+pytestmark = pytest.mark.slow
+
 MARKET = """
 schema = 6
 name = "market"

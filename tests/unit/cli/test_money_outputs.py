@@ -17,7 +17,7 @@ from chainsim.support.exit_codes import Refused
 from tests.unit.cli.conftest import ROOT
 from tests.unit.dashboard.support import finish, label, live, screen
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 # The outage carries the transfer past the close, and the queued payment past its deadline.
 MARKET = """

@@ -9,6 +9,8 @@ import chainsim
 from scenarios.loader import ScenarioErrors, load_text
 from tests.unit.cli.printed import invoke
 
+pytestmark = pytest.mark.slow
+
 PARTITION, CHEAT, FORK = "# A partition", "# A cheating leader", "# A fork"
 
 

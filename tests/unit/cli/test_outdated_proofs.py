@@ -9,6 +9,8 @@ import chainsim as api
 from scenarios.loader import load_text
 from tests.stored.runs import RUNS, VERBS
 
+pytestmark = pytest.mark.slow
+
 WITHOUT_QUORUM = """
 schema = 5
 name = "without-quorum"

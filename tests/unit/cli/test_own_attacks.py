@@ -42,6 +42,7 @@ def text(behaviour: str) -> str:
     return f'{BASE}faults = [{{ kind = "byzantine", node = "v0", behaviour = "{behaviour}" }}]\n'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_python_takes_the_class_and_its_forgeries_convict_the_validator(protocol):
     fault = {"kind": "byzantine", "node": "v1", "behaviour": SecondVote}
@@ -51,6 +52,7 @@ def test_python_takes_the_class_and_its_forgeries_convict_the_validator(protocol
     assert api.run(BASE, settings).exit_code != 0
 
 
+@pytest.mark.slow
 def test_the_test_kit_takes_the_class():
     network = cluster()
     network.byzantine("r0", Mute, types=["pre-prepare"])
@@ -60,11 +62,13 @@ def test_the_test_kit_takes_the_class():
     assert network.reproduces()
 
 
+@pytest.mark.slow
 def test_the_dashboard_runs_an_attack_like_a_plain_run():
     scenario = api.load(text("tests.own_attacks:Late"))
     assert finish(live(scenario)).digest == build(scenario).run().digest
 
 
+@pytest.mark.slow
 def test_idle_time_is_skipped_only_for_a_steady_attack():
     def skipped_messages(attack) -> int:
         # Under any Byzantine fault, skipping begins only after the first hour.
@@ -79,6 +83,7 @@ def test_idle_time_is_skipped_only_for_a_steady_attack():
     assert skipped_messages(SecondVote) > skipped_messages(Unsteady)
 
 
+@pytest.mark.slow
 def test_a_stored_run_replays_and_is_read_without_the_attacks_module(chainsim, monkeypatch):
     Path("attacked.toml").write_text(text(SECOND_VOTE))
     story = " ".join(chainsim("run", "attacked.toml").stdout.split())
@@ -117,6 +122,7 @@ def test_an_unusable_class_is_refused_before_any_run(name, says, tmp_path):
         api.sweep(BASE, behaviours=[name], out=tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "acts"), [("SecondVote", True), ("Harmless", False)])
 def test_a_sweep_draws_an_attack_and_says_if_it_never_acted(chainsim, name, acts):
     Path("base.toml").write_text(BASE + "explore.byzantine = 1.0\n")

@@ -74,6 +74,7 @@ def seen(kind: type) -> list:
     return [event for event in Spy.seen if isinstance(event, kind)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 def test_a_failure_violates_safety_in_the_checks_words_and_leaves_the_digest(protocol: str) -> None:
     scenario = api.load(SMALL, {"consensus.protocol": protocol})
@@ -84,12 +85,14 @@ def test_a_failure_violates_safety_in_the_checks_words_and_leaves_the_digest(pro
     assert run.digest == api.run(scenario).digest
 
 
+@pytest.mark.slow
 def test_the_story_quotes_a_check_and_does_not_doubt_the_ledger(chainsim: Chainsim, small) -> None:
     printed = " ".join(chainsim("run", small, "--set", setting(Never)).stdout.split())
     assert "height 1: no {block} of the primary is good. No money was misplaced" in printed
     assert "may not stand" not in printed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_a_check_sees_the_votes_and_view_changes_of_honest_validators(protocol: str) -> None:
     faults = [
@@ -107,6 +110,7 @@ def test_a_check_sees_the_votes_and_view_changes_of_honest_validators(protocol: 
     assert steps == [(1, False), (1, True)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["colluders-fork", "coalition-forks"])
 def test_after_a_fork_a_check_sees_the_blocks_of_one_validator(name: str) -> None:
     simulation = build(api.load(name, {"expect.checks": [Spy]}))
@@ -139,6 +143,7 @@ def test_a_check_that_would_never_be_called_is_refused(check: object, words: str
         api.load(SMALL, {"expect.checks": [check], "consensus.protocol": "raft"})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("check", "words"), [(NoViewChange, "had no view-change"), (UnknownParty, 'party "dealer-z"')]
 )
@@ -153,6 +158,7 @@ def test_a_check_without_a_verdict_is_reported(
         )
 
 
+@pytest.mark.slow
 def test_a_sweep_counts_the_seeds_in_which_each_check_has_a_verdict(tmp_path: Path) -> None:
     # This strategy replaces the workload, but must keep the balances on which a check relies.
     checks = {"expect.checks": [Solvent, UnknownParty]}
@@ -167,6 +173,7 @@ def test_a_sweep_counts_the_seeds_in_which_each_check_has_a_verdict(tmp_path: Pa
 STRATEGIES = sized(("random", "stale", "ledger"), OFFERED)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options",
     [*({"strategy": name} for name in STRATEGIES if name != "protocol"), {"worst": "finality_p99"}],
@@ -188,6 +195,7 @@ def test_runs_without_a_ledger_or_without_votes_refuse_the_check(tmp_path: Path)
         api.sweep(SMALL, setting(Voted), seeds=1, strategy="ledger", out=tmp_path)
 
 
+@pytest.mark.slow
 def test_a_default_sweep_says_that_runs_of_the_protocol_alone_skip_the_check(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -197,12 +205,14 @@ def test_a_default_sweep_says_that_runs_of_the_protocol_alone_skip_the_check(
     assert "did not judge the runs of the protocol alone" in "".join(caveats(found.report))
 
 
+@pytest.mark.slow
 def test_a_stress_test_applies_the_check_in_full_runs_and_counts_the_others(tmp_path: Path) -> None:
     found = api.stress(MARKET, setting(Never), targets=["birch"], every="1h", out=tmp_path)
     assert found.exit_code == 3
     assert "Only full runs apply expect.checks, so it did not judge" in found.verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("more", sized([""], ["", "--vary seed=1,2 --jobs 2"]))
 def test_an_exception_names_the_check_and_its_line(chainsim: Chainsim, small: str, more) -> None:
     done = chainsim("run", small, "--set", setting(Bookkeeper, Raises), *more.split())
@@ -211,6 +221,7 @@ def test_an_exception_names_the_check_and_its_line(chainsim: Chainsim, small: st
     assert f"own_checks.py, line {RAISING_LINE})" in done.stderr
 
 
+@pytest.mark.slow
 def test_an_exception_keeps_its_line_when_it_leaves_a_worker() -> None:
     with pytest.raises(ValueError, match="unknown role") as raised:
         measure(api.load(SMALL, setting(Raises)), ())
@@ -219,17 +230,20 @@ def test_an_exception_keeps_its_line_when_it_leaves_a_worker() -> None:
     assert origin.line == RAISING_LINE
 
 
+@pytest.mark.slow
 def test_an_exception_in_a_sweep_names_the_users_line(tmp_path: Path) -> None:
     found = api.sweep(SMALL, setting(Raises), seeds=1, shrink=False, out=tmp_path)
     assert found.exit_code == 70
     assert f"on_block (own_checks.py:{RAISING_LINE})" in found.report.groups[0].detail
 
 
+@pytest.mark.slow
 def test_a_returned_verdict_is_an_error_and_no_pass(chainsim: Chainsim, small: str) -> None:
     done = chainsim("run", small, "--set", setting(Returns))
     assert (done.returncode, "call self.fail(message)" in done.stderr) == (70, True)
 
 
+@pytest.mark.slow
 def test_the_test_kit_takes_classes_that_a_replay_can_import() -> None:
     network = cluster(checks=[Never])
     with pytest.warns(Untested), pytest.warns(NoVerdict, match="had no block"):
@@ -255,6 +269,7 @@ def module(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     sys.modules.pop("u_rule", None)
 
 
+@pytest.mark.slow
 def test_an_edited_check_ends_the_journal(chainsim: Chainsim, small: str, module: Path) -> None:
     options = '--set expect.checks=["u_rule:Rule"] --strategy ledger --seeds 1 --jobs 1 --resume'
     assert chainsim("explore", small, *options.split()).returncode == 0
@@ -264,6 +279,7 @@ def test_an_edited_check_ends_the_journal(chainsim: Chainsim, small: str, module
     assert (done.returncode, "The check's code has changed" in done.stderr) == (3, True)
 
 
+@pytest.mark.slow
 def test_readers_of_a_stored_run_do_not_import_its_check(chainsim: Chainsim, module: Path) -> None:
     folder = str(api.run(SMALL, {"expect.checks": ["u_rule:Rule"]}, out="runs").folder)
     del sys.modules[module.stem]

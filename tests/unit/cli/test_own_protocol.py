@@ -41,6 +41,7 @@ def module(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return file
 
 
+@pytest.mark.slow
 def test_exception_in_a_custom_protocol_is_reported_with_its_location(
     chainsim: Chainsim, module: Path
 ) -> None:
@@ -100,6 +101,7 @@ def test_custom_protocol_is_imported_from_the_current_folder(
     assert done.returncode == 0, done.stderr
 
 
+@pytest.mark.slow
 def test_a_find_that_does_not_repeat_points_to_the_test_of_determinism(chainsim, monkeypatch):
     monkeypatch.setattr("chainsim.api.findings.shrink", Mock(side_effect=NothingFails))
     paxos = "consensus.protocol=chainsim.examples.paxos:Paxos"

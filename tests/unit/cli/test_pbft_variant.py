@@ -42,16 +42,19 @@ def failure_after_restart(protocol):
     return str(failure.value)
 
 
+@pytest.mark.slow
 def test_certificate_that_the_boot_drops_is_not_blamed_on_the_disk():
     failure = failure_after_restart(SkipsCertificates)
     assert "says that nothing was prepared there (PBFT rule 13)" in failure
     assert "disk" not in failure
 
 
+@pytest.mark.slow
 def test_repeated_declaration_restores_the_check_of_the_state_after_a_restart():
     assert "a restart lost the block that it had prepared" in failure_after_restart(Declared)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("options", "code"), [((), 0), (("--spec",), 2)])
 def test_run_of_a_subclass_names_the_missing_checks_and_the_remedy(chainsim, options, code):
     protocol = f"consensus.protocol={__name__}:SkipsCertificates"

@@ -38,6 +38,7 @@ def unmet(settings: dict[str, object], network: str = NETWORK) -> dict[str, str]
     return {line.name: line.got for line in lines if not line.ok}
 
 
+@pytest.mark.slow
 def test_two_validators_in_one_city_fail_the_placement_expectations_and_junit_names_it(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
@@ -55,6 +56,7 @@ def test_two_validators_in_one_city_fail_the_placement_expectations_and_junit_na
     }
 
 
+@pytest.mark.slow
 def test_owner_of_two_of_four_validators_is_named() -> None:
     assert unmet({"validators[3].owner": "South"}) == {
         "halt_alone_never owner": "2 of South",
@@ -62,6 +64,7 @@ def test_owner_of_two_of_four_validators_is_named() -> None:
     }
 
 
+@pytest.mark.slow
 def test_validator_without_an_owner_owns_those_that_name_it_for_gates_seats_and_faults(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
@@ -114,6 +117,7 @@ def test_seats_names_an_owner_of_all_validators(chainsim: Chainsim) -> None:
     assert "by owner  One" in done.stdout
 
 
+@pytest.mark.slow
 def test_downtime_expectation_uses_exactly_the_figure_that_the_seats_command_reports() -> None:
     (hours,) = api.seats(NETWORK).table["downtime_hours_per_year"]
     below = int(hours * 3.6e9)
@@ -128,6 +132,7 @@ def test_downtime_expectation_fails_if_part_of_the_downtime_is_unknown(
     assert "the total is unknown" in unmet({})["max_downtime_per_year"]
 
 
+@pytest.mark.slow
 def test_raft_placement_tolerates_a_failed_minority_but_any_one_validator_can_fork_it() -> None:
     """Two of five validators halt PBFT, whose quorum is four, but leave Raft its majority."""
     five = NETWORK.replace("},\n]", '},\n  { id = "e", city = "karachi" },\n]')
@@ -152,6 +157,7 @@ def test_expectation_that_cannot_be_judged_is_refused(expect: object, words: str
         api.load({"name": "bare", "duration": "1s", "validators": 4, "expect": expect})
 
 
+@pytest.mark.slow
 def test_seats_function_has_the_results_of_the_command_as_tables(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:

@@ -15,6 +15,8 @@ from scenarios.loader import load_text
 from tests.unit.cli.printed import invoke
 from tests.unit.scenarios.registers import AUCTION, BOND, MARKET
 
+pytestmark = pytest.mark.slow
+
 LOG = '[[workload]]\nkind = "log"\noutside = "skip"\n'
 SCRIPT = '[[workload]]\nkind = "script"\n'
 CASES = {

@@ -108,6 +108,7 @@ def proven(chainsim, folder, name):
     return json.loads(done.stdout)["sentence"]
 
 
+@pytest.mark.slow
 def test_a_queued_payment_reads_as_paid_only_once_it_has_settled(chainsim, runs):
     folder = runs["gridlock"].folder
     assert "to bank-b/cash had been paid in block 3" in proven(chainsim, folder, "bank-a#1")
@@ -121,6 +122,7 @@ def test_a_queued_payment_reads_as_paid_only_once_it_has_settled(chainsim, runs)
         assert note in notes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("party", "is_frozen", "is_barred"),
     [("client-1", True, False), ("client-2", False, True), ("client-3", False, False)],
@@ -134,6 +136,7 @@ def test_a_holding_is_shown_and_proven_with_the_orders_on_its_owner(
     assert ("court 7" in notes, "decision 9" in notes) == (is_frozen, is_barred)
 
 
+@pytest.mark.slow
 def test_a_proof_follows_two_changes_of_membership_and_later_definitions(chainsim, runs):
     folder = runs["changing"].folder
     text = proven(chainsim, folder, "bank-a#1")
@@ -167,6 +170,7 @@ def edits(value):
             yield value[:index] + ("B" if value[index] == "A" else "A") + value[index + 1 :]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("run", "name"), [("gridlock", "bank-a#1"), ("gridlock", "bank-b"), ("changing", "bank-a#1")]
 )
@@ -197,6 +201,7 @@ def test_another_chains_genesis_is_refused_even_with_the_same_keys(chainsim, run
         check_proof(renamed, other)
 
 
+@pytest.mark.slow
 def test_each_refusal_names_its_reason_or_remedy(chainsim, runs, monkeypatch):
     def refusal(*arguments):
         done = chainsim(*map(str, arguments))
@@ -226,6 +231,7 @@ def test_each_refusal_names_its_reason_or_remedy(chainsim, runs, monkeypatch):
     assert "larger than 100 bytes" in refusal(*VERIFY)
 
 
+@pytest.mark.slow
 def test_the_templates_last_trade_has_a_proof_while_its_votes_are_in_flight(chainsim):
     chainsim("new", "bill")
     folder = api.run("bill.toml", {"consensus.protocol": "qbft"}, out="runs").folder
@@ -255,6 +261,7 @@ SPELLINGS = {
 }
 
 
+@pytest.mark.slow
 def test_a_proof_and_its_genesis_mean_the_same_in_every_spelling(chainsim, runs):
     sentence = proven(chainsim, runs["gridlock"].folder, "bank-a#1")
     proof, genesis = Path("proof.json").read_text(), Path("genesis.json").read_text()
@@ -284,6 +291,7 @@ def test_only_whole_numbers_outside_strings_are_rewritten(text, plain):
     assert with_plain_integers(text) == (plain or text)
 
 
+@pytest.mark.slow
 def test_an_exported_genesis_is_ascii(chainsim):
     party = '{ id = "north", name = "Börse", role = "bank" }'
     text = CHANGING.replace("genesis.include", f"genesis.parties = [{party}]\ngenesis.include")

@@ -21,7 +21,7 @@ from scenarios.loader import load, load_text
 from scenarios.workload.script import Script, Step
 from tests.unit.dashboard.support import finish, in_view, live, screen
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 RAW = re.compile(r"(?<![\w.,/#-])(?:\d{5,}(?![\w-])|\d{4}\.\d+|\d{4} [A-Z]{3})")
 """Matches a long number without separators, but no part of a name, a date or a digest."""

@@ -14,6 +14,8 @@ import chainsim as api
 from chainsim.cli.export import FORMATS
 from tests.unit.cli.conftest import ROOT
 
+pytestmark = pytest.mark.slow
+
 MARKED = """
 from pathlib import Path
 from chainsim.examples.paxos import Paxos

@@ -11,6 +11,8 @@ import pytest
 from chainsim.cli import report
 from tests.unit.cli.conftest import SMALL, Chainsim
 
+pytestmark = pytest.mark.slow
+
 
 def recorded(chainsim: Chainsim, *options: str) -> Path:
     Path("small.toml").write_text(SMALL)

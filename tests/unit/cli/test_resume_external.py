@@ -12,6 +12,8 @@ import pytest
 import chainsim as api
 from chainsim.protocols.external import commands
 
+pytestmark = pytest.mark.slow
+
 SCRIPT = (Path(__file__).parents[1] / "protocols/external/sequencer.py").read_text(encoding="utf-8")
 
 

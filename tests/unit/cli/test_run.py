@@ -60,6 +60,7 @@ def run_json(chainsim: Chainsim, *arguments: str, **extra: str) -> tuple[int, di
     return done.returncode, result
 
 
+@pytest.mark.slow
 def test_run_json_is_one_object_with_the_documented_fields(chainsim: Chainsim, small: str) -> None:
     done = chainsim("run", small, "--json", FORCE_COLOR="1")
     assert done.returncode == 0
@@ -84,7 +85,6 @@ def test_run_json_is_one_object_with_the_documented_fields(chainsim: Chainsim, s
     assert result["views"] == {f"v{index}": 0 for index in range(4)}
 
 
-@pytest.mark.always_quick
 def test_run_folder_contains_the_documented_files(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
@@ -108,6 +108,7 @@ def test_run_folder_contains_the_documented_files(
     assert (top, requests, negative) == (result["height"], 10, 0)
 
 
+@pytest.mark.slow
 def test_digest_is_independent_of_trace_level_and_hash_seed(
     chainsim: Chainsim, process: Chainsim, small: str
 ) -> None:
@@ -125,6 +126,7 @@ def test_digest_is_independent_of_trace_level_and_hash_seed(
     assert "everything holds" in plain.stdout
 
 
+@pytest.mark.slow
 def test_repeated_run_gets_a_numbered_folder_and_becomes_the_last_run(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
@@ -138,6 +140,7 @@ def test_repeated_run_gets_a_numbered_folder_and_becomes_the_last_run(
     assert chainsim("replay", f"{tmp_path}/{first}", "--verify").returncode == 0
 
 
+@pytest.mark.slow
 def test_out_option_sets_the_parent_of_the_run_folder(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
@@ -147,6 +150,7 @@ def test_out_option_sets_the_parent_of_the_run_folder(
     assert chainsim("replay", result["run_dir"], "--verify").returncode == 0
 
 
+@pytest.mark.slow
 def test_seed_and_overrides_are_saved_in_the_recorded_scenario(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
@@ -156,6 +160,7 @@ def test_seed_and_overrides_are_saved_in_the_recorded_scenario(
     assert (scenario.seed, scenario.network.loss) == (77, 200_000)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "code"),
     [
@@ -170,6 +175,7 @@ def test_failed_expectation_exits_1(chainsim: Chainsim, small: str, change: str,
     assert [line["ok"] for line in result["expectations"]].count(False) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("liveness", "code"), [("recovers", 4), ("stalls", 0), ("ignore", 0)])
 def test_stall_exits_4_unless_expected_or_ignored(
     chainsim: Chainsim, tmp_path: Path, liveness: str, code: int
@@ -214,6 +220,7 @@ def test_invalid_run_or_replay_arguments_exit_2_without_running(
     assert not (tmp_path / "runs").exists()
 
 
+@pytest.mark.slow
 def test_diverging_replay_exits_5_and_names_the_first_difference(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
@@ -230,6 +237,7 @@ def test_diverging_replay_exits_5_and_names_the_first_difference(
     assert json.loads(untraced.stdout)["equal"] is False
 
 
+@pytest.mark.slow
 def test_replay_verify_rejects_a_folder_without_summary_or_trace(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
@@ -244,6 +252,7 @@ def test_replay_verify_rejects_a_folder_without_summary_or_trace(
     assert "not valid TOML" in done.stderr
 
 
+@pytest.mark.slow
 def test_run_keeps_its_folder_and_exit_code_if_stdout_is_closed(small: str, tmp_path: Path) -> None:
     reading, writing = os.pipe()
     os.close(reading)
@@ -262,6 +271,7 @@ def test_run_keeps_its_folder_and_exit_code_if_stdout_is_closed(small: str, tmp_
     assert (run_folder.find("@last", tmp_path / "runs") / "summary.json").exists()
 
 
+@pytest.mark.slow
 def test_ctrl_c_saves_the_partial_run_and_exits_130(small: str, tmp_path: Path) -> None:
     long = ("workload[0].stop=900s", "duration=1000s")
     # Print progress at every callback instead of every few seconds.
@@ -286,6 +296,7 @@ def test_ctrl_c_saves_the_partial_run_and_exits_130(small: str, tmp_path: Path) 
     assert (tmp_path / result["run_dir"] / "chain.sqlite").exists()
 
 
+@pytest.mark.slow
 def test_summary_shows_failures_without_colour(chainsim: Chainsim, small: str) -> None:
     arguments = ("run", small, "--set", "expect.min_height=999")
     plain = chainsim(*arguments, NO_COLOR="1", FORCE_COLOR="1")
@@ -296,6 +307,7 @@ def test_summary_shows_failures_without_colour(chainsim: Chainsim, small: str) -
     assert "\x1b" not in dumb.stdout + dumb.stderr
 
 
+@pytest.mark.slow
 def test_internal_error_saves_its_traceback_in_the_run_folder(
     chainsim: Chainsim, small: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -317,6 +329,7 @@ def test_internal_error_saves_its_traceback_in_the_run_folder(
     assert "equal as far as it was recorded" in verified.stdout
 
 
+@pytest.mark.slow
 def test_error_while_summarising_is_reported_with_its_original_cause(
     chainsim: Chainsim, small: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -331,6 +344,7 @@ def test_error_while_summarising_is_reported_with_its_original_cause(
     assert "in broken" in (folder / "traceback.txt").read_text()
 
 
+@pytest.mark.slow
 def test_full_disk_keeps_the_partial_run_folder(
     chainsim: Chainsim, small: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

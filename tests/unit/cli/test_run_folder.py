@@ -110,6 +110,7 @@ def test_overlong_run_name_raises_run_not_found(tmp_path: Path) -> None:
         run_folder.find("q" * 5000, tmp_path)
 
 
+@pytest.mark.slow
 def test_run_copies_its_input_files_and_replays_without_the_originals(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:

@@ -51,6 +51,7 @@ def test_validate_lists_every_error_of_every_file(tmp_path: Path) -> None:
     assert invoke("validate", str(good)) == (0, f"{good}: good is a valid scenario\n")
 
 
+@pytest.mark.slow
 def test_schema_command_prints_the_scenario_json_schema() -> None:
     code, text = invoke("schema")
     assert code == 0
@@ -79,6 +80,7 @@ def test_show_toml_output_loads_as_an_equal_scenario(tmp_path: Path) -> None:
     assert loader.load_text(text) == loader.load(str(path), ["seed=9"])
 
 
+@pytest.mark.slow
 def test_list_json_has_all_shipped_scenarios_introductory_first() -> None:
     code, text = invoke("list", "--json")
     assert code == 0
@@ -107,6 +109,7 @@ def test_smallest_coalitions_contain_no_redundant_role() -> None:
     assert smallest(roles, 8) == ()
 
 
+@pytest.mark.slow
 def test_validate_and_run_warn_once_if_the_load_is_synchronised_with_the_block_interval(
     chainsim,
 ) -> None:

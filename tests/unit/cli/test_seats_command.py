@@ -86,6 +86,7 @@ def test_failure_times_are_in_the_resolved_toml_only_if_given() -> None:
     assert loader.load_text(loader.resolved_toml(scenario)) == scenario
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "chance"),
     [
@@ -104,6 +105,7 @@ def test_seats_recomputes_yearly_downtime_for_each_kind_of_validator_set_change(
     assert then["hours_per_year"] == pytest.approx(8760 * chance)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("timeout_s", [1, 8])
 @pytest.mark.parametrize(("protocol", "timeouts", "leaders"), [("pbft", 2, 1), ("qbft", 1, 4)])
 def test_failover_time_follows_the_protocol_and_its_timeout(
@@ -133,6 +135,7 @@ def test_text_names_contributors_assumptions_and_unused_overrides(
     assert "reliability.cities.dubai applies to no validator" in done.stderr
 
 
+@pytest.mark.slow
 def test_failover_is_unknown_in_a_city_without_latencies(chainsim: Chainsim, small: str) -> None:
     found = seats(chainsim, small, VALIDATOR, more=("--add", "bank:lahore"))["changed"]["downtime"]
     assert found["failover_hours_per_year"] is None
@@ -140,6 +143,7 @@ def test_failover_is_unknown_in_a_city_without_latencies(chainsim: Chainsim, sma
     assert found["hours_per_year"] == found["no_quorum"]["hours_per_year"] > 0
 
 
+@pytest.mark.slow
 def test_failover_time_is_a_lower_bound_if_its_simulation_reaches_the_message_limit(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -151,6 +155,7 @@ def test_failover_time_is_a_lower_bound_if_its_simulation_reaches_the_message_li
     assert "downtime per year  over " in chainsim("seats", small, "--set", VALIDATOR).stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_failover_takes_an_extra_timeout_if_two_successive_leaders_share_the_failed_city(
     chainsim: Chainsim, small: str, protocol: str

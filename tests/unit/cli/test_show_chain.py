@@ -18,6 +18,7 @@ from tests.stored.upgraded import restored
 FIRST_OF_EACH_RELEASE = list({path.parent: name for name, path in reversed(RUNS.items())}.values())
 
 
+@pytest.mark.slow
 def test_a_summary_suggests_show_first_and_a_scenario_stays_a_scenario(chainsim):
     assert "need a run" in chainsim("show", "gridlock", "3").stderr
     lines = chainsim("run", "gridlock").stdout.splitlines()
@@ -35,6 +36,7 @@ def test_long_lists_are_cut_unless_all_is_asked_for(chainsim):
     assert chainsim(*arguments, "--all").stdout.count(" pays ") == 80
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sized(FIRST_OF_EACH_RELEASE[::3], list(RUNS)))
 def test_a_run_of_an_earlier_release_can_be_browsed(name):
     run = open_run(RUNS[name])
@@ -48,6 +50,7 @@ def test_a_module_that_the_folder_names_is_not_imported(chainsim, tmp_path, monk
     assert not (tmp_path / "imported").exists()
 
 
+@pytest.mark.slow
 def test_every_screen_of_a_fork_names_the_branch(chainsim):
     for what in ("", "5", "ash#2", "ash", "EUR", "waiting"):
         assert "on branch" in chainsim("show", str(RUNS["fork-bond-1-86045493"]), what).stdout
@@ -63,6 +66,7 @@ def test_a_run_of_the_protocol_alone_says_why_it_has_no_blocks(chainsim):
     assert (done.returncode, "the protocol ran alone" in done.stdout) == (0, True)
 
 
+@pytest.mark.slow
 def test_a_validator_has_the_blocks_that_its_release_recorded(chainsim, tmp_path):
     height, tip, _ = restored("c971011", "pbft", tmp_path)["blocks"][-1]
     block = json.loads(chainsim("show", "net/v0", "last", "--json").stdout)
@@ -70,6 +74,7 @@ def test_a_validator_has_the_blocks_that_its_release_recorded(chainsim, tmp_path
     assert "No client's record" in chainsim("show", "net/v0", "1.0").stdout
 
 
+@pytest.mark.slow
 def test_a_damaged_run_is_told_as_such(chainsim, tmp_path):
     chainsim("run", "gridlock")
     [folder] = (tmp_path / "runs").iterdir()

@@ -69,6 +69,7 @@ def test_ctrl_c_during_start_up_exits_130(signal_before):
     assert exit_code("list") == 130
 
 
+@pytest.mark.slow
 def test_a_second_sighup_does_not_cut_the_cleanup(signal_before, small, tmp_path, monkeypatch):
     signal_before("chainsim.runs.recorded.summarise", signal.SIGHUP)
     signal_before("shutil.rmtree", signal.SIGHUP)
@@ -78,6 +79,7 @@ def test_a_second_sighup_does_not_cut_the_cleanup(signal_before, small, tmp_path
     assert not list((tmp_path / "out").iterdir())
 
 
+@pytest.mark.slow
 def test_a_run_under_nohup_ignores_sighup(signal_before, small, tmp_path):
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
     signal_before("chainsim.runs.recorded.build", signal.SIGHUP)

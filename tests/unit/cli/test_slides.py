@@ -4,7 +4,11 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from tests.unit.cli.conftest import SMALL, Chainsim
+
+pytestmark = pytest.mark.slow
 
 
 def test_report_writes_chart_files_given_a_trace_and_a_matching_suffix(chainsim: Chainsim) -> None:

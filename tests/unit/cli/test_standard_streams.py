@@ -35,6 +35,7 @@ def closed_pipe():
     os.close(writing)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "redirections",
     [
@@ -58,11 +59,13 @@ def test_unusable_stream_raises_nothing_and_leaves_its_number_to_no_file(redirec
     assert exit_code(redirections, "-c", program, stdin=subprocess.DEVNULL) == 3
 
 
+@pytest.mark.slow
 def test_run_with_all_streams_closed_is_stored_and_exits_0(tmp_path: Path, small: str) -> None:
     assert exit_code("<&- >&- 2>&-", "-m", "chainsim", "run", small, cwd=tmp_path) == 0
     assert len(list(tmp_path.glob("runs/*/summary.json"))) == 1
 
 
+@pytest.mark.slow
 def test_worker_process_can_print_to_a_closed_pipe(closed_pipe: int) -> None:
     program = (
         "from chainsim.explore.sweep.pools import Workers\n"
@@ -71,6 +74,7 @@ def test_worker_process_can_print_to_a_closed_pipe(closed_pipe: int) -> None:
     assert exit_code("", "-c", program, stdout=closed_pipe) == 0
 
 
+@pytest.mark.slow
 def test_non_blocking_pipe_receives_all_output() -> None:
     program = PROTECTED + "os.set_blocking(1, False); print('x' * 1_000_000, end='')"
     command = [sys.executable, "-c", program]

@@ -14,7 +14,7 @@ import pytest
 from chainsim.cli.group import COMMANDS
 from tests.unit.cli.conftest import Chainsim, environment
 
-pytestmark = pytest.mark.usefixtures("children_without_coverage")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("children_without_coverage")]
 
 LIBRARIES = ("trio", "jinja2", "babel", "holidays", "pandas", "multiprocessing")
 MANY_RUNS = ("chainsim.explore", "chainsim.studies.planning", "chainsim.studies.stress")

@@ -34,6 +34,7 @@ def write_log(name, payer, day=11):
     Path(name).write_text(f"Date,Time,Sender,Receiver,Amount,Currency\n{row}\n")
 
 
+@pytest.mark.slow
 def test_the_findings_are_those_worked_out_by_hand_and_only_they_are_confirmed(chainsim):
     result = json.loads(chainsim(*STRESS, "--json").stdout)
     [section] = result["findings"]["sections"]
@@ -56,6 +57,7 @@ def test_the_findings_are_those_worked_out_by_hand_and_only_they_are_confirmed(c
     assert files == ["journal.jsonl", "rows.csv", "starts.jsonl", "stress.html"]
 
 
+@pytest.mark.slow
 def test_the_terminal_shows_the_findings_on_one_screen(chainsim, golden):
     done = chainsim(*SMALL)
     assert "in place of the scenario's faults and expect.sometimes" in done.stderr
@@ -64,6 +66,7 @@ def test_the_terminal_shows_the_findings_on_one_screen(chainsim, golden):
     golden("stress.txt", done.stdout)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", [(), ("--full",)])
 def test_a_test_that_was_killed_at_any_line_resumes_to_the_same_rows_and_page(chainsim, mode):
     whole = chainsim(*SMALL, *mode, "--json").stdout
@@ -79,6 +82,7 @@ def test_a_test_that_was_killed_at_any_line_resumes_to_the_same_rows_and_page(ch
         assert len(journal.read_bytes().splitlines()) == len(lines) + 1  # no run was repeated
 
 
+@pytest.mark.slow
 def test_a_changed_data_file_starts_the_test_again_and_keeps_the_earlier_page(chainsim):
     Path("market.toml").write_text(LOGGED)
     write_log("a.csv", "birch")
@@ -94,6 +98,7 @@ def test_a_changed_data_file_starts_the_test_again_and_keeps_the_earlier_page(ch
     assert ("resumes after" in done.stderr, second.name in done.stdout) == (True, True)
 
 
+@pytest.mark.slow
 def test_the_table_has_each_largest_failure_and_says_what_it_leaves_out(chainsim, monkeypatch):
     monkeypatch.setattr("chainsim.cli.stress_view.TARGETS", 2)
     _, day = log(
@@ -112,6 +117,7 @@ def test_the_table_has_each_largest_failure_and_says_what_it_leaves_out(chainsim
     ) in " ".join(table.split())
 
 
+@pytest.mark.slow
 def test_the_logs_of_two_dates_get_no_winner_but_a_critical_target_each(chainsim):
     Path("market.toml").write_text(LOGGED.replace("2027-03-11T20:00:00", '"20h"'))
     write_log("a.csv", "birch")
@@ -124,6 +130,7 @@ def test_the_logs_of_two_dates_get_no_winner_but_a_critical_target_each(chainsim
     assert list(findings["sections"][0]["critical"].values()) == ["birch", "cedar"]
 
 
+@pytest.mark.slow
 def test_an_expectation_fails_only_a_strict_test(chainsim):
     bound = ("--set", 'expect.metric=[{name="value_held_up",op="<=",value="9000.00 EUR"}]')
     assert chainsim(*SMALL, *bound).returncode == 0
@@ -132,6 +139,7 @@ def test_an_expectation_fails_only_a_strict_test(chainsim):
     assert 'tests="6" failures="2"' in Path("out.xml").read_text()
 
 
+@pytest.mark.slow
 def test_python_runs_in_full_what_it_cannot_screen_and_says_why(tmp_path):
     test = api.stress(MARKET, targets=["birch"], every="6h", rank="longest_wait", out=tmp_path)
     assert test.table["screening"] == ["confirmed"] * 3
@@ -139,6 +147,7 @@ def test_python_runs_in_full_what_it_cannot_screen_and_says_why(tmp_path):
     assert "birch" in test.verdict
 
 
+@pytest.mark.slow
 def test_the_page_needs_no_report_extra_and_keeps_markup_as_text(tmp_path):
     marked = MARKET.replace('{ id = "birch",', '{ id = "birch", name = "<i>B</i> [red]",')
     (tmp_path / "market.toml").write_text(marked)
@@ -173,6 +182,7 @@ def test_what_cannot_be_tested_is_refused_with_a_remedy(chainsim, arguments, mes
     assert not Path("runs").exists()
 
 
+@pytest.mark.slow
 def test_pairs_find_a_loss_that_neither_bank_causes_alone(chainsim):
     # Birch's payment fails at 15:45 without Alder's money, unless Cedar's 3,000 EUR replace it.
     steps = ["[3].body.amount=3000.00 EUR", "[4].body.deadline=2027-03-11T15:45:00"]
@@ -193,6 +203,7 @@ def test_pairs_find_a_loss_that_neither_bank_causes_alone(chainsim):
     assert all(bool(row["faults[0].node"]) != bool(row["faults[0].nodes"]) for row in rows)
 
 
+@pytest.mark.slow
 def test_a_provisional_page_stands_while_the_full_runs_go_on(chainsim, monkeypatch):
     pages = []
 

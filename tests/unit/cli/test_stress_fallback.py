@@ -10,7 +10,7 @@ import pytest
 from chainsim.studies.stress.screening.punctual import Punctual
 from tests.simulation.studies.screened_day import DAY
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 NOTE = "its fast path did not reproduce the run without faults"
 

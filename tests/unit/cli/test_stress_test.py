@@ -82,6 +82,7 @@ def test_starts_with_compressed_days_end_with_the_last_step():
     assert expanded("faults[0].at", ["1s..2s/500ms", "7s"], quick) == ["1s", "1500ms", "2s", "7s"]
 
 
+@pytest.mark.slow
 def test_the_ranking_prints_the_worst_runs_and_who_is_critical_when(chainsim, golden):
     done = chainsim(*RUN, *PARTIES, *STARTS)
     assert done.returncode == 0, done.stderr
@@ -92,6 +93,7 @@ def _program(text):
     return text.split("To repeat a row\n 1 ")[1].split(" run ")[0]
 
 
+@pytest.mark.slow
 def test_the_command_of_each_worst_row_gives_its_figures(chainsim, monkeypatch):
     forget_shared_runs()  # this test counts the baselines
     baselines, run = [], Simulation.run
@@ -116,6 +118,7 @@ def test_the_command_of_each_worst_row_gives_its_figures(chainsim, monkeypatch):
         assert single["settlements"]["impacts"] == row["money"]["impacts"]
 
 
+@pytest.mark.slow
 def test_csv_ranks_each_currency_apart_if_no_rate_is_stated(chainsim):
     rows = list(csv.DictReader(chainsim(*RUN, *PARTIES, *STARTS, "--csv").stdout.splitlines()))
     assert [(it["faults[0].node"], it["rank"], it["rank_asset"]) for it in rows[:3]] == [
@@ -126,6 +129,7 @@ def test_csv_ranks_each_currency_apart_if_no_rate_is_stated(chainsim):
     assert (len(rows), rows[0]["value_on_others_EUR_minor"]) == (8, "350000")
 
 
+@pytest.mark.slow
 def test_lists_keep_their_order_unless_they_are_ranked(chainsim):
     listed = (*RUN, "--vary", "faults[0].node=v3,city:north,birch", "--csv")
 
@@ -138,6 +142,7 @@ def test_lists_keep_their_order_unless_they_are_ranked(chainsim):
     assert order("--rank", "uptime_ppm")[0] == "city:north"
 
 
+@pytest.mark.slow
 def test_without_assets_the_longest_wait_ranks_and_ranges_follow_other_settings():
     found = api.vary(
         'schema = 3\nname = "n"\nduration = "30s"\nvalidators = 4\nconsensus.signatures = "fast"\n'
@@ -150,6 +155,7 @@ def test_without_assets_the_longest_wait_ranks_and_ranges_follow_other_settings(
     assert found.table["command"][0] is None
 
 
+@pytest.mark.slow
 def test_the_chart_is_a_heat_map_and_workers_give_the_same_rows(chainsim, tmp_path):
     alone = chainsim(*RUN, *PARTIES, *STARTS, "--csv", "--chart", "map.svg")
     assert chainsim(*RUN, *PARTIES, *STARTS, "--csv", "--jobs", "2").stdout == alone.stdout
@@ -158,6 +164,7 @@ def test_the_chart_is_a_heat_map_and_workers_give_the_same_rows(chainsim, tmp_pa
         assert f" {label} -->" in drawn
 
 
+@pytest.mark.slow
 def test_money_that_is_held_up_at_the_end_is_never_called_zero(chainsim, tmp_path):
     short = ("--set", "duration=2027-03-11T15:50:00")
     shown = chainsim(*RUN, *short, *PARTIES, *STARTS, "--chart", "map.svg").stdout
@@ -169,6 +176,7 @@ def test_money_that_is_held_up_at_the_end_is_never_called_zero(chainsim, tmp_pat
     assert "14:00 >=0 >=0 6,500.00 >=0 of 2" in " ".join(shown.split())
 
 
+@pytest.mark.slow
 def test_the_chart_is_a_page_whose_story_stays_out_of_json(chainsim, tmp_path):
     done = chainsim(*RUN, *STARTS, "--json", "--chart", "page.html")
     money = json.loads(done.stdout)["runs"][0]["money"]
@@ -177,6 +185,7 @@ def test_the_chart_is_a_page_whose_story_stays_out_of_json(chainsim, tmp_path):
     assert "6,500.00 EUR missed the close" in (tmp_path / "page.html").read_text("utf-8")
 
 
+@pytest.mark.slow
 def test_the_csv_names_the_amounts_that_are_lower_bounds(chainsim):
     lengths = ("--vary", "faults[0].for=2h,30h", "--rank", "extra_liquidity")
     rows = csv.DictReader(chainsim(*RUN, *lengths, "--csv").stdout.splitlines())
@@ -184,6 +193,7 @@ def test_the_csv_names_the_amounts_that_are_lower_bounds(chainsim):
     assert marked == {"2h": False, "30h": True}
 
 
+@pytest.mark.slow
 def test_another_faults_harm_is_not_presented_as_the_targets(chainsim, tmp_path):
     both = 'faults=[{kind="crash",for="1m"},{kind="crash",node="birch",at="15h"}]'
     varied = ("--vary", "faults[0].node=cb,cedar", "--vary", "faults[0].at=11h,12h")
@@ -205,6 +215,7 @@ def test_a_stress_test_names_the_untried_start_that_ends_at_the_close(step, leng
     assert (start and f"{start:%H:%M}") == untried
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("starts", "length", "untried"),
     [
@@ -221,6 +232,7 @@ def test_a_stress_test_names_the_untried_start_that_covers_the_bidding(starts, l
     assert (start and f"{start:%H:%M}") == untried
 
 
+@pytest.mark.slow
 def test_a_narrow_table_drops_the_year_before_it_cuts_a_date(chainsim, monkeypatch):
     monkeypatch.setenv("COLUMNS", "62")
     shown = chainsim(*RUN, "--vary", "faults[0].node=alder.desk", *STARTS).stdout
@@ -244,6 +256,7 @@ def interrupted_in_third_run(monkeypatch):
     signal.signal(signal.SIGINT, before)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("interrupted_in_third_run")
 def test_ctrl_c_keeps_the_finished_rows_and_is_an_error_in_junit(chainsim, tmp_path):
     done = chainsim(*RUN, *PARTIES, *STARTS, "--json", "--junit", str(tmp_path / "stress.xml"))
@@ -255,6 +268,7 @@ def test_ctrl_c_keeps_the_finished_rows_and_is_an_error_in_junit(chainsim, tmp_p
     assert '<error message="interrupted: only 2 of 8 runs are included">' in report
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("interrupted_in_third_run")
 def test_ctrl_c_in_python_carries_the_finished_rows():
     with pytest.raises(KeyboardInterrupt) as caught:
@@ -292,6 +306,7 @@ def test_a_figure_of_money_needs_assets_and_an_asset_with_its_own_total(tmp_path
         api.sweep(MARKET, [RATE], worst="value_on_others:USD", out=tmp_path)
 
 
+@pytest.mark.slow
 def test_the_worst_attack_on_money_censors_the_last_bids(tmp_path):
     late = ["faults=[]", "expect={}", "workload[1].first_bid=10h59m59s"]
     text = euro_market.MARKET + euro_market.AUCTION

@@ -109,6 +109,7 @@ def errors(text: str, *settings: str, folder: Path | None = None) -> list[str]:
     return [f"{it.path}: {it.message}" for it in refused.value.errors]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("places", "coupon", "zeros"), [(2, "1.63", "00"), (6, "1.625000", "000000")]
 )
@@ -166,6 +167,7 @@ def test_written_and_shrunk_scenarios_load_to_the_same_transactions() -> None:
     assert "amount=0.01 USDC" in step_lines(scenario)[1]
 
 
+@pytest.mark.slow
 def test_amounts_in_data_files_use_the_declared_decimals_of_their_token(tmp_path: Path) -> None:
     files = {
         "balances.csv": 'account,asset,amount\na/cash,USDC,"4,000,000.25"\na/bonds,B,150\n'

@@ -8,6 +8,8 @@ import pytest
 from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.unsafe_quorum import FORKING_RUN
 
+pytestmark = pytest.mark.slow
+
 
 def words(result) -> str:
     return " ".join((result.stdout + result.stderr).split())

@@ -98,6 +98,7 @@ def test_setting_heading_uses_the_full_path_only_if_ambiguous() -> None:
     assert headings(twice) == ["validators[0].city", "validators[1].city"]
 
 
+@pytest.mark.slow
 def test_measure_counts_validator_messages_and_signatures() -> None:
     scenario = loader.load_text(SMALL)
     row = measure(scenario, ())
@@ -110,6 +111,7 @@ def test_measure_counts_validator_messages_and_signatures() -> None:
     assert 0 < row.agreement_bytes < row.bytes_sent
 
 
+@pytest.mark.slow
 def test_vary_moves_columns_that_do_not_fit_to_a_further_table(
     chainsim: Chainsim, small: str
 ) -> None:
@@ -128,6 +130,7 @@ def test_vary_moves_columns_that_do_not_fit_to_a_further_table(
     assert [word for line in headings for word in line.split()[1:]] == heading.split()[1:]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("width", [30, 50, 80])
 def test_vary_table_shortens_labels_and_never_figures(width: int) -> None:
     row = measure(loader.load_text(SMALL), ())
@@ -145,6 +148,7 @@ def test_vary_table_shortens_labels_and_never_figures(width: int) -> None:
     assert first != second
 
 
+@pytest.mark.slow
 def test_vary_csv_has_a_row_per_setting_and_seed(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
@@ -201,6 +205,7 @@ at = "1500ms"
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("expected", ["recovers", "stalls", "ignore"])
 def test_vary_reports_a_stall_regardless_of_expectations(expected: str, tmp_path: Path) -> None:
     row = measure(loader.load_text(f'{SMALL}liveness = "{expected}"\n{DEAD}'), ("seed=5",))
@@ -214,6 +219,7 @@ def test_vary_reports_a_stall_regardless_of_expectations(expected: str, tmp_path
     assert "still open" in (tmp_path / "chart.svg").read_text()
 
 
+@pytest.mark.slow
 def test_vary_reports_an_expected_safety_violation_as_unsafe() -> None:
     row = measure(loader.load("liars-fool-a-client"), ())
     assert (row.exit_code, row.verdict) == (0, "UNSAFE")
@@ -224,6 +230,7 @@ def test_vary_reports_an_idle_run_as_not_judged() -> None:
     assert measure(loader.load_text(idle), ()).verdict == "not judged"
 
 
+@pytest.mark.slow
 def test_vary_reports_faults_that_had_no_effect(chainsim: Chainsim, small: str) -> None:
     """Otherwise the table would suggest that the network tolerated them."""
     fault = '[{kind="byzantine",behaviour="equivocate",node="v3"}]'
@@ -231,6 +238,7 @@ def test_vary_reports_faults_that_had_no_effect(chainsim: Chainsim, small: str) 
     assert "did nothing in 1 of 2 runs: byzantine v3 (never led)" in done.stdout
 
 
+@pytest.mark.slow
 def test_vary_csv_has_one_seed_column_when_the_seed_is_varied(
     chainsim: Chainsim, small: str
 ) -> None:
@@ -257,6 +265,7 @@ def remembering(measure):
     return remembered
 
 
+@pytest.mark.slow
 def test_capacity_search_reports_bottleneck_load_and_seeds_in_every_output_format(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -278,6 +287,7 @@ def test_capacity_search_reports_bottleneck_load_and_seeds_in_every_output_forma
     assert (overloaded["bottleneck_settings"], bool(overloaded["failure"])) == ("cpu.execute", True)
 
 
+@pytest.mark.slow
 def test_vary_prints_one_table_on_a_terminal_and_all_tables_with_verbose(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -293,6 +303,7 @@ def test_vary_prints_one_table_on_a_terminal_and_all_tables_with_verbose(
     assert narrow[1].split() == ["protocol", "verdict", "p99"]
 
 
+@pytest.mark.slow
 def test_interrupted_search_prints_its_bounds_and_exits_with_130(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -317,6 +328,7 @@ def one_run() -> RunRow:
     return measure(loader.load_text(SMALL), ("network.loss=0",))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("values_ms", "open_ms", "median_ms", "is_bound"),
     [

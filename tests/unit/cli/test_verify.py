@@ -62,6 +62,7 @@ def private(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return recorded_evidence("fast", tmp_path_factory.mktemp("private"))
 
 
+@pytest.mark.slow
 def test_ed25519_evidence_verifies_without_its_run(
     chainsim: Chainsim, public: Path, tmp_path: Path
 ) -> None:
@@ -73,6 +74,7 @@ def test_ed25519_evidence_verifies_without_its_run(
     assert "compare them" in done.stdout
 
 
+@pytest.mark.slow
 def test_evidence_in_a_run_folder_verifies_against_the_runs_keys(
     chainsim: Chainsim, public: Path
 ) -> None:
@@ -86,6 +88,7 @@ def test_evidence_in_a_run_folder_verifies_against_the_runs_keys(
     )
 
 
+@pytest.mark.slow
 def test_evidence_with_fast_signatures_verifies_only_with_its_run(
     chainsim: Chainsim, private: Path, tmp_path: Path
 ) -> None:
@@ -100,6 +103,7 @@ def test_evidence_with_fast_signatures_verifies_only_with_its_run(
     assert named.returncode == 0, named.stderr
 
 
+@pytest.mark.slow
 def test_verify_rejects_evidence_from_another_chain(
     chainsim: Chainsim, public: Path, private: Path, tmp_path: Path
 ) -> None:
@@ -113,6 +117,7 @@ def test_verify_rejects_evidence_from_another_chain(
     assert chainsim("verify", str(copy), "--run", str(other.parent.parent)).returncode == 0
 
 
+@pytest.mark.slow
 def test_verify_rejects_evidence_with_a_forged_committee(public: Path) -> None:
     """The file has the real chain id, but the forger's key for v2."""
     from chainsim.cli.evidence import _run_mismatch
@@ -161,6 +166,7 @@ stop = "9s"
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("signatures", ["ed25519", "fast"])
 def test_evidence_of_a_later_epoch_is_checked_under_that_epochs_keys(
     signatures: str, chainsim: Chainsim, tmp_path: Path
@@ -181,6 +187,7 @@ def test_evidence_of_a_later_epoch_is_checked_under_that_epochs_keys(
         assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.slow
 def test_evidence_with_any_flipped_byte_is_rejected(public: Path, tmp_path: Path) -> None:
     text = public.read_bytes()
     target = tmp_path / "flipped.json"
@@ -226,6 +233,7 @@ def test_verify_exits_2_for_a_file_that_is_not_evidence(
     assert "Traceback" not in done.stderr
 
 
+@pytest.mark.slow
 def test_evidence_with_an_oversized_integer_is_rejected(public: Path, tmp_path: Path) -> None:
     target = tmp_path / "huge.json"
     huge = public.read_text().replace('"view": 0', f'"view": {2**70}', 1)

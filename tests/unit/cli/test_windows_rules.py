@@ -68,6 +68,7 @@ def test_finish_outwaits_a_scanner_and_skips_a_taken_name(windows, monkeypatch):
     assert [call.args[0].name for call in rename.mock_calls] == ["run", "run", "run", "run.2"]
 
 
+@pytest.mark.slow
 def test_folder_that_stays_locked_gets_a_remedy(chainsim, small, windows, monkeypatch):
     monkeypatch.setattr(Path, "rename", Mock(side_effect=LOCKED))
     done = chainsim("run", small)
@@ -75,6 +76,7 @@ def test_folder_that_stays_locked_gets_a_remedy(chainsim, small, windows, monkey
     assert "Close any program that has its files open" in done.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("place", "error", "exit_code"),
     [
@@ -125,6 +127,7 @@ def test_uri_of_a_database_on_a_share_has_no_host():
     assert uri == "file:////host/share/a%23b?mode=ro"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["show {}", "verify {}", "compare small {}", "forensics {}"])
 def test_last_means_the_newest_run(command, chainsim, small):
     for seed in "12":

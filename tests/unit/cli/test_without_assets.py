@@ -51,6 +51,7 @@ behaviour = "accomplice"
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "expected"),
     [
@@ -83,6 +84,7 @@ def test_requests_that_cannot_be_sent_are_refused(setting: str, message: str) ->
         loader.load_text(SMALL, overrides=[setting])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("protocol", "sizes"), [("pbft", {4, 5, 6, 7}), ("raft", {3, 4, 5, 6, 7})])
 def test_generated_scenarios_have_numbered_nodes_and_no_assets(
     protocol: str, sizes: set[int]
@@ -125,6 +127,7 @@ def test_shrinking_shortens_the_requests_and_drops_the_settings_of_the_base() ->
     assert loader.load_text(text).validators == base.validators
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command", ["run plain.toml --junit out.xml", "explore plain.toml --seeds 1 --junit out.xml"]
 )
@@ -135,6 +138,7 @@ def test_terminal_and_junit_do_not_mention_finance(command: str, chainsim) -> No
     assert not FINANCE.findall(text)
 
 
+@pytest.mark.slow
 def test_short_summary_and_report_of_a_fork_do_not_mention_finance(chainsim) -> None:
     Path("plain.toml").write_text(SMALL + FORK)
     summary = from_json(chainsim("run", "plain.toml", "--json").stdout.encode())

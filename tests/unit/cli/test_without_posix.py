@@ -32,6 +32,7 @@ def python(program, text=""):
     )
 
 
+@pytest.mark.slow
 def test_every_module_imports_without_the_modules_of_posix():
     # The adapter for PySyncObj needs that library, and the others are programs.
     names = [name for name in MODULES if "pysyncobj" not in name and "__main__" not in name]
@@ -40,12 +41,14 @@ def test_every_module_imports_without_the_modules_of_posix():
     assert (done.stderr, done.stdout) == ("", f"{len(names)}\n")
 
 
+@pytest.mark.slow
 def test_a_scenario_runs_without_the_modules_of_posix(chainsim, small):
     done = python(f"{HIDE_POSIX}from chainsim.cli import main; main(['run', '{small}', '--json'])")
     usual = chainsim("run", small, "--json")
     assert json.loads(done.stdout)["digest"] == json.loads(usual.stdout)["digest"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("jobs", ["1", "2"])
 def test_a_stress_test_without_forks_has_the_same_rows(chainsim, monkeypatch, jobs):
     Path("market.toml").write_text(MARKET)
@@ -85,6 +88,7 @@ def test_printed_commands_name_a_script_that_is_not_on_the_path(tmp_path, monkey
     assert output.invocation().endswith(str(script))
 
 
+@pytest.mark.slow
 def test_a_stress_tests_folder_has_portable_commands_and_names_its_results(chainsim):
     scenario = Path("data", "market.toml")
     scenario.parent.mkdir()

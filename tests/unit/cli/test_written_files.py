@@ -14,6 +14,8 @@ from scenarios.loader import load_text
 from tests.unit.cli.conftest import SMALL
 from tests.unit.folders import contents, size_limit
 
+pytestmark = pytest.mark.slow
+
 LEAKS_SCRATCH_FILES = pytest.mark.filterwarnings("ignore::ResourceWarning")
 
 

@@ -20,6 +20,7 @@ QBFT_OPTIONS = re.compile(r"(?<=[\w)])(?<!consensus)(?<!settings)\.qbft\b")
 """Reads of ``Parameters.qbft``, but not of the scenario's table ``[consensus.qbft]``."""
 
 
+@pytest.mark.slow
 def test_no_code_above_consensus_reads_qbft_options() -> None:
     paths = (*SOURCES, *(ROOT / "chainsim").rglob("*.html"))
     above = [path for path in paths if ROOT / "consensus" not in path.parents]

@@ -85,6 +85,7 @@ def test_scheme_name_matches_its_registry_key(scheme: Scheme) -> None:
     assert isinstance(scheme, SCHEMES[scheme.name])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(SCHEMES))
 @given(one=SEEDS, other=SEEDS, payload=st.binary(max_size=80), changed=st.binary(max_size=80))
 def test_signature_verifies_only_for_its_key_and_payload(
@@ -101,6 +102,7 @@ def test_signature_verifies_only_for_its_key_and_payload(
     assert len(mine.public_key) == 32
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(SCHEMES))
 @given(key=st.binary(max_size=40), payload=st.binary(max_size=9), signature=st.binary(max_size=70))
 def test_junk_signatures_never_verify_and_never_raise(

@@ -58,6 +58,7 @@ def statement(message: Message) -> tuple[object, ...]:
     return (type(message), message.chain, message.epoch, message.sender, message.body())
 
 
+@pytest.mark.slow
 @settings(max_examples=40)
 @given(st.lists(MESSAGES, min_size=6, max_size=6))
 @example([Prepare(b"", 0, "", 0, 1, D), Commit(b"", 0, "", 0, 1, D)])
@@ -72,6 +73,7 @@ def test_messages_have_equal_signing_bytes_only_if_their_signed_content_is_equal
         assert (one.digest_bytes == other.digest_bytes) == equal
 
 
+@pytest.mark.slow
 @given(st.sampled_from(MESSAGE_TYPES), st.data())
 def test_changing_any_signed_field_changes_the_signed_bytes(
     kind: type[Message], data: st.DataObject
@@ -97,6 +99,7 @@ def test_changing_any_signed_field_changes_the_signed_bytes(
             assert mixed.signing_bytes == one.signing_bytes
 
 
+@pytest.mark.slow
 @given(MESSAGES)
 def test_every_message_round_trips_through_the_wire_encoding(message: Message) -> None:
     data = encode(message)
@@ -108,6 +111,7 @@ def test_every_message_round_trips_through_the_wire_encoding(message: Message) -
     assert message.wire_size == len(data)
 
 
+@pytest.mark.slow
 @settings(max_examples=sized(150, 400))
 @given(st.binary(max_size=200))
 def test_random_bytes_raise_nothing_but_decode_errors(data: bytes) -> None:
@@ -115,6 +119,7 @@ def test_random_bytes_raise_nothing_but_decode_errors(data: bytes) -> None:
         decode(data)
 
 
+@pytest.mark.slow
 @must_reach(decoded=500)
 @given(MESSAGES, st.integers(1, 255), st.integers(0, 3))
 def test_damaged_bytes_decode_to_a_message_or_raise_a_decode_error(
@@ -156,6 +161,7 @@ def test_signed_message_verifies_and_keeps_its_content() -> None:
     assert verifier.verify(signer.public_key, fresh.signing_bytes, proven.signature)
 
 
+@pytest.mark.slow
 @given(REQUESTS, REQUESTS)
 def test_a_requests_digest_covers_its_payload_and_all_signatures(
     one: Request, other: Request
@@ -173,6 +179,7 @@ def test_request_signature_covers_the_list_of_cosigners() -> None:
     assert full.digest != unsigned.digest
 
 
+@pytest.mark.slow
 @must_reach(reordered=5)
 @given(BATCHES, BATCHES)
 def test_a_batchs_digest_covers_time_and_order(one: Batch, other: Batch) -> None:
@@ -196,6 +203,7 @@ def test_null_batch_has_a_fixed_digest_that_differs_from_other_batches() -> None
     assert Batch(1, requests).digest != Batch(1, requests[::-1]).digest != NULL_DIGEST
 
 
+@pytest.mark.slow
 @given(PRE_PREPARES)
 def test_pre_prepare_header_drops_the_batch_and_keeps_the_signature(message: PrePrepare) -> None:
     assert message.header.batch is None
@@ -224,6 +232,7 @@ def typed(value: object) -> object:
     return type(value).__name__, value
 
 
+@pytest.mark.slow
 @settings(max_examples=sized(150, 400))
 @given(st.text(max_size=3), FIELDS, st.text(max_size=3), FIELDS)
 @example("a", ("bc",), "ab", ("c",))

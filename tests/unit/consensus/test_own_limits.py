@@ -115,6 +115,7 @@ def test_impossible_resilience_is_refused(resilience):
         Declaration(resilience=resilience)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("down", "is_excused"), [([5, 6], True), ([0], False)])
 def test_protocol_is_blamed_only_within_its_resilience(down, is_excused):
     ids = [node.id for node in base(FiveF, "validators=7").validators]
@@ -124,6 +125,7 @@ def test_protocol_is_blamed_only_within_its_resilience(down, is_excused):
     assert ("quorum" in found.category) == is_excused
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["swarm", "twins", "byzzfuzz"])
 def test_sweeps_use_the_declared_budget_and_no_more(strategy):
     own = base(FiveF)
@@ -138,6 +140,7 @@ def test_scenario_beyond_the_declared_budget_is_refused():
     assert "7 validators tolerate 1" in problems(own)[0].message
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "protocol", [Subclass, Wrapper, factory, Declares, Undeclared, Hashes, Declines]
 )
@@ -155,6 +158,7 @@ def test_sweep_says_that_opaque_messages_were_not_forged():
     assert "Byzantine validators" in reported(base(FiveF, "explore.sizes=[5]")).attacks_not_made
 
 
+@pytest.mark.slow
 @commands.temporary_permissions()
 def test_sweep_names_the_packets_without_mutable_fields():
     command = commands.setting(shlex.join([sys.executable, "-S", tendermint.__file__]))

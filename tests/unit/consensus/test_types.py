@@ -42,6 +42,7 @@ def test_small_committees_run_with_no_fault_budget(n: int, f: int, quorum: int) 
     assert (max_faulty(n), quorum_size(n)) == (f, quorum)
 
 
+@pytest.mark.slow
 @given(st.integers(1, 12), st.data())
 def test_random_quorums_intersect_in_an_honest_validator(n: int, data: st.DataObject) -> None:
     members = list(range(n))

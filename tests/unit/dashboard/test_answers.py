@@ -29,6 +29,7 @@ def named(sentences: str, predicate: str) -> set[str]:
     return set(re.findall(r"v\d+", " ".join(subjects)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", MOMENTS)
 def test_status_lines_match_the_simulation_state(name: str) -> None:
     app = App(live(load(name, FAST)), 1_000)
@@ -82,6 +83,7 @@ def test_status_lines_match_the_simulation_state(name: str) -> None:
         assert {"view change", "halted"} & seen
 
 
+@pytest.mark.slow
 def test_money_line_reports_a_safety_violation() -> None:
     app = App(live(load("amnesia-beyond-f", FAST)), 1_000)
     until(app.run, 12_000_000)
@@ -94,6 +96,7 @@ def test_money_line_reports_a_safety_violation() -> None:
     assert "balances of PKR don't add up" in screen(app, 120, 40)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("at_us", "wanted"),
     [

@@ -31,6 +31,7 @@ def app_at(at_us: int, *lines: str) -> App:
     return app
 
 
+@pytest.mark.slow
 def test_cached_panels_equal_freshly_drawn_panels() -> None:
     watched = App(live(small(SPLIT)), 1_000)
     for at_us in range(900_000, 4_800_000, 390_000):
@@ -43,6 +44,7 @@ def test_cached_panels_equal_freshly_drawn_panels() -> None:
     assert draw.call_count == 0
 
 
+@pytest.mark.slow
 def test_rewinding_invalidates_the_panel_cache() -> None:
     app = app_at(3_500_000, SPLIT)
     later = screen(app, 200, 60)
@@ -58,6 +60,7 @@ def app_again(app: App) -> App:
     return again
 
 
+@pytest.mark.slow
 def test_keys_pressed_during_a_seek_are_handled_after_it() -> None:
     app = app_at(2_500_000)
     app.press("space")
@@ -75,6 +78,7 @@ def test_keys_pressed_during_a_seek_are_handled_after_it() -> None:
     assert [type(f).__name__ for f in app.run.live_faults] == ["ByzantineFault"]
 
 
+@pytest.mark.slow
 def test_prompt_keeps_the_end_of_long_input_visible() -> None:
     app = app_at(1_000_000)
     for key in ("k", *"new-view-entered at v3 view 12345"):
@@ -84,6 +88,7 @@ def test_prompt_keeps_the_end_of_long_input_visible() -> None:
     assert len(last) < 60
 
 
+@pytest.mark.slow
 def test_escape_cancels_a_forward_seek() -> None:
     app = app_at(1_000_000)
     app.press("n")
@@ -93,6 +98,7 @@ def test_escape_cancels_a_forward_seek() -> None:
     assert not app.player.playing
 
 
+@pytest.mark.slow
 def test_every_key_can_be_pressed_at_any_time(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -108,6 +114,7 @@ def test_every_key_can_be_pressed_at_any_time(
     assert len(list(tmp_path.iterdir())) == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "entries"),
     [
@@ -199,6 +206,7 @@ def test_times_and_bars_are_formatted_compactly() -> None:
     assert [bar(part, 4, 4) for part in (0, 1, 4, 9)] == ["□□□□", "■□□□", "■■■■", "■■■■"]
 
 
+@pytest.mark.slow
 def test_dashboard_help_uses_qbft_terms_for_a_qbft_run() -> None:
     app = App(live(load("quick", ["consensus.protocol=qbft"])), 1_000)
     until(app.run, 1_500_000)
@@ -209,6 +217,7 @@ def test_dashboard_help_uses_qbft_terms_for_a_qbft_run() -> None:
     assert "A block needs a quorum of PREPAREs and of COMMITs." in text
 
 
+@pytest.mark.slow
 def test_last_entered_view_is_shown_while_all_nodes_change_view() -> None:
     crash = '{kind="crash", node="v0", at="1s", for="3s"}'
     split = '{kind="partition", groups=[["v0", "v1"], ["v2", "v3"]], at="7s"}'

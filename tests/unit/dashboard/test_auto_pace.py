@@ -12,6 +12,8 @@ from chainsim.support import wall_clock
 from scenarios.loader import load
 from tests.unit.dashboard.support import EVER_NS, in_view, live, screen, unwatched
 
+pytestmark = pytest.mark.slow
+
 TICKS_PER_S = 10
 
 

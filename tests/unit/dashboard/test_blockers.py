@@ -79,12 +79,14 @@ def test_status_line_names_the_validators_that_block_the_quorum_and_why(
     assert named == blockers
 
 
+@pytest.mark.slow
 def test_crash_model_is_blocked_only_without_a_majority() -> None:
     assert status(RAFT, 5, CRASH + '["v0", "v1"]')[1] == ""
     named = status(RAFT, 5, CRASH + '["v0"]', PAUSE + '["v1"]', 'kind = "isolate"; node = "v4"')[1]
     assert named == "lacks v0 (down); v1 (frozen); v4 (cut off)"
 
 
+@pytest.mark.slow
 def test_every_reason_stays_visible_with_many_validators() -> None:
     faults = CRASH + ids(range(0, 30, 2)), PAUSE + ids(range(30, 45)), SILENT + ids(range(1, 30, 2))
     named = status("pbft", 49, *faults)[1]

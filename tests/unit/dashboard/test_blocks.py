@@ -10,6 +10,8 @@ from chainsim.dashboard.app import App
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import EVENING, HOUR_US, PAYMENT, arrive, live, screen, until
 
+pytestmark = pytest.mark.slow
+
 
 def after(at_us: int, *keys: str) -> App:
     app = App(live(), 1_000)

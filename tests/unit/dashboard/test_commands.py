@@ -33,6 +33,8 @@ from tests.unit.dashboard.support import (
     unwatched,
 )
 
+pytestmark = pytest.mark.slow
+
 PAY = "pay 10 USD from bank-a to bank-b"
 SPLIT = "split ministry,central-bank"
 

@@ -81,6 +81,7 @@ def go(app: App, text: str) -> None:
     arrive(app.run)
 
 
+@pytest.mark.slow
 def test_run_with_real_days_shows_dates_clock_times_and_party_names() -> None:
     app = in_view(App(live(friday()), 1_000), "consensus")
     go(app, "2021-03-05T00:10")
@@ -94,6 +95,7 @@ def test_run_with_real_days_shows_dates_clock_times_and_party_names() -> None:
     assert ".desk" not in text
 
 
+@pytest.mark.slow
 def test_money_line_reports_payments_made_later_than_planned() -> None:
     app = App(live(friday()), 1_000)
     until(app.run, 800_000_000)
@@ -106,6 +108,7 @@ def test_money_line_reports_payments_made_later_than_planned() -> None:
     )
 
 
+@pytest.mark.slow
 def test_compressed_days_show_the_date_beside_the_virtual_time() -> None:
     app = App(live(load("sovereign-day", ["consensus.signatures=fast"])), 1_000)
     until(app.run, 10_000_000)
@@ -143,6 +146,7 @@ def test_date_is_refused_in_a_run_without_dates() -> None:
         dashboard.time_of("2021-03-05T10:00", small(), live=True)
 
 
+@pytest.mark.slow
 def test_event_lines_have_dates_and_party_names(capsys: pytest.CaptureFixture[str]) -> None:
     simulation = build(friday())
     dashboard.print_events(simulation)

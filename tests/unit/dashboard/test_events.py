@@ -11,6 +11,8 @@ from chainsim.dashboard.app import App
 from scenarios.loader import load
 from tests.unit.dashboard.support import in_view, label, live, press, screen, small, until
 
+pytestmark = pytest.mark.slow
+
 OVER_THE_CAP = "Ministry of Finance, GOLD: 240.00m USD over the cap"
 
 

@@ -15,6 +15,8 @@ from consensus.protocol import PROTOCOLS
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import finish, press, screen, until, unwatched
 
+pytestmark = pytest.mark.slow
+
 NAMES = (*PROTOCOLS, "besu", "chainsim.examples.two_phase:TwoPhase")
 TEXT = """
 schema = 2

@@ -29,6 +29,8 @@ from tests.unit.dashboard.support import (
     until,
 )
 
+pytestmark = pytest.mark.slow
+
 
 def outage(length: str = 'for = "12s"', expect: str = "") -> Scenario:
     """The small scenario without a quorum from 1 s on."""

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from chainsim.dashboard.actions import scenario_file
 from chainsim.dashboard.app import App
 from chainsim.dashboard.drawing.screen import MAX_FRAMES, FrameHistory
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import arrive, live, screen, until
+
+pytestmark = pytest.mark.slow
 
 
 def watched(*times_us: int) -> tuple[App, dict[int, list[str]]]:

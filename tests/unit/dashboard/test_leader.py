@@ -51,6 +51,7 @@ def test_view_that_one_validator_entered_without_a_cause_changes_no_leader() -> 
     assert not [line for line in text.splitlines() if line.endswith(":")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("to_the_end", [False, True])
 def test_a_live_replay_exits_with_the_code_of_the_run(
     to_the_end: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

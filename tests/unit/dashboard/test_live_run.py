@@ -29,6 +29,8 @@ from tests.unit.dashboard.support import (
     unwatched,
 )
 
+pytestmark = pytest.mark.slow
+
 ALL = {choice.label.partition(":")[0]: choice for choice in (*LIVE_FAULTS, *LIVE_BEHAVIOURS)}
 TRIED = sorted({choice.label.partition(":")[0] for choice in LIVE_FAULTS} | {"equivocate", "twins"})
 """All live faults, and two Byzantine behaviours, since all behaviours share one code path."""

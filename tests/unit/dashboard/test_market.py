@@ -29,6 +29,8 @@ from tests.unit.dashboard.support import (
     until,
 )
 
+pytestmark = pytest.mark.slow
+
 
 def press(app: App, *keys: str) -> None:
     for key in keys:

@@ -1,5 +1,7 @@
 """The dashboard's trade counts agree with the summary's, and its licences with the ledger's."""
 
+import pytest
+
 import chainsim
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.money import Money
@@ -7,6 +9,8 @@ from chainsim.runs.build import build
 from scenarios.loader import load
 from tests.unit.chain.browse.market import market, sent
 from tests.unit.dashboard.support import finish, in_view, live, screen
+
+pytestmark = pytest.mark.slow
 
 
 def test_trade_cancelled_by_a_legal_order_is_not_counted_as_open() -> None:

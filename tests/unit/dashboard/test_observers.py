@@ -19,6 +19,8 @@ from tests.unit.dashboard.support import (
     unwatched,
 )
 
+pytestmark = pytest.mark.slow
+
 OBSERVERS = """
 [[observers]]
 id = "joiner"

@@ -34,6 +34,8 @@ from tests.unit.dashboard.support import (
     unwatched,
 )
 
+pytestmark = pytest.mark.slow
+
 SECOND_US = 1_000_000
 VERBS = (
     "pay 10 USD from bank-a to mallory",

@@ -12,6 +12,8 @@ from chainsim.dashboard.app import App
 from scenarios.loader import load, load_text
 from tests.unit.dashboard.support import finish, in_view, live, press, screen, until
 
+pytestmark = pytest.mark.slow
+
 MARKET = """
 schema = 6
 name = "tokens"

@@ -67,6 +67,7 @@ def test_editing_keys_act_as_in_readline(typed: str, line: str) -> None:
     assert f"{prompt.before}|{prompt.after}" == line
 
 
+@pytest.mark.slow
 def test_alt_keys_crash_no_node_inside_or_outside_the_prompt() -> None:
     app = after_typing("\x1bc:freeze bnk\x1b\x7fexch")
     assert screen(app, 80, 24).endswith(": freeze exch\n")
@@ -93,12 +94,14 @@ def test_a_fault_keeps_its_quoted_text() -> None:
     assert stated_table('crash node = "a / b" for 1s')["node"] == "a / b"
 
 
+@pytest.mark.slow
 def test_a_quoted_semicolon_ends_no_command() -> None:
     app = after_typing(f':{PAY} reference "a; crash";{PAY} reference "b;c"; \r')
     assert [verb.reference for verb in app.run.recording.verbs] == ["a; crash", "b;c"]
     assert not app.run.live_faults
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "shown"),
     [
@@ -127,6 +130,7 @@ def test_an_unknown_command_lists_all_commands_on_a_small_screen() -> None:
     assert "did you mean" not in text
 
 
+@pytest.mark.slow
 def test_help_for_every_command_leaves_the_digest_unchanged() -> None:
     run = after_typing("").run
     for command in COMMANDS:
@@ -134,6 +138,7 @@ def test_help_for_every_command_leaves_the_digest_unchanged() -> None:
     assert finish(run).digest == finish(after_typing("").run).digest
 
 
+@pytest.mark.slow
 def test_completion_and_forms_know_newcomers_until_they_are_undone() -> None:
     app = after_typing(":onboard htx as exchange; admit zed\r")
     for text in ("license ", "pay 1 USD to=", "heal;admit ", "crash "):

@@ -16,6 +16,8 @@ from tests.unit.dashboard.support import (
     until,
 )
 
+pytestmark = pytest.mark.slow
+
 EXTENDED = EVENING + PAYMENT.format("16:30", 100)
 TOO_SHORT = EXTENDED.replace('"3h"', '"30m"')
 

@@ -8,7 +8,7 @@ from chainsim.dashboard.app import App
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import EVENING, HOUR_US, PAYMENT, TEXT, live, screen, until
 
-pytestmark = pytest.mark.parametrize("protocol", ["raft", "qbft"])
+pytestmark = [pytest.mark.slow, pytest.mark.parametrize("protocol", ["raft", "qbft"])]
 
 
 def test_names_that_contain_terms_of_pbft_are_not_translated(protocol: str) -> None:

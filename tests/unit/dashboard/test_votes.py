@@ -21,6 +21,8 @@ from tests.unit.dashboard.support import (
     until,
 )
 
+pytestmark = pytest.mark.slow
+
 FAST = "consensus.signatures=fast"
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from msgspec.structs import replace
 
 from chainsim.checks import CheckContext
@@ -69,6 +70,7 @@ culprits = ["v0"]
 """
 
 
+@pytest.mark.slow
 def test_equivocating_leader_is_convicted_even_if_no_replica_sees_both_proposals() -> None:
     """With seven validators neither half prepares a batch; they only notice a time-out."""
     simulation = build(load_text(SEVEN.format("equivocate"), "two-stories"))

@@ -118,6 +118,7 @@ def put(tree: Any, path: tuple[Any, ...], value: Any) -> Any:
     return copy
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", CASES)
 def test_rule_33_evidence_with_any_altered_field_fails_verification(case: str) -> None:
     """The file's checksum is recomputed after each change, so only signatures can reject it."""

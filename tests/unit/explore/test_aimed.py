@@ -41,6 +41,7 @@ def sending(now_us, node="n2", view=1, *, is_unsynced=False):
     return Sending(now_us, node, "commit", view, 0, is_unsynced, is_leader=False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 @pytest.mark.parametrize("seed", [1, 2])
 def test_saved_scenario_reproduces_a_run_with_aimed_faults(monkeypatch, protocol, seed):
@@ -65,6 +66,7 @@ def test_saved_scenario_reproduces_a_run_with_aimed_faults(monkeypatch, protocol
     assert not outcome.found
 
 
+@pytest.mark.slow
 def test_send_after_an_unsynced_write_is_followed_by_a_crash_more_often_than_another_send():
     def blinks(*, is_unsynced):
         return [
@@ -119,6 +121,7 @@ def test_aimed_faults_keep_to_the_kinds_of_the_fault_model():
     assert kinds == {"clog"}
 
 
+@pytest.mark.slow
 def test_forgotten_vote_is_found_and_its_scenario_passes_without_the_bug(tmp_path):
     own = job("raft")
     with planted(next(bug for bug in BUGS if bug.name == "volatile-vote"), tmp_path):
@@ -133,6 +136,7 @@ def crash_when(trigger):
     return load("explore-protocol", overrides=[fault])
 
 
+@pytest.mark.slow
 def test_trigger_with_a_type_fires_just_after_the_matching_message():
     signed, changes = [], []
 
@@ -157,6 +161,7 @@ def test_trigger_with_a_wrong_type_is_refused(trigger, message):
         crash_when(trigger)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("protocol", "name", "model", "expected"),
     [

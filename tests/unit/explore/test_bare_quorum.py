@@ -28,6 +28,7 @@ def runs(*settings: str, name: str = "explore-base") -> list[Scenario]:
     return [scenario for scenario in drawn if scenario]
 
 
+@pytest.mark.slow
 def test_some_default_seeds_use_up_the_fault_budget_and_can_be_saved():
     assert 10 <= len(runs()) <= 25
     for scenario in runs():
@@ -54,6 +55,7 @@ def test_a_base_without_assets_gets_no_such_runs():
     assert not runs("consensus.protocol=pbft", name="explore-protocol")
 
 
+@pytest.mark.slow
 def test_a_base_keeps_its_own_cap_and_entry_nodes():
     own = runs("consensus.max_view_timeout=9s", 'clients.via=["v1"]')
     assert {it.consensus.max_view_timeout for it in own} == {9_000_000}
@@ -68,6 +70,7 @@ def test_qbft_gets_a_cap_only_with_the_rules_that_bring_capped_rounds_together(r
     assert any(it.consensus.max_view_timeout for it in drawn) == (value == "true")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_the_shipped_protocols_recover(protocol):
     for scenario in runs(f"consensus.protocol={protocol}")[: sized(1, 20)]:
@@ -75,6 +78,7 @@ def test_the_shipped_protocols_recover(protocol):
         assert (outcome.found, outcome.undecided, outcome.unjudged) == ((), False, ())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("owner", "name", "defect", "known_seed"),
     [

@@ -196,6 +196,7 @@ def hunted(plan: Plan, mutants: list[Mutant], journal: Journal) -> list[str]:
     return watched.titles
 
 
+@pytest.mark.slow
 def test_a_campaign_sweeps_every_mutant_once_before_it_sweeps_any_twice(tmp_path: Path) -> None:
     path = tmp_path / "runs" / "hunts.jsonl"
     chosen = [MUTANTS[2], MUTANTS[21]]
@@ -212,6 +213,7 @@ def test_a_campaign_sweeps_every_mutant_once_before_it_sweeps_any_twice(tmp_path
     assert len(Journal(path, fresh=True)) == 0
 
 
+@pytest.mark.slow
 def test_a_seed_that_also_fails_without_the_mutant_is_no_detection(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

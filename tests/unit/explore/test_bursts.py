@@ -11,6 +11,8 @@ from scenarios.loader import load_text
 from scenarios.validation.rules import problems
 from scenarios.values.units import HOUR_US
 
+pytestmark = pytest.mark.slow
+
 DAYS = """
 schema = 2
 name = "days"

@@ -14,6 +14,8 @@ from tests.unit.explore.support import NETWORK_KINDS, quick_base
 from tools.campaigns.search import Hunt, shrunk
 from tools.goals.rating import MAX_SHRUNK_RATIO as WITHIN
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("number", "words"),

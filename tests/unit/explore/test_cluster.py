@@ -34,6 +34,8 @@ from tests.unit.cli.conftest import ROOT, Chainsim, environment
 from tests.unit.cli.stress_market import MARKET
 from tests.unit.explore.support import QUICK, a_job
 
+pytestmark = pytest.mark.slow
+
 pytest.importorskip("distributed", reason="the extra cluster is wanted")
 
 BOUND_S = 120

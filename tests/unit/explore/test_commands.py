@@ -31,6 +31,7 @@ def base(tmp_path: Path) -> str:
     return "./base.toml"
 
 
+@pytest.mark.slow
 def test_a_clean_sweep_exits_0_and_lists_unseen_events(chainsim: Chainsim, base: str) -> None:
     done = chainsim("explore", base, "--seeds", "4", "--kinds", "partition")
     assert done.returncode == 0
@@ -40,6 +41,7 @@ def test_a_clean_sweep_exits_0_and_lists_unseen_events(chainsim: Chainsim, base:
     assert not [path for path in Path("runs").iterdir() if not path.name.startswith(".")]
 
 
+@pytest.mark.slow
 def test_a_market_sweep_lists_the_features_that_genesis_excludes(chainsim: Chainsim) -> None:
     done = chainsim(
         *("explore", "explore-base", "--seeds", "1", "--kinds", "crash"),
@@ -52,6 +54,7 @@ def test_a_market_sweep_lists_the_features_that_genesis_excludes(chainsim: Chain
     assert "payments (" not in text
 
 
+@pytest.mark.slow
 def test_a_fork_exits_3_and_its_saved_run_replays_and_shrinks(
     chainsim: Chainsim, base: str
 ) -> None:
@@ -83,6 +86,7 @@ def test_a_fork_exits_3_and_its_saved_run_replays_and_shrinks(
     assert chainsim("shrink", str(folder)).returncode == 2, "the code as it is doesn't fail"
 
 
+@pytest.mark.slow
 def test_a_stall_exits_4_and_is_shrunk_and_saved_as_a_regression(
     chainsim: Chainsim, base: str
 ) -> None:
@@ -101,6 +105,7 @@ def test_a_stall_exits_4_and_is_shrunk_and_saved_as_a_regression(
     assert f"smallest: {folder.as_posix()}/smallest.toml" in " ".join(done.stdout.split())
 
 
+@pytest.mark.slow
 def test_vary_gives_a_row_for_each_combination(chainsim: Chainsim, base: str) -> None:
     done = chainsim(
         *("explore", base, "--seeds", "2", "--kinds", "crash", "--json"),
@@ -117,6 +122,7 @@ def test_vary_gives_a_row_for_each_combination(chainsim: Chainsim, base: str) ->
     assert "view changes" in table.stdout
 
 
+@pytest.mark.slow
 def test_resume_reads_finished_seeds_from_the_journal(chainsim: Chainsim, base: str) -> None:
     asked = ("explore", base, "--seeds", "3", *NARROW, "--json")
     first = json.loads(chainsim(*asked).stdout)["sweeps"][0]
@@ -125,6 +131,7 @@ def test_resume_reads_finished_seeds_from_the_journal(chainsim: Chainsim, base: 
     assert first["digest"] == again["digest"]
 
 
+@pytest.mark.slow
 def test_ctrl_c_ends_a_sweep_with_a_partial_report_and_exit_130(tmp_path: Path, base: str) -> None:
     asked = [sys.executable, "-m", "chainsim", "explore", base, "--seeds", "100000", *NARROW]
     with subprocess.Popen(

@@ -61,6 +61,7 @@ def test_each_broken_claim_is_one_group_whatever_the_faults(scripted, tmp_path):
     assert rows == [("lock", 3, ("1",)), ("vote", 1, ("3",))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("failing", "limit_s", "rows", "runs", "limits_s"),
     [
@@ -84,6 +85,7 @@ def test_a_timed_sweep_leaves_time_to_shrink_one_failure_of_each_group(
     assert ([one.runs for _, one in done], granted_s) == (runs, limits_s)
 
 
+@pytest.mark.slow
 def test_resuming_an_old_journal_reruns_only_chunks_with_failures(scripted, tmp_path):
     scripted |= dict.fromkeys(range(6), (STALL,)) | {6: (FORK,)}
     swept(tmp_path, 18)
@@ -114,6 +116,7 @@ def test_a_missed_expect_within_deadline_does_not_hide_a_later_liveness_finding(
     assert [each.category for each in found] == ["no-quorum", "late"]
 
 
+@pytest.mark.slow
 def test_sweep_stops_within_one_run_of_its_time_limit_and_resumes_to_the_same_digest(
     scripted, tmp_path
 ):
@@ -122,6 +125,7 @@ def test_sweep_stops_within_one_run_of_its_time_limit_and_resumes_to_the_same_di
     assert (done.resumed, done.digest) == (6, swept(tmp_path / "fresh", 20).digest)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("arguments", [("--vary", "seed=1,2"), ("--stop-on-failure",)])
 def test_the_time_limit_covers_all_rows_saving_and_shrinking(
     chainsim, tmp_path, monkeypatch, arguments

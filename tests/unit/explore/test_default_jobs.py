@@ -43,6 +43,7 @@ def test_the_default_keeps_every_core_busy(monkeypatch, cores, twice, jobs):
         assert count == jobs
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("long_work_s", "has_workers"), [(0, True), (3600, False)])
 def test_a_sweep_has_the_same_result_whether_or_not_it_moves(monkeypatch, long_work_s, has_workers):
     monkeypatch.setattr(executors, "available_cores", lambda: 2)

@@ -61,6 +61,7 @@ def settings(table, prefix=""):
     return found
 
 
+@pytest.mark.slow
 def test_each_setting_is_either_randomised_in_sweeps_or_documented_as_fixed():
     model = replace(model_of(QBFT), small_limits=1_000_000, slow_network=200_000)
     own, varied = settings(QBFT), set()
@@ -115,6 +116,7 @@ def test_shrinking_resets_the_options_of_qbft_together_and_singly():
     assert simpler == [None, Qbft(late_commits=False), Qbft(gossip=True)]
 
 
+@pytest.mark.slow
 def test_random_delays_include_fsyncs_both_faster_and_slower_than_a_round_trip():
     base = load("explore-protocol", ["consensus.protocol=raft"])
     runs = [drawn(base, "aimed", model_of(base), seed) for seed in range(40)]

@@ -13,6 +13,8 @@ from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario
 from scenarios.values.units import HOUR_US
 
+pytestmark = pytest.mark.slow
+
 DAY_US = 24 * HOUR_US
 MONTHS = """
 schema = 3

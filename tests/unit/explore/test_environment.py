@@ -35,6 +35,7 @@ def test_the_fault_window_ends_with_the_workload_by_default() -> None:
     assert last_beginning_us(cast, FaultModel(faults_before=10**9)) == cast.busy_us
 
 
+@pytest.mark.slow
 def test_some_seeds_get_a_network_latency_as_long_as_the_timeouts() -> None:
     base, latencies = shipped_base(), set()
     for seed in range(50):
@@ -61,6 +62,7 @@ def test_steady_traffic_is_added_when_a_validator_censors() -> None:
     assert last.stop > 7_000_000
 
 
+@pytest.mark.slow
 def test_steady_traffic_excludes_the_censored_client() -> None:
     censor = FAULTS["byzantine"](node="v0", behaviour="censor")  # type: ignore[call-arg]
     base = msgspec.structs.replace(shipped_base(), faults=(censor,))

@@ -11,6 +11,8 @@ from scenarios.loader import load_text
 from tests.mutants import MUTANTS, by_hand, further
 from tests.unit.explore.support import a_job, run_seed
 
+pytestmark = pytest.mark.slow
+
 MODULE = "tests.mutants.further"
 
 

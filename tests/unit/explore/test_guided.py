@@ -48,6 +48,7 @@ def whole() -> Sweep:
     return sweep(a_job(COVERAGE, mutant=COMMIT_BUG), 0, SEEDS, Here())
 
 
+@pytest.mark.slow
 def test_a_coverage_sweep_has_the_same_result_with_any_number_of_jobs(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -65,6 +66,7 @@ def test_a_coverage_sweep_has_the_same_result_with_any_number_of_jobs(
     assert one.states == several.states > 0
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("shared_seeds")
 def test_a_resumed_coverage_sweep_equals_an_uninterrupted_one(tmp_path: Path) -> None:
     job = a_job(COVERAGE, mutant=COMMIT_BUG)
@@ -94,6 +96,7 @@ def test_first_seed_changes_the_journal_digest_only_for_the_coverage_strategy() 
     assert job_digest(plain) == job_digest(replace(plain, origin=CHUNK))
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("shared_seeds")
 def test_a_coverage_failure_stores_a_scenario_that_reproduces_it(monkeypatch) -> None:
     monkeypatch.setattr(Outcome, "key", property(lambda run: run.seed))  # a group for each failure
@@ -127,6 +130,7 @@ def test_a_full_corpus_evicts_the_scenario_with_the_fewest_new_states(
     assert all(first.seed == 3 or second.seed == 0 for first, second in varied), "novelty leads"
 
 
+@pytest.mark.slow
 def test_mutated_scenarios_load_and_keep_the_fault_budget() -> None:
     base = shipped_base()
     model = model_of(base)
@@ -148,6 +152,7 @@ def test_mutated_scenarios_load_and_keep_the_fault_budget() -> None:
     assert leaving
 
 
+@pytest.mark.slow
 def test_mutating_a_scenario_varies_which_message_fields_a_byzantine_validator_falsifies() -> None:
     byzantine = ByzantineFault(node="v1", behaviour="wrong-field", changes=("commit.epoch=next",))
     scenario = msgspec.structs.replace(quick_base(), faults=(byzantine,))

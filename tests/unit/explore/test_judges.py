@@ -35,6 +35,7 @@ def asked(base: str, *more: str) -> tuple[str, ...]:
     return ("explore", base, "--seeds", "1", "--kinds", "slow", *more)
 
 
+@pytest.mark.slow
 def test_a_specification_only_failure_is_saved_replayed_and_shrunk(
     chainsim: Chainsim, base: str
 ) -> None:
@@ -63,6 +64,7 @@ def test_a_specification_only_failure_is_saved_replayed_and_shrunk(
         assert json.loads(likely.stdout)["check"] == SPECIFICATION
 
 
+@pytest.mark.slow
 def test_a_sweep_without_the_specification_says_so_in_its_output(
     chainsim: Chainsim, base: str
 ) -> None:
@@ -91,6 +93,7 @@ def test_a_changed_pbft_gets_the_true_reason_for_having_no_specification(
     assert reason in " ".join(chainsim(*command, "--spec").stderr.split())
 
 
+@pytest.mark.slow
 def test_a_resumed_sweep_keeps_its_original_spec_setting(chainsim: Chainsim, base: str) -> None:
     def sweep(*more: str) -> tuple[int, bool]:
         (found,) = json.loads(chainsim(*asked(base, "--json", *more)).stdout)["sweeps"]

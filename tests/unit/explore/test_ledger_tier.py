@@ -34,6 +34,7 @@ def explore(chainsim, *arguments):
     return result.returncode, json.loads(result.stdout)["sweeps"][0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_ledger_only_run_gives_the_same_blocks_from_its_saved_scenario_and_as_a_script(seed):
     drawn = ledger(BASE, seed)
@@ -79,6 +80,7 @@ def test_every_field_of_every_transaction_gets_several_values(kind):
     pytest.fail(f"no generator varies {sorted(wanted)}")
 
 
+@pytest.mark.slow
 def test_generated_transactions_use_every_optional_field_and_every_weekday():
     seen = {name for seed in range(8) for name in run_on_ledger(ledger(BASE, seed)).coverage}
     assert {"field:reference", "field:approvals"} < set(optional_fields()) <= seen
@@ -86,6 +88,7 @@ def test_generated_transactions_use_every_optional_field_and_every_weekday():
     assert {fields.varied(monday).date.weekday() for _ in range(99)} == set(range(7))
 
 
+@pytest.mark.slow
 def test_sweep_lists_the_transactions_and_fields_that_it_never_saw(chainsim):
     only = 'workload[0].features=["payments", "buybacks"]'
     options = ("--strategy=ledger", "--seeds=1", "--set", only)
@@ -98,6 +101,7 @@ def test_sweep_lists_the_transactions_and_fields_that_it_never_saw(chainsim):
     assert not [name for name in unseen if "AUCTION" in name or name.startswith("fault:")]
 
 
+@pytest.mark.slow
 def test_bug_that_ignores_payment_references_shrinks_to_a_scenario_that_run_reproduces(chainsim):
     with swapped((references, "check", lambda *_: None)):
         code, found = explore(chainsim, "explore-money", "--strategy=ledger", "--seeds=20")
@@ -109,6 +113,7 @@ def test_bug_that_ignores_payment_references_shrinks_to_a_scenario_that_run_repr
     assert chainsim("run", group["shrunk"]).returncode == 0
 
 
+@pytest.mark.slow
 def test_plain_sweep_finds_a_bug_in_snapshots_and_names_the_command_that_repeats_it(chainsim):
     def install(self, height, time_us, entries, replies):
         real(self, height, time_us, entries, replies)
@@ -129,6 +134,7 @@ def test_plain_sweep_finds_a_bug_in_snapshots_and_names_the_command_that_repeats
     assert explore(chainsim, *repeat)[0] == 0
 
 
+@pytest.mark.slow
 def test_ledger_state_check_detects_an_ended_trade_left_in_an_index():
     with swapped((State, "_leave", lambda *_: None)):
         found = (it for seed in range(9) for it in run_on_ledger(ledger(BASE, seed)).found)
@@ -140,6 +146,7 @@ def test_ledger_strategy_refuses_the_option_that_selects_fault_kinds(chainsim):
     assert (result.returncode, "draws no faults" in result.stderr) == (2, True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["ledger", "random"])
 def test_endless_loop_is_reported_as_a_failure_with_its_code_location(
     chainsim, monkeypatch, strategy

@@ -69,6 +69,7 @@ def trace(scenario: Scenario, begin: Any = None) -> list[Record]:
     return records
 
 
+@pytest.mark.slow
 def test_reseeding_changes_the_trace_only_after_the_given_time() -> None:
     scenario = STRATEGIES["random"].draw(quick_base(), FaultModel(byzantine=1_000_000), 1)
     at_us = 150_000
@@ -96,6 +97,7 @@ def test_reseeding_changes_the_trace_only_after_the_given_time() -> None:
         assert [record for record in records if record.at_us <= at_us] == before
 
 
+@pytest.mark.slow
 def test_failure_probability_reaches_one_at_the_time_of_the_violation() -> None:
     found = curve()
     assert found.check == "agreement"
@@ -107,6 +109,7 @@ def test_failure_probability_reaches_one_at_the_time_of_the_violation() -> None:
     assert [point.at_us for point in found.points] == sorted({p.at_us for p in found.points})
 
 
+@pytest.mark.slow
 def test_measuring_a_point_again_gives_the_same_failure_count() -> None:
     from chainsim.explore.shrink.likelihood import Task
 
@@ -119,6 +122,7 @@ def test_measuring_a_point_again_gives_the_same_failure_count() -> None:
     assert 0 <= low <= point.share <= high <= 1
 
 
+@pytest.mark.slow
 def test_reseeded_run_ends_at_the_violation_and_fails_like_the_complete_run() -> None:
     busier = replace(failing(), duration=30_000_000, workload=(*failing().workload, LATE_TRAFFIC))
     with planted(FORK):
@@ -136,6 +140,7 @@ def test_finding_ends_a_reseeded_run_unless_it_is_about_liveness(name: str, is_f
     assert not suite.has_failed_for_good("validity")
 
 
+@pytest.mark.slow
 def test_likelihood_rejects_a_run_that_does_not_violate_the_check() -> None:
     assert reseeded(failing(), 100_000, 1).found == ()
     with pytest.raises(NothingFails, match="it violates nothing"):
@@ -144,6 +149,7 @@ def test_likelihood_rejects_a_run_that_does_not_violate_the_check() -> None:
         likelihood(failing(), "money", Here(), points=2, tries=1)
 
 
+@pytest.mark.slow
 def test_an_interrupted_likelihood_curve_keeps_its_finished_points() -> None:
     class OneByOne(Here):
         """Runs the first task and leaves the others pending."""
@@ -184,6 +190,7 @@ def test_a_flat_curve_is_reported_as_failing_from_the_start(
     assert "rises most" not in told
 
 
+@pytest.mark.slow
 def test_the_when_command_plots_a_failing_run_and_rejects_a_passing_one(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:

@@ -26,6 +26,7 @@ def drawn(*settings: str, model: FaultModel = ALWAYS) -> list[Scenario]:
     return [with_small_limits(replace(base, seed=seed), model) for seed in range(40)]
 
 
+@pytest.mark.slow
 def test_every_limit_is_lowered_in_some_seed_but_never_below_its_minimum() -> None:
     lowered = set()
     for scenario in drawn():

@@ -16,6 +16,8 @@ from chainsim.trace.records import Reached
 from scenarios.loader import load_text, resolved_toml
 from tests.unit.explore.support import job
 
+pytestmark = pytest.mark.slow
+
 
 def split(seed, **model):
     """A scenario with the faults for one decided view and four more, each of three phases."""

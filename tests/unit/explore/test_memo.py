@@ -24,6 +24,8 @@ from scenarios.schema import Scenario
 from tests.cases import sized
 from tests.unit.explore.support import QUICK, a_job, run_seed, shipped_base
 
+pytestmark = pytest.mark.slow
+
 HOSTILE = '[[faults]]\nkind = "byzantine"\nnodes = ["v0"]\nbehaviour = "stale-replay"\n'
 
 

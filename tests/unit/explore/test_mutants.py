@@ -11,6 +11,8 @@ from tests.mutants import MUTANTS
 from tests.mutants.counterexamples import saved
 from tests.unit.explore.support import a_job, run_seed
 
+pytestmark = pytest.mark.slow
+
 APPLICABLE = [number for number, mutant in MUTANTS.items() if mutant.apply is not None]
 
 

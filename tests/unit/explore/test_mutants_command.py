@@ -36,6 +36,7 @@ def test_an_inapplicable_mutant_is_listed_with_its_reason(chainsim: Chainsim) ->
     assert row["note"] == "nothing to break yet"
 
 
+@pytest.mark.slow
 def test_a_surviving_mutant_exits_1(chainsim: Chainsim) -> None:
     asked = ("mutants", "--only", "30", "--seeds", "1", "--strategy", "random")
     done = chainsim(*asked, COLUMNS="200")
@@ -54,6 +55,7 @@ def test_tools_of_a_clone_exit_2_with_advice_in_an_installed_package(
     assert "run it from the root of a clone" in done.stderr
 
 
+@pytest.mark.slow
 def test_an_unknown_mutant_or_module_gives_an_explanatory_error(chainsim: Chainsim) -> None:
     assert "run from the root" in chainsim("mutants", "--module", "no_tests.mutants").stderr
     assert 'no mutant "99"' in chainsim("mutants", "--only", "99").stderr
@@ -82,6 +84,7 @@ def test_a_full_campaign_resumes_and_its_saved_table_prints_identically(
     assert fresh.stderr.count("23 fsync skipped: swarm ") == 1
 
 
+@pytest.mark.slow
 def test_a_mutant_survives_if_its_detecting_checks_are_disabled(chainsim: Chainsim) -> None:
     asked = ("mutants", "--only", "21", "--seeds", "40")
     assert chainsim(*asked, "--save", "table.json").returncode == 0
@@ -93,6 +96,7 @@ def test_a_mutant_survives_if_its_detecting_checks_are_disabled(chainsim: Chains
     assert other.returncode == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "says"),
     [

@@ -57,6 +57,7 @@ def test_mutation_sites_exclude_assertions_and_first_assignments():
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("site", SITES, ids=lambda site: site.name)
 def test_probe_keeps_behaviour_and_records_every_input_that_the_mutant_would_change(site: Site):
     changed, noted, inputs = set(), set(), set(product(range(5), repeat=2))
@@ -97,6 +98,7 @@ def test_mutant_in_shared_code_alternates_pbft_and_qbft_seeds_until_time_runs_ou
     ]
 
 
+@pytest.mark.slow
 def test_hang_is_stopped_and_not_counted_as_found():
     def hang() -> measure.Result:
         signal.setitimer(signal.ITIMER_PROF, 0.01)

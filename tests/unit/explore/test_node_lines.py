@@ -15,6 +15,8 @@ from chainsim.explore.sweep.node_lines import NodeLines
 from chainsim.simulation.scheduler import gc_disabled
 from scenarios.loader import load
 
+pytestmark = pytest.mark.slow
+
 MODULES = ("tests.unit.explore.dead_lines", "tests.unit.explore.dead_lines_base")
 AUDITED = f"{MODULES[0]}:Audited"
 FILES = [Path(__file__).with_name(name) for name in ("dead_lines.py", "dead_lines_base.py")]

@@ -17,6 +17,8 @@ from scenarios.market.genesis import make_genesis
 from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.support.keys import Keys
 
+pytestmark = pytest.mark.slow
+
 BASE = load("explore-money")
 
 

@@ -6,6 +6,7 @@ from collections import Counter
 from functools import cache
 from typing import get_args
 
+import pytest
 from msgspec.structs import replace
 
 from chainsim.explore.generate.faults.other_nodes import (
@@ -21,6 +22,8 @@ from scenarios.faults.process import Crash
 from scenarios.loader import load
 from scenarios.schema import Scenario
 from tests.unit.explore.support import shipped_draw
+
+pytestmark = pytest.mark.slow
 
 NAMES = {
     ("validator", True): "validator",

@@ -17,6 +17,8 @@ from consensus.effects import Compact
 from tests.cases import sized
 from tests.unit.explore.support import shipped_base, shipped_draw
 
+pytestmark = pytest.mark.slow
+
 
 def test_some_seeds_combine_power_cuts_torn_writes_and_frequent_compaction() -> None:
     drawn = [shipped_draw("random", seed) for seed in range(300)]

@@ -39,6 +39,7 @@ def test_a_released_base_scenario_without_an_explore_table_keeps_its_fault_model
     assert job_digest(a_job(base=released)) == job_digest(a_job(base=base))
 
 
+@pytest.mark.slow
 def test_renaming_a_base_scenario_changes_neither_generated_faults_nor_verdict():
     bases = shipped_base(), load("explore-base", ["name=explore-money"])
     for seed in range(10):
@@ -47,6 +48,7 @@ def test_renaming_a_base_scenario_changes_neither_generated_faults_nor_verdict()
     assert run_scenario(one).found == run_scenario(other).found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["explore-base", "explore-protocol"])
 @pytest.mark.parametrize("protocol", ["qbft", "raft"])
 def test_renaming_a_base_scenario_changes_neither_cluster_sizes_nor_protocol_variants(
@@ -103,6 +105,7 @@ def test_faults_in_the_base_scenario_reduce_how_many_more_validators_may_fail(fa
     assert Budget(base_with(7, *faults)).spare == spare
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["random", "swarm", "byzzfuzz", "pct", "coverage"])
 def test_with_f_permanent_crashes_no_other_validator_turns_byzantine_or_leaves(strategy):
     base, last = base_with(7, CRASH, fault("crash", "v1")), None
@@ -122,6 +125,7 @@ def test_a_removal_is_rejected_if_the_smaller_set_lacks_a_quorum():
     assert not budget.allows(base_with(7, *own, fault("remove-validator", "v5", "1s")))
 
 
+@pytest.mark.slow
 def test_random_faults_start_after_base_scenario_faults_whose_order_decides_the_quorum():
     own = CRASH, fault("remove-validator", "v0", "200ms"), fault("crash", "v1", "5s")
     base = base_with(5, *own)
@@ -137,6 +141,7 @@ def test_a_base_whose_quorum_depends_on_the_seed_is_explored_for_safety_only():
     assert explorable(base_with(7, *own)).expect.liveness == "recovers"
 
 
+@pytest.mark.slow
 def test_generated_scenarios_load_even_if_the_base_scenario_is_short_and_rotates_a_key():
     base = base_with(4, fault("rotate-key", "v1"), settings=["duration=300ms"])
     for seed in range(15):

@@ -67,6 +67,7 @@ def test_small_market_has_fewer_accounts_and_at_most_two_series(seed):
     assert 1 <= len(small.series) <= 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2))
 def test_saved_script_reproduces_the_blocks_of_a_run_with_probe_transactions(seed):
     first = run_probed(BASE, seed)
@@ -76,6 +77,7 @@ def test_saved_script_reproduces_the_blocks_of_a_run_with_probe_transactions(see
     assert run_on_ledger(ledger(saved, seed)).digest == first.digest
 
 
+@pytest.mark.slow
 def test_probing_detects_a_freeze_that_fails_to_release_one_currency_from_a_trade():
     def release(ctx, account, asset, wanted):
         real(ctx, account, "" if asset == "USD" else asset, wanted)
@@ -89,6 +91,7 @@ def test_probing_detects_a_freeze_that_fails_to_release_one_currency_from_a_trad
     assert run_on_ledger(load_text(failure.scenario)).found == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "wrong"),
     [

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import pytest
+
 from chainsim.explore.mutants import Planted, load, planted
 from chainsim.explore.sweep.outcome import BROKEN, Outcome
 from scenarios import loader
 from tests.mutants import MUTANTS, further, qbft
 from tests.unit.explore.support import QUICK, a_job, run_seed
+
+pytestmark = pytest.mark.slow
 
 MODULE = "tests.mutants.qbft"
 

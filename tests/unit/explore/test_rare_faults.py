@@ -78,6 +78,7 @@ def test_former_keys_vote_after_each_retirement_but_not_through_idle_hours() -> 
     assert periods == [(hour_us, lingering_us + 1), (30 * hour_us, lingering_us)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", DRAWING)
 def test_adding_rare_faults_leaves_the_other_faults_of_a_seed_unchanged(
     strategy: str, monkeypatch: pytest.MonkeyPatch
@@ -95,6 +96,7 @@ def test_adding_rare_faults_leaves_the_other_faults_of_a_seed_unchanged(
         assert not any(party.id == INTRUDER for party in without.genesis.parties)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", DRAWING)
 def test_rare_faults_are_temporary_valid_and_within_the_budget(strategy: str) -> None:
     with chance(1_000_000):
@@ -107,6 +109,7 @@ def test_rare_faults_are_temporary_valid_and_within_the_budget(strategy: str) ->
     assert load_text(resolved_toml(scenario)) == scenario
 
 
+@pytest.mark.slow
 def test_only_a_minority_of_seeds_has_rare_faults() -> None:
     with_some = sum(
         len(others(s)) < len(s.faults) for s in (shipped_draw("random", i) for i in range(300))
@@ -114,6 +117,7 @@ def test_only_a_minority_of_seeds_has_rare_faults() -> None:
     assert 30 < with_some < 130  # five independent chances of 10 % give at most 123 on average
 
 
+@pytest.mark.slow
 def test_fault_model_with_only_rare_kinds_generates_them_in_every_seed() -> None:
     model = FaultModel(kinds=("skew", "flood"))
     for seed in range(10):
@@ -145,6 +149,7 @@ def test_no_view_change_is_requested_of_a_protocol_that_takes_no_request() -> No
     assert "change-view" not in {fault.kind for fault in faults}
 
 
+@pytest.mark.slow
 def test_rare_fault_kinds_outside_the_fault_model_are_never_generated() -> None:
     with chance(1_000_000):
         for seed in range(20):
@@ -153,6 +158,7 @@ def test_rare_fault_kinds_outside_the_fault_model_are_never_generated() -> None:
             )
 
 
+@pytest.mark.slow
 def test_no_client_attack_is_generated_if_the_scenario_has_no_dealer() -> None:
     bare = msgspec.structs.replace(
         BASE, genesis=msgspec.structs.replace(BASE.genesis, include="none", parties=(), accounts=())
@@ -172,6 +178,7 @@ def test_shrinking_removes_the_attacker_once_no_fault_names_it() -> None:
     assert next(iter(fewer_validators(scenario))).genesis == scenario.genesis
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("loss", [0, 1])
 @pytest.mark.parametrize("bug", [320, 321])
 def test_a_spurious_view_change_for_a_locked_out_client_is_detected(bug: int, loss: int) -> None:

@@ -20,6 +20,8 @@ from scenarios.validation.rules import problems
 from tests.cases import sized
 from tests.unit.explore.support import quick_base, run_seed, shipped_base
 
+pytestmark = pytest.mark.slow
+
 CHANGES = ("add-validator", *LEAVING, "rotate-key", "proactive-recovery")
 ONLY = FaultModel(kinds=(*CHANGES, "crash", "bit-rot", "byzantine"), sizes=(4, 5, 6, 7, 10))
 SEEDS = range(200)

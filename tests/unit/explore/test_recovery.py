@@ -17,6 +17,8 @@ from scenarios.faults.membership import MembershipFault
 from scenarios.schema import Scenario
 from tests.mutants import MUTANTS, further, qbft, recovery
 
+pytestmark = pytest.mark.slow
+
 Wanted = Callable[[Fault], bool]
 
 

@@ -1,7 +1,11 @@
 """``--resume`` says why it runs seeds again."""
 
+import pytest
+
 from tests.unit.cli.tiny_nodes import Selfish
 from tests.unit.protocols.external.support import cli
+
+pytestmark = pytest.mark.slow
 
 
 def test_resuming_after_a_failure_says_that_failures_run_again(tmp_path, capsys):

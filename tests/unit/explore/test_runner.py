@@ -22,6 +22,8 @@ from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Interrupted
 from tests.unit.explore.support import COMMIT_BUG, Backwards, a_job, facts, run_seed
 
+pytestmark = pytest.mark.slow
+
 CHUNK = 4
 SEEDS = 2 * CHUNK
 

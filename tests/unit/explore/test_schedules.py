@@ -30,6 +30,8 @@ from scenarios.faults.network import Mangle, Priorities
 from tests.cases import sized
 from tests.unit.explore.support import quick_base, run_seed, shipped_base
 
+pytestmark = pytest.mark.slow
+
 SEEDS = range(60)
 SCHEDULES = ("twins", "byzzfuzz", "pct")
 

@@ -59,6 +59,7 @@ def test_journal_resumes_after_its_scenario_gained_a_comparison(tmp_path):
     assert as_begun(tmp_path, job("expect.beside=undisturbed")) == older
 
 
+@pytest.mark.slow
 def test_fault_in_the_base_turns_no_strategy_off():
     own = job('faults=[{kind="crash", node="n4", at="1s"}]', "explore.sizes=[4]")
     result = reported(own, run_chunk(own, 15, 1))
@@ -67,6 +68,7 @@ def test_fault_in_the_base_turns_no_strategy_off():
     assert (result.exit_code, result.never_claimed) == (0, ())
 
 
+@pytest.mark.slow
 @commands.temporary_permissions()
 def test_byzantine_child_gets_all_strategies_early_and_its_missing_claims_are_named():
     own = job(setting(shlex.join([sys.executable, "-S", tendermint.__file__])), "explore.sizes=[4]")

@@ -22,6 +22,8 @@ from scenarios.loader import load_text
 from tests.cases import sized
 from tests.unit.explore.both_ways import BUSY, came_to, compared, went_ahead
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def _few_validators_go_ahead_too(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -39,6 +39,7 @@ UNREACHED_LIMIT_S = 86_400
 """A time limit that lets shrinking finish on any machine."""
 
 
+@pytest.mark.slow
 def test_twins_and_pct_scenarios_shrink_to_valid_candidates() -> None:
     for strategy, n in (("twins", 5), ("pct", 5)):
         scenario = STRATEGIES[strategy].draw(quick_base(), FaultModel(sizes=(n,)), 4)
@@ -61,6 +62,7 @@ def test_twins_and_pct_scenarios_shrink_to_valid_candidates() -> None:
     )
 
 
+@pytest.mark.slow
 def test_a_failure_shrinks_to_a_file_that_reproduces_it() -> None:
     with planted(Planted("tests.mutants", 2)):
         seeds = (20, *range(200))  # the first is known to fail, which saves the search
@@ -79,6 +81,7 @@ def test_a_failure_shrinks_to_a_file_that_reproduces_it() -> None:
     assert not run_scenario(reloaded).found, "the code as it is passes it"
 
 
+@pytest.mark.slow
 def test_shrinking_preserves_the_violated_check() -> None:
 
     def fake(scenario: Scenario) -> Outcome:
@@ -92,6 +95,7 @@ def test_shrinking_preserves_the_violated_check() -> None:
     assert not small.scenario.workload or small.size_after < small.size_before
 
 
+@pytest.mark.slow
 def test_shrinking_preserves_the_failure_category() -> None:
 
     def fake(scenario: Scenario) -> Outcome:
@@ -103,6 +107,7 @@ def test_shrinking_preserves_the_failure_category() -> None:
     assert (small.check, small.category, len(small.scenario.faults)) == ("liveness", "livelock", 2)
 
 
+@pytest.mark.slow
 def test_livelock_and_loss_of_quorum_are_different_failures() -> None:
     base = quick_base()
     gone = load_text('faults = [{ kind = "crash", nodes = ["v0", "v1"], at = "0s" }]' + EMPTY)
@@ -115,6 +120,7 @@ def test_livelock_and_loss_of_quorum_are_different_failures() -> None:
     assert not dead.fails_like(livelock.failure())
 
 
+@pytest.mark.slow
 def test_shrinking_preserves_the_location_of_an_exception() -> None:
 
     def fake(scenario: Scenario) -> Outcome:
@@ -126,6 +132,7 @@ def test_shrinking_preserves_the_location_of_an_exception() -> None:
     assert (small.category, len(small.scenario.faults)) == ("ValueError in handle", 2)
 
 
+@pytest.mark.slow
 def test_shrinking_switches_to_a_seed_that_needs_fewer_faults() -> None:
     drawn = STRATEGIES["random"].draw(quick_base(), MODEL, 1)
 
@@ -145,6 +152,7 @@ def test_shrinking_rejects_a_scenario_that_does_not_violate_the_check() -> None:
         shrink(quick_base(), "agreement", run=lambda s: _outcome(s, "liveness"))
 
 
+@pytest.mark.slow
 def test_shrinking_stops_at_the_same_scenario_however_slow_the_machine_is(monkeypatch) -> None:
     drawn = STRATEGIES["random"].draw(quick_base(), MODEL, 1)
     now_ns = [0]
@@ -163,6 +171,7 @@ def test_shrinking_stops_at_the_same_scenario_however_slow_the_machine_is(monkey
     assert shrunk(3600, limit_s=5000).runs == 2
 
 
+@pytest.mark.slow
 def test_the_events_of_real_runs_count_against_the_budget() -> None:
     crash = '{kind="crash", nodes=["v0", "v1"], at="0s"}'
     work = 'workload=[{kind="requests", rate="5/s", start="0s", stop="1s"}]'
@@ -179,6 +188,7 @@ def test_shrinking_with_a_zero_time_limit_returns_the_scenario_unchanged_as_inco
     assert small.scenario == drawn
 
 
+@pytest.mark.slow
 def test_shrinking_keeps_enough_validators_for_the_byzantine_ones() -> None:
     model = FaultModel(sizes=(7,), byzantine=1_000_000, kinds=("byzantine", "crash"))
     scenarios = [STRATEGIES["random"].draw(quick_base(), model, seed) for seed in range(30)]
@@ -192,6 +202,7 @@ def test_shrinking_keeps_enough_validators_for_the_byzantine_ones() -> None:
     assert len(hostile_in(small.scenario)) == 2 == max_faulty(len(small.scenario.validators))
 
 
+@pytest.mark.slow
 def test_expanding_transfers_into_a_script_keeps_the_digest() -> None:
     drawn = STRATEGIES["random"].draw(quick_base(), MODEL, 3)
     spelt = spelt_out(drawn)
@@ -199,6 +210,7 @@ def test_expanding_transfers_into_a_script_keeps_the_digest() -> None:
     assert run_scenario(spelt).digest == run_scenario(drawn).digest
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(PASSES))
 def test_every_shrink_pass_yields_valid_scenarios(name: str) -> None:
     offered = 0
@@ -244,6 +256,7 @@ def _outcome(scenario: Scenario, check: str, category: str = "") -> Outcome:
     )
 
 
+@pytest.mark.slow
 def test_market_failure_shrinks_to_the_few_steps_that_cause_it() -> None:
     def settles_a_trade(scenario: Scenario) -> Outcome:
         settled = any((r.type, r.code) == ("DVP_SETTLE", "OK") for r in receipts_of(scenario))
@@ -310,6 +323,7 @@ def test_candidate_that_never_ends_is_abandoned_at_a_flood_or_the_time_limit(
     assert (small.scenario, small.complete) == (first, complete)
 
 
+@pytest.mark.slow
 def test_abandoned_run_has_no_outcome():
     def progress(_so_far):
         raise Abandoned

@@ -1,7 +1,11 @@
 """A user's rule that relies on the scenario's business keeps the true cause of its failure."""
 
+import pytest
+
 import chainsim
 from chainsim.explore.shrink.shrinker import shrink
+
+pytestmark = pytest.mark.slow
 
 
 class Floor(chainsim.Check):

@@ -22,6 +22,8 @@ from tests.docs.pages import ROOT
 from tests.mutants.published import BUGS
 from tests.mutants.published_bugs import planted
 
+pytestmark = pytest.mark.slow
+
 FIGURE_8_SEED = 7
 """A seed of ``swarm`` whose search finds the bug. Look for another if the generator changes."""
 

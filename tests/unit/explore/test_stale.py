@@ -13,6 +13,8 @@ from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml
 from tests.unit.explore.support import job
 
+pytestmark = pytest.mark.slow
+
 LEADER_CRASH = '{kind="crash", node="n1", at="500ms"}'
 
 

@@ -64,6 +64,7 @@ def swept(folder, executor=None, *, resume=True, tell=bool, **options):
     return report(job, 0, {}, found)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("by_ctrl_c", [False, True])
 def test_seed_that_is_cut_short_is_not_judged_and_runs_again(in_seed, clock, tmp_path, by_ctrl_c):
     in_seed[3] = lambda: signal.raise_signal(signal.SIGINT) if by_ctrl_c else clock.insert(0, 10**9)
@@ -78,6 +79,7 @@ def test_seed_that_is_cut_short_is_not_judged_and_runs_again(in_seed, clock, tmp
     assert rest.digest == swept(tmp_path / "uncut").digest
 
 
+@pytest.mark.slow
 def test_seeds_that_finished_after_a_slow_one_are_kept(in_seed, clock, tmp_path):
     class SlowFirst(Here):
         def submit(self, fn, /, *args):
@@ -115,6 +117,7 @@ def test_time_limit_between_two_seeds_is_reported(in_seed, clock, tmp_path, runs
     assert (line in caveats(cut)) == bool(left)
 
 
+@pytest.mark.slow
 def test_sweep_that_starts_again_runs_all_seeds_and_keeps_the_saved_ones(in_seed, clock, tmp_path):
     swept(tmp_path)
     in_seed[2] = lambda: clock.insert(0, HOUR_NS)
@@ -124,6 +127,7 @@ def test_sweep_that_starts_again_runs_all_seeds_and_keeps_the_saved_ones(in_seed
     assert (tmp_path / "journal.jsonl").read_text().count('"count"') == 5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("first", "last"), [(0, 5), (0, 3), (0, 20), (2, 5), (16, 20)])
 @pytest.mark.parametrize("limit_s", [None, 1], ids=["batch", "singly"])
 def test_journal_knows_whether_a_sweep_will_use_it(in_seed, clock, tmp_path, first, last, limit_s):
@@ -142,6 +146,7 @@ def test_results_saved_under_another_schema_are_dropped(in_seed, clock, tmp_path
         assert (journal.changed, journal.has_results(0, 5)) == ("schema", False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", ["result", "version"])
 def test_saved_results_of_other_code_are_dropped(in_seed, clock, tmp_path, monkeypatch, change):
     swept(tmp_path)
@@ -154,6 +159,7 @@ def test_saved_results_of_other_code_are_dropped(in_seed, clock, tmp_path, monke
     assert swept(tmp_path).resumed == 1
 
 
+@pytest.mark.slow
 def test_failure_replaces_a_saved_chunk_in_which_its_seed_passed(clock, tmp_path, monkeypatch):
     def run(scenario, **_):
         return Outcome(seed=scenario.seed, digest="", found=found)
@@ -210,6 +216,7 @@ def test_run_that_is_cut_while_it_is_saved_leaves_no_folder(tmp_path, number):
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.slow
 def test_failure_without_time_for_its_trace_is_saved_as_a_scenario(
     chainsim, in_seed, clock, monkeypatch
 ):
@@ -227,6 +234,7 @@ def test_failure_without_time_for_its_trace_is_saved_as_a_scenario(
     assert len(list(Path("runs").iterdir())) == 1, "only the journal's folder"
 
 
+@pytest.mark.slow
 def test_interrupted_shrinking_keeps_and_reports_only_failing_scenarios():
     crashes = ",".join(f'{{kind="crash", node="sbp", at="{at}s", for="1ms"}}' for at in (1, 2, 3))
     scenario, steps = loader.load("quick", [f"faults=[{crashes}]"]), []
@@ -243,6 +251,7 @@ def test_interrupted_shrinking_keeps_and_reports_only_failing_scenarios():
     assert min(step.faults for step in steps) == 2
 
 
+@pytest.mark.slow
 def test_capacity_search_gives_its_bounds_when_the_time_is_up(chainsim, clock, monkeypatch):
     def slow_after_the_first(scenario, point, load):
         clock[0] += HOUR_NS * (point != ("cpu.execute=1ms",))

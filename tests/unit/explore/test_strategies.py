@@ -25,6 +25,8 @@ from scenarios.loader import load, load_text, resolved_toml
 from tests.cases import sized
 from tests.unit.explore.support import quick_base, shipped_base, shipped_draw
 
+pytestmark = pytest.mark.slow
+
 SEEDS = range(20)
 
 

@@ -24,6 +24,8 @@ from tests.cases import sized
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.explore.support import COMMIT_BUG, QUICK, a_job, facts
 
+pytestmark = pytest.mark.slow
+
 MODULE = "tests.unit.explore.nondeterministic"
 MORE_SEEDS = CHUNK // 2
 SEEDS = sized(CHUNK // 4, MORE_SEEDS)

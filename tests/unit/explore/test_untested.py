@@ -24,6 +24,7 @@ def _short_seeds(monkeypatch):
     monkeypatch.setattr(protocol_runs, "EVENTS", 500)
 
 
+@pytest.mark.slow
 def test_only_the_sweep_without_a_decision_fails_and_skips_safety(chainsim):
     varied = ("--vary", f"consensus.protocol={IDLE},{PAXOS}")
     asked = ("explore", "explore-protocol", *varied, "--strategy", "protocol", "--seeds", "1")
@@ -39,6 +40,7 @@ def test_only_the_sweep_without_a_decision_fails_and_skips_safety(chainsim):
         assert (paxos["safety"], paxos["run"]) == ([], [])
 
 
+@pytest.mark.slow
 def test_default_sweep_without_a_decision_fails_even_if_liveness_is_ignored(tmp_path):
     settings = {"consensus.protocol": IDLE, "expect.liveness": "ignore"}
     found = api.sweep("explore-protocol", settings, seeds=1, out=tmp_path)

@@ -8,6 +8,8 @@ import pytest
 
 from tests.unit.explore.support import QUICK
 
+pytestmark = pytest.mark.slow
+
 VARIANT = """\
 from consensus.{family}.replica import Replica
 

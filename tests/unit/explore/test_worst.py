@@ -38,6 +38,7 @@ def search(chainsim: Chainsim, metric: str, *options: str, code: int = 0) -> Any
     return json.loads(done.stdout)["sweeps"][0]
 
 
+@pytest.mark.slow
 def test_worst_case_search_beats_the_default_attack_and_saves_a_reproducing_scenario(
     chainsim: Chainsim,
 ) -> None:
@@ -56,6 +57,7 @@ def test_worst_case_search_beats_the_default_attack_and_saves_a_reproducing_scen
     assert brief_toml(same) == brief_toml(quick_base())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("named", [("v2",), ("v5", "v3")])
 def test_named_attackers_are_the_only_ones_in_every_attack(named: tuple[str, ...]) -> None:
     base = load_text(QUICK, overrides=["validators=7"])
@@ -68,6 +70,7 @@ def test_named_attackers_are_the_only_ones_in_every_attack(named: tuple[str, ...
             attack = attacks.varied(attack, attack, stream) if attack.faults else attack
 
 
+@pytest.mark.slow
 def test_a_named_attacker_attacks_instead_of_the_leader(chainsim: Chainsim) -> None:
     options = ("--kinds", "crash", "--seeds", "1", "--no-shrink", "--attacker", "v2")
     worst = search(chainsim, "messages_dropped", *options)["worst"]
@@ -81,6 +84,7 @@ def test_a_named_attacker_attacks_instead_of_the_leader(chainsim: Chainsim) -> N
     assert list(found.attacks["attackers"]) == ["v2"]
 
 
+@pytest.mark.slow
 def test_no_evidence_option_excludes_attacks_that_leave_proof_of_equivocation(
     chainsim: Chainsim,
 ) -> None:
@@ -92,6 +96,7 @@ def test_no_evidence_option_excludes_attacks_that_leave_proof_of_equivocation(
     assert search(chainsim, "finality_max", *options, "--no-evidence")["worst"]["attacks"] == []
 
 
+@pytest.mark.slow
 def test_lower_bounds_and_unknown_figures_are_marked(chainsim: Chainsim) -> None:
     options = (*DELAYS, "--seeds", "1", "--set", "duration=400ms")
     [attack] = search(chainsim, "finality_max", *options)["worst"]["attacks"]
@@ -101,6 +106,7 @@ def test_lower_bounds_and_unknown_figures_are_marked(chainsim: Chainsim) -> None
     assert "not ranked: 1 seed whose finality_mean is unknown" in text
 
 
+@pytest.mark.slow
 def test_vary_compares_the_worst_figures_in_a_table(chainsim: Chainsim) -> None:
     options = (*DELAYS, "--seeds", "1", "--no-shrink", "--vary", "seed=1,2")
     heading, *rows = chainsim(
@@ -112,6 +118,7 @@ def test_vary_compares_the_worst_figures_in_a_table(chainsim: Chainsim) -> None:
     assert " ".join(rows[0].split()) == f"1 1 0 {' '.join(texts)}"
 
 
+@pytest.mark.slow
 def test_a_violation_is_reported_and_saved_instead_of_ranked(chainsim: Chainsim) -> None:
     options = ("--kinds", "byzantine", "--behaviours", "equivocate", "--seeds", "1", "--no-shrink")
     with planted(Planted("tests.mutants", 2)):
@@ -120,6 +127,7 @@ def test_a_violation_is_reported_and_saved_instead_of_ranked(chainsim: Chainsim)
     assert found["worst"]["attacks"] == []
 
 
+@pytest.mark.slow
 def test_ctrl_c_while_shrinking_keeps_the_attacks(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -133,6 +141,7 @@ def test_ctrl_c_while_shrinking_keeps_the_attacks(
     assert Path(attack["file"]).is_file()
 
 
+@pytest.mark.slow
 def test_proposed_attacks_do_not_depend_on_how_many_seeds_run_in_parallel() -> None:
     def proposals(in_progress: int) -> list[object]:
         finder = Search(a_job(goal=Goal("finality_p50"), model=FaultModel(kinds=("link", "slow"))))
@@ -147,6 +156,7 @@ def test_proposed_attacks_do_not_depend_on_how_many_seeds_run_in_parallel() -> N
     assert proposals(1) == proposals(LAG)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [1, 2])
 def test_generated_attacks_involve_only_the_chosen_attackers_and_round_trip_through_toml(
     count: int,
@@ -198,6 +208,7 @@ def test_impossible_searches_are_refused(chainsim: Chainsim, options: str, messa
     assert message in " ".join(done.stderr.split())
 
 
+@pytest.mark.slow
 def test_a_figure_that_compares_implies_the_run_without_faults(chainsim: Chainsim) -> None:
     worst = search(chainsim, "beside_finality_p50_ppm", *DELAYS, "--seeds", "1", "--no-shrink")
     assert worst["worst"]["baseline"]["value"] == 10**6

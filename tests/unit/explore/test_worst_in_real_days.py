@@ -21,6 +21,8 @@ from scenarios.validation.rules import problems
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.explore.support import QUICK
 
+pytestmark = pytest.mark.slow
+
 MINUTE_US = 60_000_000
 DAYS = """
 schema = 4

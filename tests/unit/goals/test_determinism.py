@@ -12,6 +12,8 @@ import pytest
 from tests.mutants.by_hand import written
 from tests.unit.cli.conftest import environment
 
+pytestmark = pytest.mark.slow
+
 FLAKY = "tests.unit.goals.hash_dependent:HashDependent"
 
 

@@ -24,6 +24,7 @@ def test_forensics_convicts_f_plus_1_validators_and_no_honest_one_after_random_f
     assert rate({"forensics/0": found})["forensics"].state == PARTLY
 
 
+@pytest.mark.slow
 def test_fork_scenarios_cover_all_sizes_and_both_attacks() -> None:
     scenarios = [forks.attack_scenario(seed) for seed in range(40)]
     assert {len(s.validators) for s in scenarios} == set(forks.SIZES)
@@ -43,6 +44,7 @@ def a_fork() -> int:
     return next(seed for seed in range(40) if forks.judged(seed).forked)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wrong", ["innocents", "escaped", "refused"])
 def test_wrong_forensics_result_fails_the_forensics_goal(
     wrong: str, monkeypatch: pytest.MonkeyPatch
@@ -180,6 +182,7 @@ def test_exhaustive_measurement_searches_one_and_two_views_of_four_validators(
     assert all("depth" not in result for result in found.values())
 
 
+@pytest.mark.slow
 def test_exhaustive_search_of_view_0_with_one_equivocator_finds_no_violation() -> None:
     found = measure.exhaustive("view 0, one equivocator", "60s")
     assert (found["complete"], found["violations"]) == (True, 0)

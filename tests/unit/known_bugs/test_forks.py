@@ -39,6 +39,7 @@ def test_a_flawed_class_forks_under_its_schedule(flawed):
     assert FORKS[flawed](flawed).forked()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flawed", FLAWED, ids=name_of)
 def test_the_correct_class_agrees_under_the_same_schedule_and_recovers(flawed):
     net = FORKS[flawed](flawed.__base__)

@@ -87,6 +87,7 @@ def test_auction_without_bids_allots_nothing() -> None:
 bid_lists = st.lists(st.tuples(st.integers(1, 400), st.integers(900_000, 900_003)), max_size=12)
 
 
+@pytest.mark.slow
 @given(bid_lists, st.integers(1, 2_000))
 def test_allotments_never_exceed_the_bid_or_the_accepted_amount(
     sizes: list[tuple[int, int]], target: int

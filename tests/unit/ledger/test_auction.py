@@ -56,6 +56,7 @@ def real_auction(target: int, accepted: int) -> tuple[Desk, AuctionReport]:
     return desk, report
 
 
+@pytest.mark.slow
 def test_auction_report_matches_every_column_of_the_published_log() -> None:
     desk, report = real_auction(40_000, 11_601)
     rows = csv_rows()
@@ -79,6 +80,7 @@ def test_bid_payment_is_rounded_once_half_up() -> None:
     assert report.rows[0].paid == 95_903_344
 
 
+@pytest.mark.slow
 def test_tie_at_the_cutoff_settles_pro_rata_and_leaves_a_remainder_unsold() -> None:
     """Target 10,130: bids 13 and 14 get 800 and 200, and 29 million stay unsold."""
     desk, report = real_auction(10_130, 10_130)

@@ -29,6 +29,8 @@ from tests.unit.ledger.quantlib_terms import (
     series_of,
 )
 
+pytestmark = pytest.mark.slow
+
 FACE = 10**15
 
 

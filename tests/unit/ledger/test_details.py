@@ -145,6 +145,7 @@ def formatted_values():
                     yield path.stem, ast.unparse(node.value)
 
 
+@pytest.mark.slow
 def test_no_refusal_formats_an_amount_without_a_template() -> None:
     """Outputs can convert only the amounts of a template. If a new value is no amount, list it."""
     unknown = {

@@ -149,6 +149,7 @@ PAYING: tuple[Callable[[Story], None], ...] = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("place", range(4), ids=["undeclared", "unpaid", "half paid", "paid"])
 @pytest.mark.parametrize(
     ("agree", "settle"),
@@ -292,6 +293,7 @@ def test_forced_transfer_of_coupons_to_an_already_paid_account_is_refused() -> N
     assert story.got("exchange-b/main") == 175 + 35
 
 
+@pytest.mark.slow
 def test_trade_pending_over_two_record_dates_gives_the_buyer_both_coupons() -> None:
     story = Story()
     story.agree()
@@ -327,6 +329,7 @@ def test_rentals_are_rounded_once_for_each_holder(late: bool) -> None:
     assert held["exchange-b/main", "PKR", "free"] + price - 20_000 * MILLION == 904_841
 
 
+@pytest.mark.slow
 def test_frozen_share_of_a_coupon_is_fixed_at_the_record_date() -> None:
     """40 of 100 are frozen at the record date; what orders do later changes nothing."""
     after: dict[str, Callable[[Story], None]] = {

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import pytest
+
 from nodes.ledger.store.state import State
 from nodes.ledger.transactions import body_of
 from tests.unit.ledger.coupon_steps import declare, funded, on
 from tests.unit.ledger.samples import accept, dvp_body
 from tests.unit.ledger.support import COUPON_DAY, MILLION, Desk, money
+
+pytestmark = pytest.mark.slow
 
 
 def busy() -> Desk:

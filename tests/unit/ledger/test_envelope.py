@@ -117,6 +117,7 @@ def test_rule_30_numbers_execute_in_any_order_but_not_below_the_window() -> None
     assert [n for n in range(1, 10) if desk.ledger.cached_reply("exchange-a", n)] == [5, 6, 7, 8]
 
 
+@pytest.mark.slow
 @given(st.lists(st.integers(1, 40), max_size=60), st.integers(1, 9))
 def test_rule_30_request_window_matches_a_reference_model(numbers: list[int], width: int) -> None:
     table, used, highest = ReplyTable(width), set[int](), 0
@@ -136,6 +137,7 @@ def test_rule_30_request_window_matches_a_reference_model(numbers: list[int], wi
             assert table.cached("p", asked) == (b"%d" % asked if inside else None)
 
 
+@pytest.mark.slow
 @given(st.permutations(range(1, 6)), st.permutations(range(1, 6)))
 def test_rule_09_reply_root_is_independent_of_execution_order(
     one: list[int], other: list[int]
@@ -211,6 +213,7 @@ def test_a_wrong_genesis_is_refused() -> None:
         Ledger(replace(GENESIS, first_business_day=GENESIS.first_business_day.replace(day=6)))
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=60))
 def test_decoding_an_arbitrary_operation_never_raises(operation: bytes) -> None:
     transaction = decode(operation)

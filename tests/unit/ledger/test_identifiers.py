@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import string
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from stdnum import isin as isin_oracle
 from stdnum import lei as lei_oracle
 
 from nodes.ledger.conventions.identifiers import valid_isin, valid_lei
+
+pytestmark = pytest.mark.slow
 
 ALPHABET = string.ascii_uppercase + string.digits
 stems = st.text(ALPHABET, min_size=18, max_size=18)

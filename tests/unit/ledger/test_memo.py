@@ -92,6 +92,7 @@ def test_full_memo_evicts_the_oldest_result() -> None:
     assert memo.recall(places[2], Batch(3, ())) is not None
 
 
+@pytest.mark.slow
 def test_remembered_replies_count_towards_the_size_of_the_memo(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

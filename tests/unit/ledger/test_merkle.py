@@ -82,6 +82,7 @@ def test_merkle_proof_with_an_out_of_range_index_is_rejected() -> None:
 leaves = st.lists(st.binary(max_size=3), min_size=1, max_size=40)
 
 
+@pytest.mark.slow
 @given(leaves, st.data())
 def test_inclusion_proof_verifies_only_if_unaltered(data: list[bytes], draw: st.DataObject) -> None:
     index = draw.draw(st.integers(0, len(data) - 1))

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from itertools import product
 
+import pytest
+
 from nodes.ledger.queues.netting import resolve
 from nodes.ledger.values.market_records import Lot
 from scenarios.support.rng import Stream
+
+pytestmark = pytest.mark.slow
 
 
 def feasible_sets(lots: list[Lot], free: dict[tuple[str, str], int]) -> list[set[int]]:

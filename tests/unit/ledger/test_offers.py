@@ -74,6 +74,7 @@ def held(desk: Desk, account: str, asset: str = "PKR") -> Balance:
     return desk.ledger.get("balance", account, asset) or NO_BALANCE
 
 
+@pytest.mark.slow
 @settings(max_examples=25, deadline=None)
 @given(st.lists(st.integers(1, 20), max_size=6), st.integers(20, 60), st.integers(1, 7))
 def test_offer_allots_pro_rata_and_refunds_the_rest_for_any_page_size(

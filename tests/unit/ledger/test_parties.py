@@ -139,6 +139,7 @@ def test_each_licensing_step_requires_the_previous_ones() -> None:
     assert desk.do("exchange-n", "TRANSFER", **pay).code == "E_LICENCE"
 
 
+@pytest.mark.slow
 def test_licence_follows_only_documented_transitions() -> None:
     """All pairs of states, against the drawing in nodes/ledger/README.md."""
     drawn = {

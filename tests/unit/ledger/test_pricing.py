@@ -24,6 +24,8 @@ from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.values.records import Series
 from tests.unit.ledger.support import BILL, PIB, SETTLEMENT_DAY
 
+pytestmark = pytest.mark.slow
+
 EXACT = 1e-6
 EXAMPLES = int(os.environ.get("ORACLE_TERMS", "100"))
 """Random terms per instrument; ``make acceptance AREA=ledger`` asks for 1,000."""

@@ -306,6 +306,7 @@ def random_walk(seed: int, steps: int = 120) -> Market:
     return desk
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_money_checks_agree_with_the_ledger_on_random_queues(seed: int) -> None:
     desk = random_walk(seed)

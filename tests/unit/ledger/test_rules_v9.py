@@ -91,6 +91,7 @@ def test_a_direct_offer_is_a_sale_that_opens_on_its_date_or_the_next_business_da
     assert desk.violations() == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_paid_first", [False, True])
 def test_an_order_after_the_record_date_costs_and_earns_as_much_as_one_on_it(is_paid_first):
     desk = desk_on(RECORD_DAY)
@@ -139,6 +140,7 @@ def test_the_close_of_a_direct_offer_is_due_once_it_takes_no_more_orders():
     assert due(COUPON_DAY) == [("OFFER_SETTLE", COUPON_DAY)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("genesis", "code"), [(OLD, "E_CUSTODY"), (GENESIS, "OK")])
 def test_an_exchange_subscribes_for_an_account_that_it_opened_from_version_9(genesis, code):
     desk, account = desk_on(MONDAY, genesis), "exchange-b/new"

@@ -182,6 +182,7 @@ def sukuk_auction(version: int, coupon_e4: int, **quote: int | None) -> TracedDe
     return desk
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("coupon_e4", "field", "quote", "cutoff"),
     [

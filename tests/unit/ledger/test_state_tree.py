@@ -5,6 +5,7 @@ from __future__ import annotations
 from hashlib import sha256
 from itertools import count
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
@@ -44,11 +45,13 @@ def naive_root(items: dict[bytes, bytes]) -> bytes:
     return node(paths, 0) if paths else bytes(32)
 
 
+@pytest.mark.slow
 @given(maps)
 def test_tree_root_matches_the_reference_implementation(items: dict[bytes, bytes]) -> None:
     assert tree_of(items).root == naive_root(items)
 
 
+@pytest.mark.slow
 @given(st.lists(st.dictionaries(keys, st.none() | st.binary(max_size=4), max_size=12), max_size=8))
 def test_state_tree_root_depends_only_on_its_contents(
     blocks: list[dict[bytes, bytes | None]],
@@ -66,6 +69,7 @@ def test_state_tree_root_depends_only_on_its_contents(
     assert tree.root == naive_root(contents)
 
 
+@pytest.mark.slow
 @given(maps, keys, st.binary(max_size=4))
 def test_proof_verifies_only_the_true_value_or_absence_of_a_key(
     items: dict[bytes, bytes], key: bytes, other: bytes
@@ -78,6 +82,7 @@ def test_proof_verifies_only_the_true_value_or_absence_of_a_key(
     assert not verify(sha256(tree.root).digest(), key, value, proof)
 
 
+@pytest.mark.slow
 @given(large_maps, st.data())
 def test_state_proof_with_a_flipped_bit_does_not_verify(
     items: dict[bytes, bytes], data: st.DataObject

@@ -35,6 +35,8 @@ from tests.unit.ledger.quantlib_terms import (
     series_of,
 )
 
+pytestmark = pytest.mark.slow
+
 RULES = {
     "following": ql.Following,
     "modified-following": ql.ModifiedFollowing,

@@ -34,6 +34,7 @@ def solve(puzzle: Puzzle, source: StateTree) -> list[str]:
     return asked
 
 
+@pytest.mark.slow
 @given(maps, maps)
 def test_rule_22_state_transfer_rebuilds_the_target_from_any_starting_tree(
     own: dict[bytes, bytes], wanted: dict[bytes, bytes]
@@ -45,6 +46,7 @@ def test_rule_22_state_transfer_rebuilds_the_target_from_any_starting_tree(
     assert dict(puzzle.tree().items()) == wanted
 
 
+@pytest.mark.slow
 @given(maps, st.dictionaries(keys, st.none() | st.binary(max_size=4), max_size=12))
 def test_tree_diff_contains_exactly_the_changed_entries(
     before: dict[bytes, bytes], changes: dict[bytes, bytes | None]
@@ -74,6 +76,7 @@ def test_rule_22_leaf_larger_than_the_piece_limit_is_transferred() -> None:
     assert dict(puzzle.tree().items())[b"a"] == b"x" * 2 * PIECE_BYTES
 
 
+@pytest.mark.slow
 def test_rule_22_state_transfer_requests_only_differing_subtrees() -> None:
     own = large(5_000)
     source = own.update([(b"account-77", b"changed"), (b"new", b"account")])
@@ -84,6 +87,7 @@ def test_rule_22_state_transfer_requests_only_differing_subtrees() -> None:
     assert not solve(Puzzle(own.root, own), own)
 
 
+@pytest.mark.slow
 def test_rule_22_fetched_pieces_are_reused_for_a_newer_target() -> None:
     early = large(5_000)
     late = early.update([(b"account-77", b"changed")])

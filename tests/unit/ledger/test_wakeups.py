@@ -41,6 +41,8 @@ from tests.unit.ledger.queue_market import (
 )
 from tests.unit.ledger.support import BILL, PIB, RECORD_DAY, money
 
+pytestmark = pytest.mark.slow
+
 LIMITED = replace(
     START,
     first_business_day=RECORD_DAY - timedelta(2),

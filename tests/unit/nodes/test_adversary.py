@@ -190,6 +190,7 @@ culprits = ["v2"]
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("behaviour", "more"),
     [("conflicting-votes", ""), ("random-mutation", "chance = 0.5")],

@@ -16,6 +16,8 @@ from nodes.byzantine.behaviours.bogus_state import BogusState
 from scenarios.support.rng import Stream
 from tests.unit.pbft.transfer_bench import SECOND, TransferBench
 
+pytestmark = pytest.mark.slow
+
 
 def make_byzantine(
     bench: TransferBench, name: str, kind: type[Behaviour], seed: int = 1, **options: Any

@@ -69,6 +69,7 @@ def test_restarted_client_resends_pending_requests_unchanged_to_all_validators()
     assert fourth.message.number == 4
 
 
+@pytest.mark.slow
 @given(st.lists(st.sampled_from(["submit", "final", "reboot"]), max_size=60), st.integers(1, 5))
 def test_tickets_and_request_numbers_stay_one_to_one_across_restarts(
     steps: list[str], window: int
@@ -157,6 +158,7 @@ def test_reply_that_the_request_window_has_passed_fails_the_request_and_skips_nu
     assert machine.bench.client.outstanding == 2
 
 
+@pytest.mark.slow
 def test_full_client_queue_refuses_a_submission_and_names_its_ticket() -> None:
     machine = Machine(window=1)
     for _ in range(QUEUE_LIMIT + 1):

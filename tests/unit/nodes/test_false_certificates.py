@@ -62,6 +62,7 @@ def sent(heard, own, *changes, seed=0, keys=("signer", "by", 2)):
     return [json.loads(it.message.data) for it in effects if isinstance(it, Send)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", FORMS)
 def test_random_attacker_certifies_a_false_value_in_its_own_name_only(form):
     certify, read = FORMS[form]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -171,6 +172,7 @@ def test_cancelled_timer_and_compute_effect_leave_no_timer_or_record() -> None:
 STEPS = st.lists(st.sampled_from(["write", "send", "reach", "fsync ends"]), max_size=30)
 
 
+@pytest.mark.slow
 @given(STEPS)
 def test_messages_and_records_leave_in_order_after_their_writes_are_durable(
     steps: list[str],

@@ -28,6 +28,7 @@ def flipped(data: bytes, at: int) -> bytes:
     return data[: at // 8] + bytes([data[at // 8] ^ 1 << at % 8]) + data[at // 8 + 1 :]
 
 
+@pytest.mark.slow
 @given(st.integers(0, 5), st.integers(0, 10**6))
 def test_rule_29_flipped_bit_never_yields_a_different_verified_header(which: int, at: int) -> None:
     assert chained(PIECES, 6, TIP.hash) is not None
@@ -38,6 +39,7 @@ def test_rule_29_flipped_bit_never_yields_a_different_verified_header(which: int
     assert headers is None or headers == tuple(block.header for block in HISTORY.blocks)
 
 
+@pytest.mark.slow
 @given(st.integers(0, 5), st.integers(0, 10**6), st.integers(0, 3))
 def test_rule_29_tampered_receipt_proof_never_yields_a_different_receipt(
     which: int, at: int, part: int
@@ -61,6 +63,7 @@ def test_rule_29_tampered_receipt_proof_never_yields_a_different_receipt(
         assert proven is None
 
 
+@pytest.mark.slow
 @given(st.integers(0, 10**6), st.integers(0, 10**6))
 def test_rule_29_tampered_balance_proof_never_yields_a_different_balance(
     level: int, at: int

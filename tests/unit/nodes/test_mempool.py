@@ -263,7 +263,7 @@ class MempoolModel(RuleBasedStateMachine):
         assert dict(self.pool.oldest()) == oldest
 
 
-TestMempoolModel = MempoolModel.TestCase
+TestMempoolModel = pytest.mark.slow(MempoolModel.TestCase)
 TestMempoolModel.settings = settings(
     max_examples=sized(50, 150), stateful_step_count=30, deadline=None
 )

@@ -52,6 +52,7 @@ def test_rule_29_observer_verifies_blocks_receipts_and_balances_up_to_a_checkpoi
     assert not world.caught()
 
 
+@pytest.mark.slow
 def test_rule_29_observer_fetches_a_long_header_range_in_several_requests() -> None:
     world = World()
     world.grow(2 * proof_server.MAX_HEADERS + 2)
@@ -251,6 +252,7 @@ def test_rule_29_observer_verifies_receipts_even_if_balances_are_pruned() -> Non
     assert not world.caught()
 
 
+@pytest.mark.slow
 def test_rule_32_proof_server_answers_only_observers_within_rate_and_size_limits() -> None:
     world = World()
     world.grow(proof_server.MAX_HEADERS + 6)
@@ -356,6 +358,7 @@ def grown() -> World:
     return world
 
 
+@pytest.mark.slow
 @settings(max_examples=sized(100, 300), deadline=None)
 @given(st.data())
 def test_rule_29_arbitrary_responses_neither_crash_nor_advance_the_observer(

@@ -144,6 +144,7 @@ ALONE: dict[str, tuple[Callable[[], Patch], NodeId, str]] = {
 """Mutation -> (patch that removes its check, Byzantine node, additional faults)."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutation", ALONE)
 def test_each_mutation_violates_safety_when_its_check_is_removed(mutation: str) -> None:
     guard, node, besides = ALONE[mutation]
@@ -153,6 +154,7 @@ def test_each_mutation_violates_safety_when_its_check_is_removed(mutation: str) 
         assert any(name in ("agreement", "true-votes", "chain-integrity") for name in broken)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutation", ALONE)
 def test_each_mutation_is_harmless_against_the_unmodified_protocol(mutation: str) -> None:
     _, node, besides = ALONE[mutation]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from msgspec.structs import replace
 
 from chainsim.runs.build import build
@@ -9,6 +10,8 @@ from nodes.block import Block
 from nodes.store_file import SnapshotRecord, _leading
 from scenarios.loader import load
 from tests.unit.pbft.transfer_bench import TransferBench
+
+pytestmark = pytest.mark.slow
 
 
 def _chain(seed: int) -> list[Block]:

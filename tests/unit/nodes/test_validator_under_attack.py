@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import msgspec
+import pytest
 
 from consensus.effects import Broadcast, Effect, Send, SetTimer
 from consensus.events import Receive, Submit, TimerFired
@@ -59,6 +60,7 @@ def test_request_below_the_window_gets_a_window_passed_reply() -> None:
     assert answers == {1: True, 65: False}
 
 
+@pytest.mark.slow
 def test_table_of_forwarded_requests_stays_bounded() -> None:
     """The client signs two operations per number: the backup gets one, the other is ordered."""
     world = World()

@@ -106,6 +106,7 @@ def test_rule_25_a_log_shorter_than_its_synced_length_is_reported_as_damaged() -
         assert reading.records == records[: len(reading.records)]
 
 
+@pytest.mark.slow
 def test_rule_25_an_unsynced_log_tail_torn_at_any_byte_is_truncated_to_whole_records() -> None:
     for log in real_logs()[1], real_logs()[-1]:
         payloads = [encode(record) for record in log]
@@ -183,6 +184,7 @@ def test_record_of_unknown_type_is_reported_as_damage() -> None:
 # Nothing raises
 
 
+@pytest.mark.slow
 @settings(max_examples=sized(100, 300))
 @given(st.binary(max_size=400), st.integers(0, 5), st.integers(0, 5), st.integers(0, 500))
 def test_reading_arbitrary_bytes_as_a_log_or_superblock_never_raises(
@@ -199,6 +201,7 @@ def test_reading_arbitrary_bytes_as_a_log_or_superblock_never_raises(
     assert durable.find(files, "r1", FORMATS).forgotten
 
 
+@pytest.mark.slow
 @settings(max_examples=sized(100, 300))
 @given(st.data())
 def test_arbitrary_edits_of_a_log_never_raise_nor_invent_a_record(data: st.DataObject) -> None:
@@ -295,6 +298,7 @@ def test_rule_25_damaged_vote_log_counts_as_amnesia_but_a_damaged_block_file_is_
     assert found.files["log"].records == records
 
 
+@pytest.mark.slow
 @example(b"")
 @given(st.binary(max_size=30))
 def test_leftover_replacement_file_is_ignored_at_boot(data: bytes) -> None:

@@ -98,6 +98,7 @@ OF_TYPE = {
 }
 
 
+@pytest.mark.slow
 @must_reach(decoded=20)
 @settings(max_examples=sized(100, 300), deadline=None)
 @given(st.sampled_from(MESSAGES), st.data())

@@ -41,6 +41,7 @@ def ask(bench: TransferBench, sequence: int, path: str) -> None:
     bench["r0"].receive(signed(question, bench.signers["r3"]))
 
 
+@pytest.mark.slow
 def test_rule_22_state_transfer_finishes_as_the_chain_grows_and_sends_each_block_once() -> None:
     bench = fetching()
     bench.without("r3")
@@ -59,6 +60,7 @@ def test_rule_22_state_transfer_finishes_as_the_chain_grows_and_sends_each_block
     assert blocks == dict.fromkeys(range(21, 61), 1)
 
 
+@pytest.mark.slow
 def test_rule_22_later_state_is_fetched_if_the_sources_have_dropped_the_blocks() -> None:
     bench = fetching(backlog_kept=1)
     bench.without("r3")
@@ -68,6 +70,7 @@ def test_rule_22_later_state_is_fetched_if_the_sources_have_dropped_the_blocks()
     assert [it.header.height for it in bench["r3"].installed] == [20, 60]
 
 
+@pytest.mark.slow
 def test_rule_22_replica_catches_up_from_peers_of_an_older_release_that_serve_only_states() -> None:
     bench = fetching()
     bench.without("r3")
@@ -77,6 +80,7 @@ def test_rule_22_replica_catches_up_from_peers_of_an_older_release_that_serve_on
     assert bench["r3"].roots == bench["r0"].roots
 
 
+@pytest.mark.slow
 def test_rule_32_byzantine_fetcher_pins_one_snapshot_and_a_bounded_number_of_blocks() -> None:
     bench = TransferBench(limits=Limits(blocks_kept=1, snapshots_kept=4, backlog_kept=10))
     bench.without("r3")
@@ -89,6 +93,7 @@ def test_rule_32_byzantine_fetcher_pins_one_snapshot_and_a_bounded_number_of_blo
     assert 10 <= weight_of(source.chain.between(1, 52)) <= 10 + source.ledger.size < 44
 
 
+@pytest.mark.slow
 def test_rule_22_peer_releases_a_pinned_snapshot_when_the_fetching_replica_goes_silent() -> None:
     bench = fetching()
     bench.without("r3")

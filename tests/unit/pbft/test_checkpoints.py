@@ -144,6 +144,7 @@ def test_rule_33_two_conflicting_checkpoints_from_one_validator_are_reported(ben
     assert [r.kind for r in host.reports] == ["conflicting-checkpoint"]
 
 
+@pytest.mark.slow
 def test_compaction_keeps_the_vote_log_bounded(bench: Bench) -> None:
     run_blocks(bench, 1, 100)
     assert {host.replica.stable for host in bench.hosts.values()} == {100}

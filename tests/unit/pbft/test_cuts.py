@@ -13,6 +13,8 @@ import pytest
 from tests.cases import sized
 from tests.unit.pbft.cutting_bench import effects_of, hosts, play
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("victim", "n", "step"),

@@ -9,6 +9,8 @@ import pytest
 from chainsim.testing import Cluster, cluster
 from chainsim.trace.records import NodeChanged, Reached, Signed
 
+pytestmark = pytest.mark.slow
+
 
 def damaged(**fault: Any) -> Cluster:
     """Three transfers; then something happens to the disk of r1, which starts again; three more."""

@@ -214,6 +214,7 @@ FLOODS: list[tuple[Flood, dict[str, str]]] = [
 """Each flood with its target tables: "full" reach their limit, "by senders" the senders' share."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flood", "meant"), FLOODS, ids=lambda value: getattr(value, "__name__", "")
 )
@@ -232,6 +233,7 @@ def test_rule_32_a_flood_fills_no_table_beyond_its_limit(
             assert size(host, table) in shares, table
 
 
+@pytest.mark.slow
 def test_rule_32_many_view_changes_leave_one_entry_in_the_sign_guard() -> None:
     bench, host = quiet()
     views(bench, host)

@@ -46,6 +46,7 @@ def blocks_sent_to_r4(bench):
     return copies
 
 
+@pytest.mark.slow
 @on_both
 @pytest.mark.parametrize("silent", ["r0", "r1", "r2", "r3"])
 def test_rule_28_newcomer_enters_its_epoch_unasked_whichever_member_is_silent(kind, silent):
@@ -56,6 +57,7 @@ def test_rule_28_newcomer_enters_its_epoch_unasked_whichever_member_is_silent(ki
     assert bench["r4"].history == bench["r0"].history
 
 
+@pytest.mark.slow
 @on_both
 def test_rule_28_newcomer_votes_on_a_proposal_that_overtook_the_last_blocks(kind):
     bench, late = followed(kind), []

@@ -51,6 +51,7 @@ def test_rule_01_fault_free_decision_sends_the_exact_number_of_messages(n: int) 
     assert bench.now_us == 0  # it took no timer
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("n", CAN_LOSE_ONE)
 def test_rule_14_a_crashed_primary_is_replaced(n: int) -> None:
     bench = Bench(n)

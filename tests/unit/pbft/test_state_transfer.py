@@ -38,6 +38,8 @@ from nodes.store_file import SnapshotRecord
 from tests.unit.pbft.bench import Bench
 from tests.unit.pbft.transfer_bench import SECOND, TransferBench, behind
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def bench() -> TransferBench:

@@ -60,6 +60,7 @@ def views(bench: Bench) -> set[int]:
 # -- forwarding (rules 18 and 21) ------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_rule_21_requests_pending_at_one_backup_are_forwarded_to_the_next_primary() -> None:
     """The client sends each request to one replica; only the crashed primary is replaced."""
     bench = Bench(4)
@@ -170,6 +171,7 @@ def test_rule_32_backup_forwards_at_most_one_batch_of_requests_at_a_time(
 # -- back-off (rule 20) ----------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_rule_20_back_off_is_reset_once_the_pending_requests_execute() -> None:
     """The reset comes before any checkpoint, so the next crashed primary costs one time-out."""
     bench = Bench(4)
@@ -192,6 +194,7 @@ def test_rule_20_back_off_is_reset_once_the_pending_requests_execute() -> None:
     assert {len(host.blocks) for host in bench.hosts.values() if host.up} == {height + 1}
 
 
+@pytest.mark.slow
 def test_rule_20_time_outs_keep_doubling_while_one_client_starves() -> None:
     """Even though other clients are served meanwhile."""
     bench = Bench(4, checkpoint_interval=2, window=4)
@@ -234,6 +237,7 @@ def test_rule_20_the_wait_for_a_dead_primary_shrinks_when_a_full_window_moves() 
     assert bench["r0"].replica.executed == 3
 
 
+@pytest.mark.slow
 def test_rule_20_time_outs_stay_long_enough_on_a_slow_network() -> None:
     """Every message takes 3 s and a request over 9 s; view changes stop once time-outs adapt."""
     bench = SlowBench(4)

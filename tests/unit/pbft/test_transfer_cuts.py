@@ -15,6 +15,8 @@ from consensus.messages import Message
 from consensus.pbft.core import GUARDED
 from tests.unit.pbft.transfer_bench import SECOND, TransferBench
 
+pytestmark = pytest.mark.slow
+
 VICTIM = "r3"
 
 

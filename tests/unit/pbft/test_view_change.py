@@ -343,6 +343,7 @@ def test_rule_17_vote_is_resent_only_if_two_successive_status_messages_lack_it(
     assert resent(status(b"\x00")) == ["prepare"]
 
 
+@pytest.mark.slow
 def test_rule_17_busy_healthy_network_sends_few_status_messages(bench: Bench) -> None:
     for number in range(1, 100):
         bench.submit(number)
@@ -455,6 +456,7 @@ def test_rule_33_two_conflicting_view_changes_from_one_validator_are_reported(be
     assert [(r.kind, r.culprit) for r in bench["r3"].reports] == [("conflicting-view-change", "r1")]
 
 
+@pytest.mark.slow
 def test_rule_17_status_masks_work_for_more_than_64_validators() -> None:
     """MessagePack's integers end at 64 bits."""
     bench = Bench(70)

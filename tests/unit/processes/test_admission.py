@@ -17,6 +17,8 @@ from chainsim.processes.deployed.orders import operation_of
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
 from tests.unit.processes.operations import broken, judged
 
+pytestmark = pytest.mark.slow
+
 HASTY = SCENARIO.replace(
     "window = 4", 'window = 4, request_timeout = "200ms", view_change_timeout = "200ms"'
 )

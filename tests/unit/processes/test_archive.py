@@ -31,6 +31,8 @@ from tests.unit.chain.edits import overpaid
 from tests.unit.cli.printed import invoke
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
 
+pytestmark = pytest.mark.slow
+
 PAYMENTS = 14
 PRUNING = SCENARIO + "disk = { rewrite_after = 1 }\n"
 

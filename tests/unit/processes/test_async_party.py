@@ -17,6 +17,8 @@ from chainsim.processes.deployed.submit import operation_of
 from tests.unit.processes.network import SCENARIO, Network
 from tests.unit.processes.operations import FIRST_RULES, broken, cash, judged
 
+pytestmark = pytest.mark.slow
+
 MARKET = """
 schema = 5
 name = "market"

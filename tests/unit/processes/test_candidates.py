@@ -17,6 +17,8 @@ from consensus.messages import CertifiedBatch
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
 from tests.unit.processes.operations import broken, judged
 
+pytestmark = pytest.mark.slow
+
 LIVE = VALIDATORS[:3]
 """The validators that run; v3 is down."""
 OVERDUE_S = 15

@@ -25,6 +25,8 @@ from tests.unit.cli.printed import invoke
 from tests.unit.processes.network import VALIDATORS, Network
 from tests.unit.processes.operations import broken, collected, judged
 
+pytestmark = pytest.mark.slow
+
 ACTORS = (*VALIDATORS, "dealer-a", "dealer-b")
 
 

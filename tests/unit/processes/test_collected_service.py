@@ -11,6 +11,8 @@ import trio
 
 from tests.unit.processes.operations import broken, collected, judged
 
+pytestmark = pytest.mark.slow
+
 
 def backed_up(network, tmp_path):
     """Copies dealer-a's folder, and returns a function that restores it."""

@@ -21,6 +21,8 @@ from consensus.encoding import encode
 from consensus.messages import Request
 from tests.unit.processes.network import VALIDATORS
 
+pytestmark = pytest.mark.slow
+
 
 async def test_validators_that_are_killed_in_turn_catch_up(network, autojump_clock) -> None:
     await network.start()

@@ -53,6 +53,7 @@ async def v0(network):
     return network.services["v0"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["own name", "a member's name", "a member's public key"])
 async def test_a_peer_without_an_admitted_key_is_refused(
     network, autojump_clock, v0, how: str
@@ -68,6 +69,7 @@ async def test_a_peer_without_an_admitted_key_is_refused(
     assert (await network.pay()).code == "OK"
 
 
+@pytest.mark.slow
 async def test_a_forged_epoch_proof_does_not_admit_its_keys(network, autojump_clock, v0) -> None:
     for _ in range(2):
         await network.pay()
@@ -82,6 +84,7 @@ async def test_a_forged_epoch_proof_does_not_admit_its_keys(network, autojump_cl
     assert sorted(v0.endpoint.connected) == ["v1", "v2"]
 
 
+@pytest.mark.slow
 async def test_a_connection_answered_by_the_wrong_node_is_refused(
     network, autojump_clock, v0, logged
 ) -> None:
@@ -89,12 +92,14 @@ async def test_a_connection_answered_by_the_wrong_node_is_refused(
     assert "connected to v1, but v0 answered" in logged.getvalue()
 
 
+@pytest.mark.slow
 async def test_a_connection_without_tls_is_refused(network, autojump_clock, v0) -> None:
     await (await network.connect("v0")).send_all(b"GET / HTTP/1.1\r\n\r\n")
     assert (await network.pay()).code == "OK"
     assert v0.endpoint.refused == {"tls": 1}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [8, (1 << 23) + 1], ids=["nonsense", "too long"])
 async def test_an_invalid_frame_closes_only_its_connection(
     network, autojump_clock, v0, size: int
@@ -108,6 +113,7 @@ async def test_an_invalid_frame_closes_only_its_connection(
     assert (await network.pay()).code == "OK"
 
 
+@pytest.mark.slow
 async def test_a_thousand_idle_connections_do_not_block_a_client(
     network, autojump_clock, v0, logged
 ) -> None:
@@ -121,6 +127,7 @@ async def test_a_thousand_idle_connections_do_not_block_a_client(
     assert logged.getvalue().count("connection-refused") <= 30
 
 
+@pytest.mark.slow
 async def test_a_flood_of_one_peer_delays_no_other(network, autojump_clock, v0) -> None:
     flooder = await connect_peer(network)
     request = msgspec.msgpack.decode(REQUEST)
@@ -130,6 +137,7 @@ async def test_a_flood_of_one_peer_delays_no_other(network, autojump_clock, v0) 
     assert v0.traffic.delivered["request"] > 10_000
 
 
+@pytest.mark.slow
 async def test_a_peer_that_reads_nothing_costs_bounded_memory(
     network, autojump_clock, v0, monkeypatch
 ) -> None:
@@ -146,6 +154,7 @@ async def test_a_peer_that_reads_nothing_costs_bounded_memory(
     assert v0.endpoint.refused == {"too-slow": 1}
 
 
+@pytest.mark.slow
 async def test_an_idle_connection_stays_open(network, autojump_clock, logged) -> None:
     await network.start("v0")
     await connect_peer(network)
@@ -179,6 +188,7 @@ async def test_cancelled_send_task_leaves_queued_messages_to_the_task_that_repla
         assert sent[-2:] == [bytes([payload]), b"!"]
 
 
+@pytest.mark.slow
 async def test_an_address_that_the_system_cannot_encode_is_only_unreachable(
     network, autojump_clock, v0, logged
 ) -> None:
@@ -190,6 +200,7 @@ async def test_an_address_that_the_system_cannot_encode_is_only_unreachable(
     assert "peer-unreachable peer=v3" in logged.getvalue()
 
 
+@pytest.mark.slow
 async def test_a_mistyped_address_of_a_member_stops_no_other_node(
     network, autojump_clock, v0, logged
 ) -> None:

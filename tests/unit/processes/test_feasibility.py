@@ -49,6 +49,7 @@ def test_skipping_faults_drops_the_expectations_that_depend_on_them() -> None:
     assert (expect.min_height, expect.sometimes) == (2, ("checkpoint",))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "why"),
     [

@@ -46,6 +46,7 @@ def edit(path: str, old: str, new: str) -> None:
     Path(path).write_text(Path(path).read_text().replace(old, new))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", [7, 8, LATEST_RULES])
 def test_deploy_names_the_risks_of_old_rules_and_advises_the_latest(chainsim, version: int) -> None:
     code, text = chainsim("deploy", "quick", "--out=x", f"--set=genesis.rules_version={version}")
@@ -54,6 +55,7 @@ def test_deploy_names_the_risks_of_old_rules_and_advises_the_latest(chainsim, ve
     assert ("meant for another party" in text) == (version < 9)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", [7, 8, LATEST_RULES])
 def test_deploy_advises_the_latest_rules_for_a_successor(chainsim, version: int) -> None:
     rules = f"--set=genesis.rules_version={version}"
@@ -62,6 +64,7 @@ def test_deploy_advises_the_latest_rules_for_a_successor(chainsim, version: int)
     assert (code, f"RULES_UPGRADE with version = {LATEST_RULES}" in text) == (0, version < 9)
 
 
+@pytest.mark.slow
 def test_deploy_creates_unique_private_keys_and_defaults_to_loopback(chainsim) -> None:
     assert chainsim("deploy", "quick", "--out", "a #2", "--hosts", "a, b:9,[::1],d.example")[0] == 0
     keys = list(Path().rglob("*.key"))
@@ -74,6 +77,7 @@ def test_deploy_creates_unique_private_keys_and_defaults_to_loopback(chainsim) -
     assert "different networks" in chainsim("collect", "net/mof", "a #2/sbp")[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "words"),
     [
@@ -101,6 +105,7 @@ def test_an_invalid_deployment_command_exits_2_with_a_remedy(
     assert (code, words in output) == (2, True), output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spoil", "words"),
     [
@@ -128,6 +133,7 @@ def test_a_mistyped_ip_address_is_refused(host: str) -> None:
         address(f"{host}:7400", "here")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command",
     ["node net/mof", "node net/mof --new-key", "submit net/sbp PAUSE", "deploy quick --out x"],
@@ -143,6 +149,7 @@ def test_a_command_that_cannot_begin_on_a_full_disk_exits_2(
     assert (code, "no space is left" in output) == (2, True), output
 
 
+@pytest.mark.slow
 def test_node_refuses_a_folder_or_port_that_is_in_use(chainsim) -> None:
     with Folder(Path("net/mof")).locked("mof"):
         assert "mof is already running" in chainsim("node", "net/mof")[1]
@@ -178,6 +185,7 @@ async def get(service, path: str) -> str:
     return (await here.receive_some()).decode()
 
 
+@pytest.mark.slow
 async def test_health_and_metrics_report_the_loss_of_a_quorum(network, autojump_clock) -> None:
     await network.start()
     await network.pay()
@@ -204,6 +212,7 @@ async def test_health_and_metrics_report_the_loss_of_a_quorum(network, autojump_
     assert values["messages_sent_total", "pre-prepare"] == 3
 
 
+@pytest.mark.slow
 def test_calibrate_measures_a_slow_disk_and_prints_a_loadable_scenario(
     chainsim, monkeypatch
 ) -> None:
@@ -227,6 +236,7 @@ def test_logging_to_a_full_pipe_does_not_block(logged, capsys) -> None:
     assert capsys.readouterr().err == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "number", "told"),
     [
@@ -247,6 +257,7 @@ def test_submit_reports_the_payment_status_even_if_the_disk_fails(
     assert (exit_code, told[1] in output) == (told[0], True)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="Linux has a disk that is always full")
 @pytest.mark.parametrize(("code", "expected"), [("OK", 0), ("E_FUNDS", 1)])
 def test_submit_exits_with_the_payment_status_if_its_output_is_full(

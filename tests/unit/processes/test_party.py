@@ -11,6 +11,8 @@ import pytest
 import chainsim
 from chainsim.processes.deployed.turns import NoTurn, Turns, turns_of
 
+pytestmark = pytest.mark.slow
+
 BODY = {"source": "dealer-a/cash", "target": "dealer-d/cash", "amount": "1.00 PKR"}
 
 

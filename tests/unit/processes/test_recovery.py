@@ -34,6 +34,8 @@ from tests.stored.deployment import SAMPLES, restore_keys
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
 from tests.unit.processes.operations import LOST, destroy
 
+pytestmark = pytest.mark.slow
+
 
 def payment(rupees: int, reference: str) -> list[Order]:
     body = f'source = "dealer-a/cash", target = "dealer-d/cash", amount = "{rupees}.00 PKR"'

@@ -19,6 +19,8 @@ from tests.live.pilot.network import check_requests
 from tests.unit.processes.network import VALIDATORS, Network
 from tests.unit.processes.operations import FIRST_RULES, cash, collected, destroy, payment, send
 
+pytestmark = pytest.mark.slow
+
 
 def queueing(rupees: int, deadline: str = "+600s") -> tuple[str, ...]:
     body = f'source = "dealer-a/cash", target = "dealer-d/cash", amount = "{rupees}.00 PKR"'

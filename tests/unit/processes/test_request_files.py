@@ -18,6 +18,8 @@ from chainsim.processes.deployed.submit import operation_of
 from nodes.ledger.transactions import decode
 from tests.unit.processes.network import SCENARIO, Network
 
+pytestmark = pytest.mark.slow
+
 BURN = 'account = "dealer-a/cash", amount = "1500.25 PKR"'
 
 

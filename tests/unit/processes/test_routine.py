@@ -162,6 +162,7 @@ def test_no_day_is_written_for_a_year_without_holidays() -> None:
     assert [it.needs for it in steps_due(desk.ledger, until)] == ["the rate of PKR per USD"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("days_ahead", "warns"), [(0, False), (1, True)])
 def test_listing_shows_the_shortfall_and_warns_of_steps_after_today(
     tmp_path, monkeypatch, days_ahead: int, warns: bool
@@ -179,6 +180,7 @@ def test_listing_shows_the_shortfall_and_warns_of_steps_after_today(
     assert ("4 steps dated after today" in out) == warns
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("days", "state"), [(-3, "coming"), (0, "due"), (1, "overdue")])
 def test_looking_ahead_calls_a_step_overdue_only_after_its_real_date(
     tmp_path, monkeypatch, days: int, state: str
@@ -197,6 +199,7 @@ def test_looking_ahead_calls_a_step_overdue_only_after_its_real_date(
     assert {it["due"] for it in steps if it["overdue"]} == ({str(day)} if days > 0 else set())
 
 
+@pytest.mark.slow
 def test_a_deployment_keeps_its_weekend_in_the_steps_that_are_due(tmp_path) -> None:
     deploy(load_text(MARKET, overrides=["genesis.calendar=country:EG"]), tmp_path / "net", (), 7000)
     genesis = Folder(tmp_path / "net/central").spec.genesis
@@ -205,6 +208,7 @@ def test_a_deployment_keeps_its_weekend_in_the_steps_that_are_due(tmp_path) -> N
     assert [it.due.day for it in steps if it.type == "DAY_OPEN"] == [1, 2, 3, 4, 7]
 
 
+@pytest.mark.slow
 def test_request_file_names_the_upgrade_only_as_a_condition(tmp_path) -> None:
     scenario = BOND.format(day=date(2027, 1, 1)).replace(
         "[genesis]", "[genesis]\nrules_version = 3"
@@ -220,6 +224,7 @@ def test_listing_ends_a_year_after_the_business_day() -> None:
     assert routine.due_on(Desk(FUNDED).ledger, date.max).until == RECORD_DAY + timedelta(366)
 
 
+@pytest.mark.slow
 async def test_deployment_lists_an_overdue_coupon_and_measures_its_lateness_in_real_time(
     tmp_path, nursery, autojump_clock, monkeypatch
 ) -> None:
@@ -274,6 +279,7 @@ coupon = 5
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("days_ago", "pays", "outcome"), [(3, True, "late"), (3, False, "unpaid"), (0, True, "on-time")]
 )
@@ -352,6 +358,7 @@ def compare_with_the_register(seed: int) -> int:
     return compared
 
 
+@pytest.mark.slow
 def test_every_due_obligation_of_generated_markets_has_a_step() -> None:
     assert sum(map(compare_with_the_register, range(3))) > 0
 

@@ -28,6 +28,7 @@ async def ask(network, kind, subject, party="dealer-a"):
         return await client.ask(kind, subject, 5 * 10**6)
 
 
+@pytest.mark.slow
 async def test_unsent_payment_is_not_reported_with_the_result_of_the_previous_payment(
     network, autojump_clock
 ) -> None:
@@ -40,6 +41,7 @@ async def test_unsent_payment_is_not_reported_with_the_result_of_the_previous_pa
     assert (last.code, last.number, last.body["amount"]["amount"]) == (None, None, 200)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scenario", [SCENARIO, FIRST_RULES], ids=["ledger", "folder"])
 async def test_payment_reference_pays_once_and_is_refused_with_a_different_body(
     tmp_path, nursery, autojump_clock, monkeypatch, scenario
@@ -61,6 +63,7 @@ async def test_payment_reference_pays_once_and_is_refused_with_a_different_body(
     assert broken(judged(*network.root.iterdir())) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scenario", [SCENARIO, FIRST_RULES], ids=["ledger", "folder"])
 async def test_repeatedly_interrupted_submission_of_a_payment_file_pays_each_line_once(
     tmp_path, nursery, autojump_clock, monkeypatch, scenario
@@ -78,6 +81,7 @@ async def test_repeatedly_interrupted_submission_of_a_payment_file_pays_each_lin
     assert cash(network) == before - 100 * sum(range(1, 81))
 
 
+@pytest.mark.slow
 async def test_balance_and_receipt_queries_are_up_to_date_and_refused_to_other_parties(
     network, autojump_clock
 ) -> None:
@@ -95,6 +99,7 @@ async def test_balance_and_receipt_queries_are_up_to_date_and_refused_to_other_p
     assert await ask(network, "balance", "dealer-a/cash") is None, "one validator is not enough"
 
 
+@pytest.mark.slow
 async def test_query_uses_an_earlier_common_height_if_validators_are_at_different_heights(
     network, autojump_clock, monkeypatch
 ) -> None:
@@ -118,6 +123,7 @@ async def test_query_uses_an_earlier_common_height_if_validators_are_at_differen
     assert cash(network) == before - 400
 
 
+@pytest.mark.slow
 async def test_answers_to_an_earlier_query_are_ignored(
     network, autojump_clock, monkeypatch
 ) -> None:

@@ -20,6 +20,8 @@ from tests.stored.deployment import restore_keys
 from tests.unit.processes.network import VALIDATORS, Network
 from tests.unit.processes.operations import destroy
 
+pytestmark = pytest.mark.slow
+
 
 def paying(rupees: int, source: str = "dealer-a", target: str = "dealer-d") -> tuple[str, ...]:
     body = f'source = "{source}/cash", target = "{target}/cash", amount = "{rupees}.00 PKR"'

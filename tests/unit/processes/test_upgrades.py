@@ -26,6 +26,8 @@ from tests.stored.deployment import http_get
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
 from tests.unit.report.summaries import banner
 
+pytestmark = pytest.mark.slow
+
 BEFORE = SCENARIO.replace('"cash"', f'"cash", rules_version = {LATEST_RULES - 1}')
 UPGRADE = operation_of("RULES_UPGRADE", f"version = {LATEST_RULES}")
 LATER_UPGRADE = Transaction(RulesUpgrade(version=LATEST_RULES + 1)).encode()

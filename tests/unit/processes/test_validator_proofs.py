@@ -2,10 +2,13 @@
 
 import json
 
+import pytest
 import trio
 
 from chainsim.processes.deployed.submit import operation_of
 from tests.unit.cli.printed import invoke
+
+pytestmark = pytest.mark.slow
 
 
 async def test_an_assets_proof_has_a_holder_who_left_after_the_checkpoint(

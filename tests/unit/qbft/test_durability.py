@@ -20,6 +20,7 @@ class CuttingQbft(Cutting):
     guarded = SignGuard.TYPES
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("victim", "n", "step"), [("r0", 4, 1), ("r1", 4, 1), ("r2", 7, 23)])
 def test_rule_12_replica_crashed_after_any_effect_recovers_without_conflicting_votes(
     victim: str, n: int, step: int

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from consensus.causes import Cause
 from consensus.parameters import QbftOptions
 from tests.unit.qbft.bench import SECOND, Bench
+
+pytestmark = pytest.mark.slow
 
 SKIPPED = Cause.ABSENT_PROPOSER.text()
 TIMED_OUT = Cause.ROUND_TIMEOUT.text()

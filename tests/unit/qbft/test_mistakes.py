@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from consensus.messages import Message
 from consensus.qbft.early import EARLY_PER_SENDER
 from consensus.qbft.messages import Commit, Prepare, Proposal
@@ -53,6 +55,7 @@ def test_commits_of_different_rounds_are_not_counted_together() -> None:
     assert host.blocks[0].certificate.view == 1
 
 
+@pytest.mark.slow
 def test_round_timer_restarts_at_each_height() -> None:
     """Else the time of several quick heights adds up until a round is left for no reason."""
     bench = Bench(4)

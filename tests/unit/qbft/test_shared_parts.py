@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from consensus.types import Member
 from tests.unit.pbft.transfer_bench import TransferBench
 from tests.unit.qbft import bench
@@ -92,6 +94,7 @@ def test_rule_17_a_newly_added_validator_catches_up_and_votes() -> None:
     assert {r.number for b in joiner.blocks for r in b.batch.requests} == {1, 2, 3, 4}
 
 
+@pytest.mark.slow
 def test_rule_17_state_transfer_restores_the_next_proposer() -> None:
     found = TransferQbft(4)
     found.without("r3")

@@ -12,6 +12,8 @@ from consensus.raft.leader import Leader
 from consensus.raft.log import Log
 from tests.mutants.edits import Edit, table
 
+pytestmark = pytest.mark.slow
+
 
 def led_by_r0() -> Cluster:
     # The scripts rely on the order of the election time-outs, which derive from the chain id.

@@ -10,6 +10,8 @@ from matplotlib.figure import Figure
 from chainsim.report.chart_fonts import reporting_missing
 from chainsim.report.figure_files import svg
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def installed_fonts(monkeypatch, tmp_path):

@@ -10,6 +10,8 @@ from chainsim.report.observed import Observed, observe
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def changing(tmp_path_factory: pytest.TempPathFactory) -> Observed:

@@ -35,6 +35,7 @@ def told(before, after, settings=CHANGE):
     return in_words("ab", runs, settings, effect=change_between(runs, settings))
 
 
+@pytest.mark.slow
 def test_equal_values_without_a_recorded_delay_give_no_verdict_also_if_the_run_was_renamed(run):
     before = run(failed=4_00)
     result, change, baseline, story, after = told(
@@ -48,6 +49,7 @@ def test_equal_values_without_a_recorded_delay_give_no_verdict_also_if_the_run_w
     assert after[1:] == story[1:]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("before", "after", "start"),
     [

@@ -15,6 +15,8 @@ from tests.stored.runs import BOND_FORK, GRIDLOCK, RUNS
 from tests.unit.report.conftest import recorded
 from tests.unit.report.explorer import explorer_agrees, explorer_in, with_refusal
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_small_run_is_complete_and_agrees_with_python(folder: Path) -> None:
     assert explorer_in(folder).note == ""

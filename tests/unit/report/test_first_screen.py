@@ -25,6 +25,8 @@ from tests.unit.report.conftest import recorded
 from tests.unit.report.reader import Reader
 from tests.unit.report.summaries import banner
 
+pytestmark = pytest.mark.slow
+
 NETWORK = """
 schema = 2
 name = "kenya"

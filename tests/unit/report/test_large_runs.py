@@ -14,6 +14,8 @@ from chainsim.report.cause import cause
 from chainsim.report.observed import Diverged, Observed, observe
 from scenarios.loader import load
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def _every_run_is_large(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -39,6 +39,7 @@ def test_all_messages_of_a_small_run_are_drawn() -> None:
     assert len(log.contents) == 10, "what was said is kept once for all receivers"
 
 
+@pytest.mark.slow
 def test_a_large_run_keeps_complete_slots_and_messages_near_notable_events() -> None:
     log = MessageLog([5_000_000], budget=600)
     slots(log, 10_000, 6)

@@ -19,6 +19,8 @@ from chainsim.trace.records import Worked
 from scenarios.loader import load, load_text
 from tests.unit.report.conftest import scenario_text
 
+pytestmark = pytest.mark.slow
+
 
 def test_collected_message_counts_match_the_summary(observed: Observed, summary: Any) -> None:
     messages = summary["messages"]

@@ -23,6 +23,8 @@ from tests.unit.report.conftest import recorded, scenario_text
 from tests.unit.report.reader import Reader
 from tests.unit.report.summaries import banner
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def reader(html: str) -> Reader:

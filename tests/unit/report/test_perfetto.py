@@ -11,6 +11,8 @@ import pytest
 from chainsim.report.observed import Observed
 from chainsim.report.perfetto import CPU, FAULTS, PROTOCOL, TRACKS, VIEW, trace
 
+pytestmark = pytest.mark.slow
+
 NEEDED = {
     "M": {"pid", "tid", "name", "args"},
     "X": {"pid", "tid", "ts", "dur", "name", "cat", "args"},

@@ -12,6 +12,8 @@ from scenarios.loader import load_text
 from tests.unit.report.conftest import HOLIDAY, recorded
 from tests.unit.report.reader import Reader
 
+pytestmark = pytest.mark.slow
+
 pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
 
 OUTAGE_S = 87_300

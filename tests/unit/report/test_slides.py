@@ -12,6 +12,8 @@ from chainsim.report.slides import Run, read_run
 from chainsim.results.summary import Finality
 from chainsim.support.text.quantities import seconds
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def run(folder: Path) -> Run:

@@ -194,6 +194,7 @@ Steps = st.lists(
 )
 
 
+@pytest.mark.slow
 @given(Steps, st.integers(1, 4))
 def test_figures_are_consistent_for_any_sequence_of_events(steps, window):
     at_us, tickets, number, done = 0, 0, 0, 0
@@ -226,6 +227,7 @@ def test_figures_are_consistent_for_any_sequence_of_events(steps, window):
 Points = st.lists(st.integers(0, 40), unique=True).map(sorted)
 
 
+@pytest.mark.slow
 @given(Points, Points, st.integers(0, 45), st.integers(0, 45))
 def test_span_intersection_and_length_agree_with_sets_of_microseconds(one, other, start, length):
     pairs = [[*zip(points[::2], points[1::2], strict=False)] for points in (one, other)]

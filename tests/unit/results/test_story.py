@@ -24,7 +24,7 @@ from tests.unit.cli.stress_market import MARKET
 from tests.unit.report.summaries import FORKED, QUIET, banner
 from tests.unit.results.auction_market import AUCTION
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 HOUR_US = 3_600_000_000
 PAST_THE_CLOSE = 'faults=[{kind="crash",nodes=["v0","v1"],at=2027-05-04T09:40:00,for="8h"}]'

@@ -14,7 +14,7 @@ from nodes.byzantine import BEHAVIOURS
 from scenarios.loader import load_text
 from tests.simulation.stories.event_table import rows
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 MARKET = """
 schema = 3

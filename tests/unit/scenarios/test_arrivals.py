@@ -120,10 +120,12 @@ def test_evenly_spaced_load_gets_a_warning_only_if_it_is_in_step_with_the_block_
         assert not list(lock_warnings(scenario(*settings, f"workload[0].arrivals={stated}")))
 
 
+@pytest.mark.slow
 def test_no_shipped_scenario_has_a_load_in_step_with_the_block_interval() -> None:
     assert [name for name in shipped() if list(lock_warnings(load(name)))] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("start", ["6s", "7s"])
 def test_finality_of_random_arrivals_is_the_wait_for_the_next_block_at_any_start_time(
     start: str,

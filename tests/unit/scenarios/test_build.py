@@ -13,6 +13,8 @@ from chainsim.support.exit_codes import ExitCode
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from tests.unit.scenarios.small_scenarios import short_run
 
+pytestmark = pytest.mark.slow
+
 BASE = """
 name = "small"
 duration = "20s"

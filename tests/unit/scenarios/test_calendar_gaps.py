@@ -9,6 +9,8 @@ import QuantLib as ql  # noqa: N813
 
 from tests.unit.scenarios.files.calendars import loaded
 
+pytestmark = pytest.mark.slow
+
 YEAR = [date(2025, 1, 1) + timedelta(day) for day in range(365)]
 """A past year, because both sources only guess at future lunar and bridge holidays."""
 PAIRS = Path(__file__).with_name("quantlib_calendars.csv").read_text().splitlines()

@@ -116,10 +116,12 @@ def run(cash: str, *overrides: str, more: str = "") -> RunResult:
     return build(load_text(PAGES.replace("309.00", cash) + more, overrides=list(overrides))).run()
 
 
+@pytest.mark.slow
 def test_funded_issuer_pays_all_pages_and_surplus_pages_are_harmless() -> None:
     assert run("309.00", "expect.obligations=on-time").exit_code == ExitCode.OK
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("cash", "step"), [("308.99", "REDEEM"), ("8.99", "COUPON_PAY"), ("0.00", "COUPON_PAY")]
 )
@@ -130,6 +132,7 @@ def test_page_refused_for_lack_of_funds_fails_the_run(cash: str, step: str) -> N
     assert (f"workload[1] {step} of sbp", "E_FUNDS") in failed
 
 
+@pytest.mark.slow
 def test_refused_page_is_harmless_if_a_retry_completes_the_payment() -> None:
     mint = 'tx = "CASH_MINT", body = { account = "mof/cash", amount = "301.00 USD" }'
     script = f'[[workload]]\nkind = "script"\nsteps = [{{ at = "31s", from = "sbp", {mint} }}]'

@@ -43,6 +43,7 @@ def opening(at: str, day: str) -> str:
     return f'{{at={at},from="sbp",tx="DAY_OPEN",body={{date={day}}}}}'
 
 
+@pytest.mark.slow
 @given(
     holidays=st.sets(st.integers(1, 60)),
     day_us=st.sampled_from([7, 20_000_000, CLOCK_DAY_US]),
@@ -75,6 +76,7 @@ IRREGULAR = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "workload",
     [
@@ -162,6 +164,7 @@ def test_date_beside_another_error_gives_a_scenario_error(broken: str) -> None:
         easter("faults[0].at=2027-03-29T10:15:00", broken)
 
 
+@pytest.mark.slow
 @given(st.timedeltas(timedelta(0), timedelta(days=999)))
 def test_compound_duration_is_the_sum_of_its_parts(length: timedelta) -> None:
     minutes, seconds = divmod(length.seconds, 60)
@@ -176,6 +179,7 @@ def test_malformed_compound_duration_is_refused(text: str) -> None:
         parse_duration(text)
 
 
+@pytest.mark.slow
 def test_schema_patterns_accept_dates_only_for_points_in_time() -> None:
     definitions = json_schema()["$defs"]
     crash = definitions["Crash"]["properties"]

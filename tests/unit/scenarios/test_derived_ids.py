@@ -10,6 +10,8 @@ from nodes.ledger.values.bodies import NewName
 from scenarios.market.genesis_spec import ACCOUNT_ID
 from scenarios.values.derived_ids import MAX_ID_LENGTH, account_id, fitted_id, opening_ids
 
+pytestmark = pytest.mark.slow
+
 
 def assert_valid(id_):
     assert msgspec.convert(id_, NewName) == id_

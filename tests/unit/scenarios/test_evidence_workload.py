@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from msgspec.structs import replace
 
 from chainsim.runs.build import build
@@ -42,6 +43,7 @@ def test_oversized_proof_is_skipped_and_a_later_small_one_submitted() -> None:
     assert prosecutor(1, FOUND) is not None
 
 
+@pytest.mark.slow
 def test_evidence_workload_submits_nothing_without_misbehaviour() -> None:
     scenario = load("evidence-on-record", ["consensus.signatures=fast"])
     faults = tuple(f for f in scenario.faults if not f.makes_hostile())

@@ -104,6 +104,7 @@ def scenario(currency: str, workloads: list[str], *overrides: str):
     return load_text(MARKET.replace("CURRENCY", currency), overrides=[workload, *overrides])
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:workload")
 @pytest.mark.parametrize("case", CASES)
 def test_issuance_gets_a_warning_exactly_if_the_ledger_lacks_an_exchange_rate(case: str) -> None:
@@ -154,5 +155,6 @@ def test_a_step_that_expects_the_refusal_gets_no_warning() -> None:
     assert not list(rate_warnings(scenario("KES", [DAYS, mint])))
 
 
+@pytest.mark.slow
 def test_no_shipped_scenario_lacks_an_exchange_rate() -> None:
     assert [name for name in shipped() if list(rate_warnings(load(name)))] == []

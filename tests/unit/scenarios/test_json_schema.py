@@ -121,6 +121,7 @@ def examples() -> list[str]:
     return [it for it in texts if tomllib.loads(it).keys() <= fields]
 
 
+@pytest.mark.slow
 def test_schema_accepts_the_shipped_scenarios() -> None:
     assert [it for it in shipped() if not accepts(SCHEMA, as_json(shipped_text(it)))] == []
 

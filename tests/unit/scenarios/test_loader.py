@@ -229,6 +229,7 @@ class TestOverrides:
         assert "(line" not in error
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("override", "path"),
     [

@@ -84,6 +84,7 @@ def test_each_market_feature_executes_the_transaction_types_that_it_declares(nam
         assert not never_succeed(kinds, scenario)
 
 
+@pytest.mark.slow
 def test_near_misses_setting_raises_the_share_of_refused_transactions():
     def refused_percent(near_misses: str) -> int:
         scenario = money(f"workload[0].near_misses={near_misses}")
@@ -94,6 +95,7 @@ def test_near_misses_setting_raises_the_share_of_refused_transactions():
     assert refused_percent("0.6") > 40
 
 
+@pytest.mark.slow
 def test_near_misses_cause_many_kinds_of_refusal_but_never_a_signature_error():
     scenario = money("workload[0].near_misses=1", "workload[0].cycles=20")
     codes = {r.code for seed in range(8) for r in receipts_of(replace(scenario, seed=seed))}
@@ -101,6 +103,7 @@ def test_near_misses_cause_many_kinds_of_refusal_but_never_a_signature_error():
     assert {"E_SCHEMA", "E_DENOM", "E_ROLE", "E_FROZEN", "E_LICENCE", "E_UNVERIFIED"} <= codes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("genesis", "kinds"),
     [
@@ -124,12 +127,14 @@ def test_market_workload_leaves_opening_the_days_to_a_days_workload_if_there_is_
     assert [r.code for r in receipts if r.type == "DAY_OPEN"] == ["OK"] * 6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_explicit_steps_in_a_file_plan_the_same_transactions(seed: int):
     scenario = replace(money("workload[0].near_misses=0.8", "workload[0].cycles=12"), seed=seed)
     assert planned(load_text(resolved_toml(spelt_out(scenario)))) == planned(scenario)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("genesis", ["cash", "market", "sovereign", None])
 def test_every_generated_step_is_read_back_from_a_script_unchanged(genesis: str | None):
     base = own(genesis) if genesis else money()
@@ -146,6 +151,7 @@ def test_generated_step_with_an_empty_list_round_trips_through_toml():
     assert planned(load_text(text)) == planned(base)
 
 
+@pytest.mark.slow
 def test_open_auction_settles_although_the_network_stalls_for_several_rounds():
     stall = 'faults=[{kind="isolate", nodes=["v0", "v1"], at="100ms", for="3s"}]'
     settings = ('workload[0].features=["auctions"]', "workload[0].near_misses=0")
@@ -165,6 +171,7 @@ def test_open_auction_settles_although_the_network_stalls_for_several_rounds():
     assert result.exit_code == 0
 
 
+@pytest.mark.slow
 def test_rotated_key_does_not_strand_its_client_after_a_change_of_committee():
     steps = (
         '[{at="2s", from="newcomer", tx="KEY_ROTATE", cosigners=["newcomer"], expect_code="OK"}]'
@@ -177,6 +184,7 @@ def test_rotated_key_does_not_strand_its_client_after_a_change_of_committee():
     assert (result.exit_code, result.measures.transactions.open) == (0, 0)
 
 
+@pytest.mark.slow
 def test_script_steps_carry_references_and_approvals_with_a_deadline():
     pay = 'from="dealer-a", tx="TRANSFER", reference="invoice-7", body={source="dealer-a/cash", '
     pay += 'target="dealer-b/cash", amount="%s PKR"}'

@@ -42,6 +42,7 @@ def held(result, asset="EGP"):
     return +found
 
 
+@pytest.mark.slow
 def test_a_maturing_bill_funds_the_next_after_tax_and_needs_no_rate():
     result = run()
     assert held(result) == {"east/cash": 30_000, "west/cash": 500_000, "treasury/tax": 20_000}
@@ -53,12 +54,14 @@ def test_a_maturing_bill_funds_the_next_after_tax_and_needs_no_rate():
     assert reported() == ""
 
 
+@pytest.mark.slow
 def test_schema_2_pays_into_the_securities_account_and_says_so():
     with pytest.warns(UserWarning, match="go to east/bonds, but its owner pays from east/cash"):
         assert held(run("schema=2", RATE))["east/bonds"] == 980_000
     assert reported("schema=2", RATE, "workload[2].cash=bonds") == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("amount", "kept"), [(', amount = "100000.00 EGP OLD"', 100_000), ("", 500_000)]
 )
@@ -68,6 +71,7 @@ def test_income_does_not_escape_a_freeze(amount, kept):
     assert (cash["west/bonds"], cash["west/cash"]) == (kept, 500_000 - kept)
 
 
+@pytest.mark.slow
 def test_two_holdings_can_share_a_cash_account_across_the_pages_of_a_coupon():
     second = 'genesis.accounts[3].balance=["200000.00 EGP OLD"]'
     pages = "workload[1].page=1", "genesis.series[0].terms={ frequency = 1 }"
@@ -106,6 +110,7 @@ def test_an_impossible_cash_account_or_cap_is_refused(settings, message):
         genesis_of(*settings)
 
 
+@pytest.mark.slow
 def test_opening_holdings_use_a_stated_cap_until_they_are_redeemed():
     funded = 'genesis.accounts[2].balance=["950000.00 EGP"]', RATE
     late = "workload[1].redeem_after=14h"

@@ -86,6 +86,7 @@ def codes(text: str) -> dict[str, dict[str, int]]:
 
 
 class TestDvp:
+    @pytest.mark.slow
     def test_dvp_workload_cancels_every_nth_trade_and_settles_the_rest(self) -> None:
         found = codes(BASE + TRADES)
         assert found == {
@@ -113,12 +114,14 @@ class TestDvp:
                 assert submission.party != body.counterparty
 
 
+@pytest.mark.slow
 def test_commodity_workload_attests_mints_and_redeems_daily() -> None:
     found = codes(BASE + GOLD + DAYS)
     assert found["VAULT_ATTEST"] == found["COMMODITY_MINT"] == {"OK": 4}
     assert found["COMMODITY_REDEEM"] == {"OK": 4}
 
 
+@pytest.mark.slow
 def test_onboarding_licenses_a_new_exchange_and_registers_its_clients() -> None:
     found = codes(BASE + ONBOARDING)
     assert found["LICENCE_SET"] == {"OK": 3}

@@ -34,6 +34,7 @@ def test_a_document_without_a_known_schema_has_the_oldest_meanings(document):
     assert meant(document) == set()
 
 
+@pytest.mark.slow
 def test_code_reads_every_meaning_and_compares_no_schema_number():
     files = (
         path for package in ("chainsim", "scenarios") for path in ROOT.glob(f"{package}/**/*.py")

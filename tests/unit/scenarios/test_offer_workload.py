@@ -58,6 +58,7 @@ def test_a_crowd_may_have_a_million_investors() -> None:
     assert not converter.errors
 
 
+@pytest.mark.slow
 def test_a_buyback_that_the_issuer_cannot_pay_is_reported_as_unpaid() -> None:
     result = build(loader.load(EURO, [FAST, "workload[4].price=5000"]), memoise=True).run()
     (unpaid,) = (it for it in result.owed if it.outcome == "unpaid")
@@ -67,6 +68,7 @@ def test_a_buyback_that_the_issuer_cannot_pay_is_reported_as_unpaid() -> None:
     assert all(check.ok for check in result.checks)
 
 
+@pytest.mark.slow
 def test_the_retail_benchmark_pays_every_holder_over_several_pages(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -74,6 +76,7 @@ def test_the_retail_benchmark_pays_every_holder_over_several_pages(
     assert retail.life_cycle(50, memoise=True).count == 50, "it raises if a balance is wrong"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("function", "mutant"),
     [

@@ -73,6 +73,7 @@ def errors(*workloads: str, version: int = 3) -> list[str]:
     return [f"{it.path.rpartition('.')[2]}: {it.message}" for it in refused.value.errors]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("coupons", ['kind="coupons"', 'kind="coupons", series=["N"]'])
 def test_defined_bill_is_sold_to_a_bank_and_its_client_and_redeemed(coupons: str) -> None:
     sale = f'{SALE}, price=99, min_order="1000.00 USD", sent_by="custodian"'

@@ -73,6 +73,7 @@ def test_unexpected_refusal_is_reported_with_its_reason() -> None:
     assert got == "E_FREE_BAL (dealer-a/cash has 100,000,000.00 PKR free)"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("step", "reason"),
     [
@@ -137,6 +138,7 @@ def test_expectation_for_another_sender_does_not_excuse_a_refusal() -> None:
     assert list(failing(result)) == ["workload[0] TRANSFER of dealer-a"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rate", "title", "refused"),
     [
@@ -196,6 +198,7 @@ def test_auction_summary_shows_the_outcome_of_each_bid() -> None:
     assert "lapsed E_FUNDS" in shown.get()
 
 
+@pytest.mark.slow
 def test_refused_retry_of_a_paid_coupon_does_not_fail_the_run() -> None:
     late = load_text(
         'name = "late"\nduration = "90s"\nvalidators = 4\nconsensus.signatures = "fast"\n'

@@ -115,6 +115,7 @@ def test_a_variants_own_workloads_and_calendar_get_its_own_defaults(variant):
     assert clock(load_text(base, overrides=["schema=6"])) == (DAY, [0])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("lines", "path"),
     [((HOURS, CRASH), "calendar.hours"), ((CRASH,), "faults[0].at")],
@@ -132,6 +133,7 @@ def test_a_variant_that_inherits_short_days_gets_the_warning(variant):
     assert [line.partition(" has")[0] for line in reported] == ["faults[0].at"]
 
 
+@pytest.mark.slow
 def test_no_shipped_scenario_warns_about_its_schema():
     for name in shipped():
         reported = []

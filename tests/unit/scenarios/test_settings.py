@@ -63,6 +63,7 @@ def test_every_setting_has_a_description(table: Any) -> None:
     assert not set(table.__struct_fields__) - set(descriptions(table))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("settings", DECLARED)
 def test_every_setting_is_read_by_some_code(settings: Any) -> None:
     sources = [path.read_text("utf-8") for path in SOURCES]

@@ -225,6 +225,7 @@ def without_the_crash(scenario: Scenario) -> Scenario:
     return load_text(resolved_toml(scenario), overrides=["faults=[]", "consensus.signatures=fast"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["primary-crash", "partition-heal", "slow-primary"])
 def test_shipped_scenario_fails_its_expectations_without_its_faults(name: str) -> None:
     assert (
@@ -232,6 +233,7 @@ def test_shipped_scenario_fails_its_expectations_without_its_faults(name: str) -
     )
 
 
+@pytest.mark.slow
 def test_cash_of_the_national_day_is_scarce_but_settles_everything_without_faults() -> None:
     scenario = load("national-day", ["workload[0].fx_after=1h"])
     blocks = blocks_of(scenario, interval_us=60_000_000)

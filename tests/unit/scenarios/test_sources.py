@@ -27,6 +27,7 @@ def test_unknown_shipped_name_is_reported_with_a_suggestion() -> None:
         load("")
 
 
+@pytest.mark.slow
 def test_oversized_scenario_file_is_refused(tmp_path: Path) -> None:
     file = tmp_path / "large.toml"
     file.write_bytes(b"#" * (MAX_BYTES + 1))

@@ -58,6 +58,7 @@ def test_spaces_around_the_parts_of_a_limit_are_ignored(op: str, gap: str) -> No
     assert read_limit(text) == {"name": "time_down", "op": op, "value": "1m 3s"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("filler", [" ", "\t", "a", "1", "<", "1 ", ",000"])
 @pytest.mark.parametrize(
     "shape",
@@ -71,6 +72,7 @@ def test_long_limit_is_read_in_linear_time(shape: str, filler: str) -> None:
     assert all_threads_cpu_s() - start < 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("field", ["denomination", "rules.max_balance", "rules.supply_limit"])
 @pytest.mark.parametrize("amount", ["50 tonnes WHEAT", "500 kg WHEAT", "USD 5 million", "5 USD"])
 def test_amount_of_another_asset_is_quoted_as_written(field: str, amount: str) -> None:
@@ -78,6 +80,7 @@ def test_amount_of_another_asset_is_quoted_as_written(field: str, amount: str) -
     assert f'in GOLD, got "{amount}"' in refusal(MARKET + series)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("amount", ["-5 million USD", "USD 1,000.12345"])
 @pytest.mark.parametrize(
     "line",

@@ -60,6 +60,7 @@ def bodies(text: str, type_: type, *settings: str, of_verbs: bool) -> list:
     return [body for body in planned if isinstance(body, type_)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", sized([1], range(1, 31)))
 def test_every_trade_settles_and_no_verb_fails_for_it(seed):
     run = chainsim.run(load_text(PROGRAMME, overrides=[f"seed={seed}"]))
@@ -82,6 +83,7 @@ def test_trades_are_in_every_priced_series_and_near_its_price():
         assert cash == pytest.approx(usual, rel=0.005, abs=1)
 
 
+@pytest.mark.slow
 def test_price_of_a_series_is_the_default_of_its_verbs():
     (offer,) = bodies(PROGRAMME, tx.OfferOpen, of_verbs=True)
     fixings = bodies(PROGRAMME, tx.PriceFixing, of_verbs=True)
@@ -91,12 +93,14 @@ def test_price_of_a_series_is_the_default_of_its_verbs():
     assert [sale.payment.amount.amount for sale in sales] == [1_000_000_00, 99_750_000_00]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("price", ["98", "98.0", '"98%"'])
 def test_price_of_a_series_counts_however_it_is_written(price):
     (offer,) = bodies(PROGRAMME.replace("98.8", price), tx.OfferOpen, of_verbs=True)
     assert offer.price_e4 == 98_0000
 
 
+@pytest.mark.slow
 def test_outage_only_delays_trades():
     outage = 'faults=[{ kind = "crash", nodes = ["ministry", "regulator"], at = "9s", for = "5m" }]'
     settings = [outage, 'duration="20m"', 'workload[0].stop="15s"']
@@ -113,6 +117,7 @@ def test_sale_at_the_usual_price_includes_accrued_interest():
     assert sale.payment.amount.amount == round(1_000_000_00 * (1 + 0.035 * 90 / 182))
 
 
+@pytest.mark.slow
 def test_saved_programme_reloads_equal():
     scenario = load_text(PROGRAMME)
     assert load_text(resolved_toml(scenario), stored=True) == scenario
@@ -138,6 +143,7 @@ def test_wrong_price_is_refused_with_a_remedy(old, new, path, remedy):
     assert (error.path, remedy in error.message) == (path, True), error.message
 
 
+@pytest.mark.slow
 def test_later_trades_know_the_holdings_that_earlier_ones_have_left():
     def later_trades(earlier_rate: str) -> list:
         first = f'{{ kind = "trades", rate = "{earlier_rate}", stop = "20s" }}'
@@ -147,6 +153,7 @@ def test_later_trades_know_the_holdings_that_earlier_ones_have_left():
     assert later_trades("1/m") != later_trades("2/s")
 
 
+@pytest.mark.slow
 def test_party_that_is_left_out_neither_buys_nor_sells():
     trades = bodies(PROGRAMME, tx.DvpPropose, 'workload[0].without=["bank-a"]', of_verbs=False)
     accounts = {leg.source for trade in trades for leg in (trade.delivery, trade.payment)}

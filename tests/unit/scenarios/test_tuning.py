@@ -38,6 +38,7 @@ def test_invalid_tuning_settings_are_refused(settings: list[str], error: str) ->
     assert [error.path.rpartition(".")[0] for error in caught.value.errors] == ["consensus.tuning"]
 
 
+@pytest.mark.slow
 def test_schema_includes_the_tuning_of_shipped_protocols(monkeypatch: pytest.MonkeyPatch) -> None:
     path = f"{OneLeader.__module__}:{OneLeader.__name__}"
     monkeypatch.setitem(protocol.PROTOCOLS, "one", protocol.Shipped(path))

@@ -99,6 +99,7 @@ def test_typed_amount_without_one_meaning_is_refused(typed, message):
         load_text(MARKET % (4, typed))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("asset", ["PKR", "KWD", "USDC", "TB", "GOLD"])
 def test_printed_amount_can_be_typed_back(asset):
     units = scenario_units(load_text(MARKET % (5, "1 PKR")))
@@ -107,6 +108,7 @@ def test_printed_amount_can_be_typed_back(asset):
         assert parse_amount(amount) == Amount(minor, asset)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("typed", "factor"), [("7 TB", 100), ("7 GOLD", 1000), ("5.000 EUR", 1000)]
 )
@@ -174,6 +176,7 @@ def balances_file(schema, table, option=""):
     return f"{market}[genesis.balances]\nfile = 't.csv'\ntext = '''{table}'''\n{option}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "table",
     [

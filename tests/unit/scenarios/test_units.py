@@ -100,6 +100,7 @@ def test_amount_parses_to_exact_minor_units() -> None:
             parse_amount(wrong)
 
 
+@pytest.mark.slow
 @given(st.integers(min_value=0, max_value=10**17))
 def test_formatted_quantities_parse_back_unchanged(number: int) -> None:
     assert parse_duration(show_duration(number)) == number
@@ -127,6 +128,7 @@ NEARLY_VALID = {
 """A pattern for each unit, because a unit refuses nearly all of ``ANYTHING``."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("unit", UNITS)
 @must_reach(parsed=3)
 @settings(max_examples=40)

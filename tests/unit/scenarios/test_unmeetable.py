@@ -5,6 +5,8 @@ import pytest
 from scenarios.errors import Advisory
 from scenarios.loader import load_text
 
+pytestmark = pytest.mark.slow
+
 MARKET = """
 schema = 6
 name = "unmeetable"

@@ -107,6 +107,7 @@ def play(steps: list[tuple[Any, ...]], eager: bool) -> list[Any]:
     return [*seen, disk.image()]
 
 
+@pytest.mark.slow
 @settings(max_examples=300, deadline=None)
 @given(STEPS)
 def test_lazy_and_eager_encoding_give_the_same_file_bytes(
@@ -115,6 +116,7 @@ def test_lazy_and_eager_encoding_give_the_same_file_bytes(
     assert play(steps, eager=False) == play(steps, eager=True)
 
 
+@pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(st.lists(st.lists(st.tuples(st.sampled_from(AREAS), WORDS), max_size=4), max_size=6))
 def test_synced_records_are_recovered_regardless_of_later_writes(
@@ -229,6 +231,7 @@ def test_corruption_in_a_torn_tail_does_not_count_as_amnesia() -> None:
 # Compaction
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("times", [1, 2])
 def test_rule_23_compaction_leaves_the_old_log_or_the_new_never_a_mix(times: int) -> None:
     seen = set()

@@ -170,6 +170,7 @@ def test_properties_of_several_link_faults_combine() -> None:
     assert [at // MS for at, _, n in stage.received("b") if n == 0] == [50, 100]
 
 
+@pytest.mark.slow
 def test_loss_rates_of_several_faults_combine_with_the_network_loss_rate() -> None:
     def lost(faults: list[Fault], loss_ppm: int = 0) -> int:
         network = links(latency=constant(1), loss=loss_ppm)
@@ -271,6 +272,7 @@ def test_a_crash_at_the_start_comes_before_the_first_boot() -> None:
 # Healing
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "fault",
     [
@@ -296,6 +298,7 @@ def test_healed_network_behaves_like_a_fault_free_one(fault: Fault) -> None:
     assert later([fault]) == later([])
 
 
+@pytest.mark.slow
 def test_adding_a_fault_does_not_change_the_random_choices_of_another() -> None:
     network = links(latency=ExponentialLatency(mean=5000), loss=100_000)
     lossy = Link(at=0, from_="a", to="b", loss=300_000)
@@ -341,6 +344,7 @@ def hit(selector: str, *, names: str = "abcdefg", seed: int = 1, at: int = 5) ->
     return change.nodes
 
 
+@pytest.mark.slow
 def test_role_and_random_selectors_resolve_to_matching_validators() -> None:
     assert hit("role:bank") == ("a", "c")
     assert hit("x") == ("x",)

@@ -188,6 +188,7 @@ def test_corrupting_link_damages_one_field_of_each_message() -> None:
     assert arrivals(stage, "c", "a") == USUAL
 
 
+@pytest.mark.slow
 @given(MESSAGES)
 def test_every_field_of_every_message_can_be_damaged(message: Message) -> None:
     for field in message.__struct_fields__:

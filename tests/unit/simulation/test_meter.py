@@ -78,6 +78,7 @@ def test_breaks_shorter_than_the_delay_do_not_end_a_saturation_and_are_not_count
     assert meter.read(9000).saturated_us == saturated
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("verify", ["150us", "5ms"])
 def test_fast_and_plain_paths_measure_equal_resource_use(verify, monkeypatch):
     monkeypatch.setattr(world, "MIN_LOOK_AHEAD_NODES", 1)

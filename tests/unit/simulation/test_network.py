@@ -62,6 +62,7 @@ def near(got: list[int], wanted: list[int], percent: int = 10) -> bool:
 # Latency
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "wanted"),
     [
@@ -79,10 +80,12 @@ def test_latency_draws_follow_the_configured_distribution(
     assert near(quantiles(model), wanted)
 
 
+@pytest.mark.slow
 def test_normal_latency_is_clamped_at_zero() -> None:
     assert quantiles(NormalLatency(mean=100, deviation=1000))[0] == 0
 
 
+@pytest.mark.slow
 def test_jitter_adds_an_exponential_share_of_the_latency() -> None:
     # base + 10 % of base times an exponential with mean 1
     base = 100_000
@@ -90,6 +93,7 @@ def test_jitter_adds_an_exponential_share_of_the_latency() -> None:
     assert near(quantiles(constant(base), 100_000), wanted, 3)
 
 
+@pytest.mark.slow
 def test_jitter_is_added_to_a_latency_distribution() -> None:
     plain = quantiles(UniformLatency(low=50_000, high=50_100))
     jittered = quantiles(UniformLatency(low=50_000, high=50_100), 100_000)
@@ -151,6 +155,7 @@ def test_longest_latency_is_that_of_the_slowest_link() -> None:
 # Chance
 
 
+@pytest.mark.slow
 def test_message_loss_matches_the_configured_rate_and_is_counted() -> None:
     sends = [Send("b", ping("a", number)) for number in range(COUNT)]
     stage = Stage("ab", {"a": on_boot(*sends)}, network=links(latency=constant(1), loss=200_000))
@@ -162,6 +167,7 @@ def test_message_loss_matches_the_configured_rate_and_is_counted() -> None:
     assert counts.delivered == {"ping": COUNT - lost} == {"ping": len(stage.received("b"))}
 
 
+@pytest.mark.slow
 def test_duplicated_message_arrives_twice_with_independent_latencies() -> None:
     network = links(latency=UniformLatency(low=1000, high=9000), duplicate=100_000)
     arrivals = many(network)
@@ -173,12 +179,14 @@ def test_duplicated_message_arrives_twice_with_independent_latencies() -> None:
     assert len(gaps) > len(twice) // 2
 
 
+@pytest.mark.slow
 def test_probabilities_of_zero_and_one_are_exact() -> None:
     assert many(links(latency=constant(1), loss=1_000_000)) == []
     doubled = many(links(latency=constant(1), duplicate=1_000_000))
     assert len(doubled) == 2 * COUNT
 
 
+@pytest.mark.slow
 def test_reordered_message_gets_an_extra_delay() -> None:
     arrivals = many(links(latency=constant(7000), reorder=250_000))
     late = [at for at, _ in arrivals if at != 7000]
@@ -241,6 +249,7 @@ def test_naming_a_receiver_twice_sends_twice() -> None:
 RANDOM = links(latency=UniformLatency(low=1000, high=90_000), loss=300_000)
 
 
+@pytest.mark.slow
 def test_random_latencies_depend_on_the_seed() -> None:
     assert many(RANDOM, seed=1) == many(RANDOM, seed=1)
     assert many(RANDOM, seed=1) != many(RANDOM, seed=2)

@@ -122,6 +122,7 @@ def faults(draw: st.DrawFn) -> Fault:
     return kinds[draw(st.integers(0, len(kinds) - 1))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("tcp", [False, True])
 @settings(max_examples=sized(15, 40), deadline=None)
 @given(
@@ -165,6 +166,7 @@ def test_a_short_cut_delays_messages_and_loses_none() -> None:
     assert not [at for at in stage.times("a") if SECOND < at < 4 * SECOND]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("one_way", [False, True])
 def test_a_long_cut_resets_both_ends_and_they_reconnect_within_the_bound(one_way: bool) -> None:
     cut = Partition(groups=(("a",), ("b",)), asymmetric=one_way, at=SECOND, for_=9 * SECOND)

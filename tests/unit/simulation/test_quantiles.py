@@ -6,8 +6,12 @@ from decimal import Decimal, localcontext
 from pathlib import Path
 from statistics import NormalDist
 
+import pytest
+
 from chainsim.simulation import latency
 from chainsim.simulation.latency import QUANTILES, SCALE
+
+pytestmark = pytest.mark.slow
 
 FILE = Path(__file__).parents[3] / "scenarios" / "data" / "quantiles.csv"
 

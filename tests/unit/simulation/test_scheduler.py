@@ -83,6 +83,7 @@ def test_finish_ends_a_run_early_and_removes_its_end_marker() -> None:
     assert (queue.now_us, seen) == (100, [7])
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("collector")
 def test_garbage_collector_is_disabled_only_during_a_run() -> None:
     states: list[bool] = []
@@ -94,6 +95,7 @@ def test_garbage_collector_is_disabled_only_during_a_run() -> None:
     assert gc.isenabled()
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("collector")
 def test_garbage_collector_is_enabled_again_after_an_error() -> None:
     def fail(*_: object) -> None:

@@ -67,6 +67,7 @@ def test_each_stage_and_its_triggered_faults_begin_when_the_previous_stage_ends(
     assert run.period(3) == [elected_us, elected_us + 50_000]
 
 
+@pytest.mark.slow
 def test_decision_reached_by_catching_up_does_not_end_a_stage() -> None:
     run = Staged(
         'kind = "stage", for = "1500ms", isolated = ["n4"]',
@@ -76,6 +77,7 @@ def test_decision_reached_by_catching_up_does_not_end_a_stage() -> None:
     assert run.period(1) == [1_500_000, 2_500_000]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("steps", "committed"), [(0, 0), (1, 1), (2, 2)])
 def test_each_step_allowed_to_the_followers_lets_the_leader_commit_one_entry(
     steps: int, committed: int
@@ -86,6 +88,7 @@ def test_each_step_allowed_to_the_followers_lets_the_leader_commit_one_entry(
     assert len({it.sequence for it in run.reached("committed") if it.at_us < end_us}) == committed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hold", [True, False])
 @pytest.mark.parametrize(("protocol", "transport"), [("pbft", ""), ("raft", ""), ("qbft", "tcp")])
 def test_messages_blocked_by_a_stage_arrive_afterwards_only_with_the_hold_option(
@@ -99,6 +102,7 @@ def test_messages_blocked_by_a_stage_arrive_afterwards_only_with_the_hold_option
     assert {status.executed for status in run.result.end.nodes.values()} == {run.result.height}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("direction", "hears"), [("in", False), ("out", True)])
 def test_one_way_isolation_stops_only_that_direction(direction: str, hears: bool) -> None:
     stage = f'kind = "stage", for = "1s", isolated = ["n4"], direction = "{direction}"'
@@ -127,6 +131,7 @@ def test_contradictory_stage_is_refused(fields: str, message: str) -> None:
         load_text(CLUSTER + f'faults = [{{ kind = "stage", {fields} }}]')
 
 
+@pytest.mark.slow
 def test_raft_figure_8_example_forks_only_with_the_mutant(tmp_path: Path) -> None:
     scenario = load(str(ROOT / "docs/examples/figure-8.toml"))
     assert all(check.ok for check in build(scenario).run().checks)

@@ -65,6 +65,7 @@ def mathis_ratio(rtt_ms: int, loss: float, segments: int) -> float:
     return per_s / (1000 / rtt_ms * sqrt(1.5 / loss))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rtt_ms", [10, 130])
 @pytest.mark.parametrize("loss", sized([0.01], [0.001, 0.003, 0.01]))
 def test_the_throughput_under_loss_is_near_the_mathis_formula(rtt_ms: int, loss: float) -> None:
@@ -141,6 +142,7 @@ def test_a_restarted_receiver_is_reached_after_a_new_handshake() -> None:
     assert times_us == [1010 * MS, 4030 * MS]
 
 
+@pytest.mark.slow
 def test_cpu_lookahead_and_tracing_do_not_change_the_digest_under_tcp_loss() -> None:
     scenario = steady(16, 3)
     network = msgspec.structs.replace(scenario.network, transport="tcp", loss=30_000)
@@ -164,6 +166,7 @@ workload = [{{ kind = "transfers", rate = "400/s", stop = "4s" }}]
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("network", "setting"),
     [("loss = 0.05", "network.loss"), ('bandwidth = "1Mbit"', "network.bandwidth")],

@@ -185,6 +185,7 @@ def test_send_counters_of_old_messages_are_freed_after_a_stable_checkpoint_or_ne
     assert (len(a.occurrences), len(c.occurrences)) == (10, 0)
 
 
+@pytest.mark.slow
 def test_progress_callback_reports_status_without_changing_the_run() -> None:
     def run(told: list[Progress] | None) -> str:
         stage = lively()
@@ -257,10 +258,12 @@ def digest_of(seed: int) -> str:
     return stage.recorder.digest()
 
 
+@pytest.mark.slow
 def test_another_seed_gives_another_digest() -> None:
     assert digest_of(1) != digest_of(2)
 
 
+@pytest.mark.slow
 def test_the_digest_is_the_same_under_any_hash_seed() -> None:
     script = "from tests.unit.simulation.test_world import digest_of; print(digest_of(1))"
     root = Path(__file__).parents[3]
@@ -278,6 +281,7 @@ def test_the_digest_is_the_same_under_any_hash_seed() -> None:
     assert outputs == {digest_of(1) + "\n"}
 
 
+@pytest.mark.slow
 def test_running_in_steps_gives_the_same_digest() -> None:
     stage = lively(1)
     for step in range(101):
@@ -285,6 +289,7 @@ def test_running_in_steps_gives_the_same_digest() -> None:
     assert stage.recorder.digest() == digest_of(1)
 
 
+@pytest.mark.slow
 def test_sent_messages_equal_delivered_plus_dropped_plus_in_flight() -> None:
     stage = lively()
     for until_us in (205 * MS, 333 * MS, SECOND):
@@ -305,6 +310,7 @@ def test_sent_messages_equal_delivered_plus_dropped_plus_in_flight() -> None:
     assert handed + waiting == counts.delivered["ping"]
 
 
+@pytest.mark.slow
 def test_fault_records_name_the_affected_nodes() -> None:
     stage = lively()
     stage.listen(FaultChanged, NodeChanged)

@@ -23,6 +23,7 @@ def test_a_program_is_the_first_of_its_name_on_the_path(name, tmp_path, monkeypa
     assert script.samefile(process.args[0])
 
 
+@pytest.mark.slow
 def test_the_cpu_time_of_a_running_program_includes_that_of_its_child():
     busy = "import time\nwhile time.process_time() < 0.5: pass\nprint(flush=True); input()"
     parent = f"import subprocess, sys; subprocess.run([sys.executable, '-S', '-c', {busy!r}])"

@@ -75,6 +75,7 @@ def test_named_pipe_receives_the_content(tmp_path):
         assert reader.read() == "later"
 
 
+@pytest.mark.slow
 def test_no_other_module_writes_a_whole_file_in_place():
     direct = re.compile(r"(?<!draft)\.write_(text|bytes)\(|shutil\.copyfile")
     sources = Path(chainsim.__file__).parent.rglob("*.py")

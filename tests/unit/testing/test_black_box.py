@@ -16,6 +16,8 @@ from scenarios.schema import Scenario
 from tests.sources import ROOT
 from tests.unit.cli.conftest import Chainsim, chainsim
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["chainsim"]
 
 HANGS = """

@@ -15,6 +15,8 @@ import trio.testing
 from chainsim.testing import NotReached, WrongUse
 from tests.settlement_bot import MARKET
 
+pytestmark = pytest.mark.slow
+
 WORK_S = 0.05
 """The length of real work. A correct clock gives the same results for any length."""
 

@@ -20,6 +20,7 @@ from scenarios.faults.membership import RemoveValidator
 from scenarios.loader import load
 
 
+@pytest.mark.slow
 def test_doctests_of_the_test_kit_pass() -> None:
     assert doctest.testmod(chainsim.testing).failed == 0
 
@@ -73,7 +74,6 @@ def test_wait_that_times_out_reports_the_state_of_each_validator() -> None:
         c.settle(within="1s")
 
 
-@pytest.mark.always_quick
 def test_healing_one_fault_leaves_the_others_active() -> None:
     c = cluster(n=4)
     first = c.isolate("r3")
@@ -127,6 +127,7 @@ def test_messages_are_dropped_and_delayed_by_type() -> None:
     assert slow.views["r0"] == 0
 
 
+@pytest.mark.slow
 def test_delay_takes_the_types_first_like_drop() -> None:
     first, second, named = cluster(n=4), cluster(n=4), cluster(n=4)
     first.delay("pre-prepare", by="200ms", from_="r0")
@@ -138,6 +139,7 @@ def test_delay_takes_the_types_first_like_drop() -> None:
     assert first.now_us == second.now_us == named.now_us > 200_000
 
 
+@pytest.mark.slow
 def test_byzantine_validator_is_excluded_from_checks_and_not_healed() -> None:
     c = cluster(n=4)
     c.byzantine("r0", "equivocate")
@@ -161,6 +163,7 @@ def test_byzantine_validator_is_excluded_from_checks_and_not_healed() -> None:
     assert ended == ["crash"], "heal leaves Byzantine faults active"
 
 
+@pytest.mark.slow
 def test_attacking_client_is_excluded_from_checks_and_cannot_submit() -> None:
     c = cluster(n=4)
     c.submit("a", client="dealer-a")
@@ -180,6 +183,7 @@ def test_attacking_client_is_excluded_from_checks_and_cannot_submit() -> None:
     c.check()
 
 
+@pytest.mark.slow
 def test_lost_quorum_fails_the_liveness_check_with_the_reason() -> None:
     c = cluster(n=4)
     c.crash("r2", "r3")
@@ -191,6 +195,7 @@ def test_lost_quorum_fails_the_liveness_check_with_the_reason() -> None:
         c.check("agreement", "durability")
 
 
+@pytest.mark.slow
 def test_cluster_keeps_running_after_check() -> None:
     c = cluster(n=4)
     for word in "abc":
@@ -199,6 +204,7 @@ def test_cluster_keeps_running_after_check() -> None:
         assert c.check().height == len(c.history("r0"))
 
 
+@pytest.mark.slow
 def test_forking_protocol_fails_the_agreement_check() -> None:
     c = forked(cluster(protocol=TwoPhase))
     with pytest.raises(CheckFailed, match=r"node r2, height 1: .* a fork") as caught:
@@ -209,6 +215,7 @@ def test_forking_protocol_fails_the_agreement_check() -> None:
         c.check()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_market", [False, True])
 def test_a_fork_reports_balances_only_in_a_market(has_market: bool) -> None:
     parties = [{"id": "ann", "role": "bank", "balance": ["5 PKR"]}]
@@ -233,6 +240,7 @@ def forked(c: Cluster) -> Cluster:
     return c
 
 
+@pytest.mark.slow
 def test_cluster_digest_is_equal_for_equal_seeds_and_differs_otherwise() -> None:
     def digest(seed: int) -> str:
         c = cluster(n=4, seed=seed)
@@ -264,6 +272,7 @@ def busy(c: Cluster) -> None:
     c.run_for("1s")
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.*the run ended before it began")
 def test_saved_scenario_reproduces_the_digest_of_the_cluster(tmp_path: Path) -> None:
     c = cluster(n=4, seed=3)
@@ -277,6 +286,7 @@ def test_saved_scenario_reproduces_the_digest_of_the_cluster(tmp_path: Path) -> 
     assert build(load(str(tmp_path / "kept.toml"))).run().exit_code == 0
 
 
+@pytest.mark.slow
 def test_partly_run_workload_is_saved_whole_and_reproduces_the_run() -> None:
     c = cluster(scenario="quick", settings=["consensus.signatures=fast"], seed=4)
     c.run_for("2500ms")

@@ -19,6 +19,8 @@ from scenarios.support.rng import Stream
 from tests.properties.generated import Run
 from tools.acceptance import generated as sweep
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def sample():

@@ -11,6 +11,8 @@ from consensus.pbft.replica import Replica as Pbft
 from consensus.qbft.replica import Replica as Qbft
 from consensus.raft.replica import Replica as Raft
 
+pytestmark = pytest.mark.slow
+
 every = pytest.mark.parametrize("base", [Pbft, Qbft, Raft], ids=["pbft", "qbft", "raft"])
 both = pytest.mark.parametrize("base", [Pbft, Qbft], ids=["pbft", "qbft"])
 

@@ -50,6 +50,7 @@ def fails_at_a_block(c: Cluster) -> None:
         pytest.fail("Timeout certificate missing")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("predicate", [asserts_no_block, lambda c: c.heights["r1"] < 1])
 def test_broken_invariant_stops_a_run_that_replays_and_continues(predicate) -> None:
     c = cluster()
@@ -84,6 +85,7 @@ def test_invariant_and_history_cover_the_settling_after_the_end_of_the_scenario(
     assert plain.history("r1") == ("a",)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 def test_history_is_complete_after_an_outage_and_invariants_change_no_digest(protocol) -> None:
     watched, plain = (cluster(protocol=protocol) for _ in range(2))
@@ -128,6 +130,7 @@ def test_run_until_waits_for_a_declared_milestone() -> None:
     assert c.replica("r2").agreed == 1
 
 
+@pytest.mark.slow
 def test_replica_of_a_node_class_is_the_authors_object() -> None:
     c = cluster(protocol=Sequencer)
     assert isinstance(c.replica("r0"), Sequencer)
@@ -143,6 +146,7 @@ def test_replica_of_a_node_class_is_the_authors_object() -> None:
     assert c.reproduces()
 
 
+@pytest.mark.slow
 def test_run_until_waits_for_a_state_transfer() -> None:
     c = cluster()
     c.crash("r3")
@@ -154,6 +158,7 @@ def test_run_until_waits_for_a_state_transfer() -> None:
     assert c.history("r3") == 2 * WORDS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("protocol", "lost", "fact"),
     [("pbft", "commit", "waiting for"), ("raft", "append-entries", "Messages still sent")],

@@ -15,6 +15,8 @@ from chainsim.processes.local.feasibility import simulated_only
 from chainsim.testing import Cluster, MessageRow, WrongUse, cluster
 from consensus.messages import Message
 
+pytestmark = pytest.mark.slow
+
 has_idle_fault = pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")
 
 

@@ -13,6 +13,8 @@ from tests.cases import sized
 from tests.settlement_bot import MARKET, settle_invoices
 from tests.unit.testing.markets import BUSY, saved_digest
 
+pytestmark = pytest.mark.slow
+
 
 async def play(network, body, **options):
     async with network(**{"scenario": MARKET, **options}) as net:

@@ -20,6 +20,8 @@ from tests.docs.pages import patterns
 from tests.sources import ROOT
 from tests.unit.cli.conftest import Chainsim, chainsim
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["chainsim"]
 
 RELEASED = tomllib.loads(Path(__file__).with_name("released_examples.toml").read_text("utf-8"))

@@ -27,6 +27,7 @@ def test_equal_orders_have_their_own_codes_and_leave_a_label_alone():
     assert c.history("v1") == ("rent", "TRANSFER", "TRANSFER", "TRANSFER")
 
 
+@pytest.mark.slow
 def test_sent_transactions_keep_their_results_when_the_run_is_executed_again():
     c = cluster(scenario=MARKET)
     bob = c.party("bob")
@@ -38,6 +39,7 @@ def test_sent_transactions_keep_their_results_when_the_run_is_executed_again():
     assert saved_digest(c) == c.digest
 
 
+@pytest.mark.slow
 def test_a_time_out_leaves_the_result_open_until_wait():
     c = cluster()
     dealer = c.party("dealer-a", timeout="5s")
@@ -82,6 +84,7 @@ def test_a_string_is_a_reference_and_an_integer_a_request_number():
     assert bob.receipt(rent.number).receipt.number == rent.number
 
 
+@pytest.mark.slow
 def test_a_full_queue_refuses_only_the_surplus():
     c = cluster(scenario=MARKET, settings={"consensus.limits.client_queue": 1})
     cent = {"source": "bob/cash", "target": "alice/cash", "amount": "0.01 USD"}
@@ -91,6 +94,7 @@ def test_a_full_queue_refuses_only_the_surplus():
     assert c.party("bob").submit("TRANSFER", BODY).ok
 
 
+@pytest.mark.slow
 def test_all_verbs_report_their_business_and_are_saved():
     c = cluster(scenario=BUSY)
     ministry, cb, bob = map(c.party, ("ministry", "cb", "bob"))
@@ -107,6 +111,7 @@ def test_all_verbs_report_their_business_and_are_saved():
     assert saved_digest(c) == c.digest
 
 
+@pytest.mark.slow
 def test_verbs_know_a_day_that_the_test_has_opened():
     c = cluster(scenario=BUSY[: BUSY.index("workload")] + BUSY[BUSY.index("[genesis]") :])
     assert c.party("cb").submit("DAY_OPEN", "date = 2027-03-01").ok
@@ -134,6 +139,7 @@ def test_wrong_input_is_refused_before_anything_is_sent(call, message):
     assert not c.scenario.workload
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("length", ["1s", "200s"])
 def test_a_saved_test_repeats_before_and_after_the_end_of_its_scenario(length):
     rotation = 'faults = [{ kind = "rotate-key", node = "v2", at = "10s" }, '
@@ -144,6 +150,7 @@ def test_a_saved_test_repeats_before_and_after_the_end_of_its_scenario(length):
     assert saved_digest(c) == c.digest
 
 
+@pytest.mark.slow
 def test_a_test_with_too_many_byzantine_validators_is_saved_loadably():
     c = cluster()
     c.byzantine("r2", "silent")
@@ -153,6 +160,7 @@ def test_a_test_with_too_many_byzantine_validators_is_saved_loadably():
     assert saved_digest(c) == c.digest
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["crash", "isolate", "pause"])
 @pytest.mark.parametrize("length", [None, "30s"])
 def test_healing_does_not_execute_the_run_again(kind, length):
@@ -167,6 +175,7 @@ def test_healing_does_not_execute_the_run_again(kind, length):
     assert saved_digest(c) == c.digest
 
 
+@pytest.mark.slow
 def test_refusals_have_real_amounts_and_say_who_may():
     bob = cluster(scenario=BUSY).party("bob")
     details = {
@@ -179,6 +188,7 @@ def test_refusals_have_real_amounts_and_say_who_may():
     assert refused.detail == "bob may not send COMMODITY_MINT, but ministry may"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("issuer", "at"), [("ministry", "9s"), ("cb", "2s")])
 def test_added_metal_leaves_the_scenarios_own_issue_covered(issuer, at):
     step = f'steps = [{{ at = "{at}", issue = "5 oz GOLD", to = "bob" }},'
@@ -189,6 +199,7 @@ def test_added_metal_leaves_the_scenarios_own_issue_covered(issuer, at):
     assert saved_digest(c) == c.digest
 
 
+@pytest.mark.slow
 def test_an_offer_whose_day_never_opens_is_refused_before_it_locks_cash():
     c = cluster(scenario=BUSY.replace('"bob", role = "bank"', '"bob", role = "exchange"'))
     c.run_for("65s")
@@ -196,6 +207,7 @@ def test_an_offer_whose_day_never_opens_is_refused_before_it_locks_cash():
         c.party("ministry").issue("10 USD BOND", to="bob")
 
 
+@pytest.mark.slow
 def test_a_balance_refuses_an_asset_that_the_ledger_does_not_know():
     c = cluster(scenario=BUSY)
     assert c.party("ministry").issue("5 oz GOLD", to="bob").ok

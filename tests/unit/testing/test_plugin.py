@@ -71,6 +71,7 @@ def replay_line(result: pytest.RunResult) -> str:
     return str(line)
 
 
+@pytest.mark.slow
 def test_failed_check_prints_a_command_that_replays_the_run(pytester: pytest.Pytester) -> None:
     result = run(pytester, FORK)
     result.assert_outcomes(failed=1)
@@ -82,6 +83,7 @@ def test_failed_check_prints_a_command_that_replays_the_run(pytester: pytest.Pyt
     assert command(pytester.path, f"{line} --verify").returncode == 0
 
 
+@pytest.mark.slow
 def test_failed_plain_assertion_saves_a_replayable_run(pytester: pytest.Pytester) -> None:
     result = run(
         pytester,
@@ -98,6 +100,7 @@ def test_failed_plain_assertion_saves_a_replayable_run(pytester: pytest.Pytester
     assert command(pytester.path, replay_line(result)).returncode == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [
@@ -129,6 +132,7 @@ def test_failure_in_teardown_or_without_the_fixture_saves_the_run(
     result.stdout.fnmatch_lines(["Seed 5, *: no property is broken."])
 
 
+@pytest.mark.slow
 def test_replay_command_sets_pythonpath_for_a_protocol_in_the_test_file(
     pytester: pytest.Pytester,
 ) -> None:
@@ -143,6 +147,7 @@ def test_replay_command_sets_pythonpath_for_a_protocol_in_the_test_file(
     assert command(pytester.path, line).returncode == 3
 
 
+@pytest.mark.slow
 def test_direct_change_to_the_simulation_prints_a_divergence_warning(
     pytester: pytest.Pytester,
 ) -> None:
@@ -161,6 +166,7 @@ def test_direct_change_to_the_simulation_prints_a_divergence_warning(
     result.stdout.fnmatch_lines(["Warning: the saved run differs*"])
 
 
+@pytest.mark.slow
 def test_failure_before_the_first_event_prints_no_divergence_warning(
     pytester: pytest.Pytester,
 ) -> None:
@@ -170,6 +176,7 @@ def test_failure_before_the_first_event_prints_no_divergence_warning(
     result.stdout.no_fnmatch_line("*the saved run differs*")
 
 
+@pytest.mark.slow
 def test_exception_in_a_protocol_saves_a_run_that_raises_it_again(
     pytester: pytest.Pytester,
 ) -> None:
@@ -196,6 +203,7 @@ def test_exception_in_a_protocol_saves_a_run_that_raises_it_again(
     assert "a bug" in shown.stderr
 
 
+@pytest.mark.slow
 def test_passing_test_creates_no_runs_folder(pytester: pytest.Pytester) -> None:
     result = run(pytester, "def test_it(cluster):\n    cluster().run_for('1s')\n")
     result.assert_outcomes(passed=1)
@@ -212,6 +220,7 @@ def test_it(cluster):
 """
 
 
+@pytest.mark.slow
 def test_seeds_marker_creates_one_test_per_seed(pytester: pytest.Pytester) -> None:
     result = run(pytester, SEEDS)
     result.assert_outcomes(passed=4, failed=1)
@@ -219,6 +228,7 @@ def test_seeds_marker_creates_one_test_per_seed(pytester: pytest.Pytester) -> No
     result.stdout.fnmatch_lines(["Seed 3, *"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("option", "passed", "failed"), [("2", 2, 0), ("3:9", 5, 1), ("10:12", 2, 0)]
 )
@@ -229,6 +239,7 @@ def test_seeds_option_overrides_the_seeds_of_the_marker(
     result.assert_outcomes(passed=passed, failed=failed)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["", "x", "5:5", "-3", "1:2:3", "0"])
 def test_malformed_seeds_option_is_a_usage_error(pytester: pytest.Pytester, option: str) -> None:
     result = run(pytester, SEEDS, f"--chainsim-seeds={option}")
@@ -236,6 +247,7 @@ def test_malformed_seeds_option_is_a_usage_error(pytester: pytest.Pytester, opti
     result.stderr.fnmatch_lines(["*expected N or N:M*"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "words"),
     [
@@ -271,6 +283,7 @@ def test_marker_overrides_the_seed_of_a_scenario(cluster, chainsim_seed: int) ->
     assert cluster(scenario=OWN_SEED).scenario.seed == chainsim_seed
 
 
+@pytest.mark.slow
 def test_importing_the_plugin_loads_none_of_the_other_packages() -> None:
     code = """if True:
         import sys, chainsim.pytest_plugin

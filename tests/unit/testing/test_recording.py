@@ -62,6 +62,7 @@ def test_each_cluster_operation_takes_one_microsecond() -> None:
     assert c.now_us == 3
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:the fault isolate did nothing")
 def test_fault_times_after_the_end_are_removed_from_the_recorded_scenario() -> None:
     c = cluster()

@@ -8,6 +8,8 @@ import pytest
 
 from tests.sources import ROOT
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("variant", "situation", "failure"),

@@ -15,6 +15,8 @@ from chainsim.testing.network import make_network
 from tests.cases import sized
 from tests.settlement_bot import MARKET
 
+pytestmark = pytest.mark.slow
+
 DAY_S = 86_400
 
 

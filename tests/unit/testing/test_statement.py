@@ -13,6 +13,8 @@ from tests.cases import sized
 from tests.settlement_bot import MARKET
 from tests.unit.testing.markets import BUSY
 
+pytestmark = pytest.mark.slow
+
 
 async def book_income(party, disk):
     """A service that stores its bookings together with its cursor."""

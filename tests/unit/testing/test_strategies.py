@@ -13,6 +13,8 @@ from scenarios.faults import Fault
 from scenarios.loader import load_text, resolved_toml
 from tests.cases import sized
 
+pytestmark = pytest.mark.slow
+
 
 @given(st.sampled_from((4, 5, 7)).flatmap(lambda n: st.tuples(st.just(n), schedules(n))))
 def test_schedules_have_at_most_f_byzantine_validators_and_other_faults_end(

@@ -12,6 +12,8 @@ from chainsim.runs.replay import Comparison
 from chainsim.testing import cluster, kept_runs
 from chainsim.trace.recorder import Recorder
 
+pytestmark = pytest.mark.slow
+
 STEPS = 80
 """The number of 100 us steps within which the first batch is accepted and synced."""
 

@@ -18,6 +18,7 @@ def test_a_distant_or_ambiguous_word_gets_no_suggestion(word):
     assert typing_hint(word, ["revoke", "sell", "full"]) == ""
 
 
+@pytest.mark.slow
 def test_a_cluster_and_its_parties_list_their_attributes_by_group():
     c = cluster(scenario="sandbox")
     with pytest.raises(AttributeError, match=r"(?s)'revive'\n.*governance: onboard") as caught:

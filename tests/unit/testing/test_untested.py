@@ -85,6 +85,7 @@ def test_counters_are_still_counters() -> None:
     assert repr(c.dropped) == "Counter()"
 
 
+@pytest.mark.slow
 async def test_a_refusal_stays_true_and_equal_in_an_async_test(network: Any) -> None:
     async with network() as net:
         await trio.sleep(0.00003)  # the kit's own short steps don't warn
@@ -98,6 +99,7 @@ async def test_a_refusal_stays_true_and_equal_in_an_async_test(network: Any) -> 
     assert repr(plain) == repr(refused)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [0, 1, 2])
 def test_with_heals_a_list_of_any_length(count: int) -> None:
     c = cluster()
@@ -133,6 +135,7 @@ def test_a_restart_may_be_the_first_operation() -> None:
     assert c.reproduces()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_scheduled", [False, True])
 def test_qbft_takes_the_names_of_pbft_messages(is_scheduled: bool) -> None:
     c = cluster(protocol="qbft")
@@ -145,6 +148,7 @@ def test_qbft_takes_the_names_of_pbft_messages(is_scheduled: bool) -> None:
     assert c.dropped["mangle"] == c.sent["proposal"] > 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 def test_settle_waits_for_slow_disks(protocol: str) -> None:
     c = cluster(protocol=protocol)
@@ -209,6 +213,7 @@ async def test_async(network):
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rule", "outcomes"),
     [

@@ -3,6 +3,8 @@
 import json
 import sys
 
+import pytest
+
 import chainsim
 from tools.acceptance import __main__ as acceptance
 from tools.acceptance import false_alarms, unseen
@@ -12,6 +14,7 @@ from tools.journal import Journal, Step
 LONGEST_LOG = "tests.known_bugs.vr:LongestLog"
 
 
+@pytest.mark.slow
 def test_a_fork_counts_as_found_only_within_the_time_limit():
     in_time = unseen.search(LONGEST_LOG, 20_000, limit_s=600)
     assert "agreement" in in_time["found_by"]

@@ -6,8 +6,12 @@ import shutil
 import subprocess
 import sys
 
+import pytest
+
 from tests.settlement_bot import MARKET
 from tests.sources import ROOT
+
+pytestmark = pytest.mark.slow
 
 # Its name begins like those of the payment queue, in which it has no part.
 GIFT = """

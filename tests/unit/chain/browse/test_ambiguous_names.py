@@ -10,6 +10,8 @@ import pytest
 import chainsim
 from tests.unit.chain.browse.market import day, market, sent
 
+pytestmark = pytest.mark.slow
+
 
 @cache
 def chain():

@@ -9,6 +9,8 @@ import pytest
 import chainsim
 from scenarios.loader import load_text
 
+pytestmark = pytest.mark.slow
+
 MARKET = """
 schema = 6
 name = "default"

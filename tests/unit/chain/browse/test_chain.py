@@ -22,12 +22,14 @@ def gridlock():
     return chainsim.run("gridlock").chain
 
 
+@pytest.mark.slow
 def test_screens_of_gridlock(golden):
     names = ("", "9", "bank-b#2", "sale", "9.2", "bank-b", BOND, "slowest", "unsettled", "accounts")
     screens = (f"$ show {name}".rstrip() + f"\n{gridlock().find(name)!r}\n" for name in names)
     golden("browse-gridlock.txt", "\n".join(screens))
 
 
+@pytest.mark.slow
 def test_a_queued_payment_with_the_code_ok_reads_as_expired():
     queued = gridlock().transaction("bank-b#2")
     assert (queued.code, queued.outcome, queued.postings) == ("OK", "expired", ())
@@ -92,6 +94,7 @@ def test_the_chain_of_an_unsaved_run_outlives_the_run_and_verifies():
     assert "height=3" in repr(pickle.loads(pickle.dumps(chain.block(3))))
 
 
+@pytest.mark.slow
 def test_a_request_number_goes_before_the_equal_id_of_a_queued_payment():
     body = payment("bank-a", "bank-b", "900.00")
     chain = scripted(("bank-a", "TRANSFER", body), ("bank-a", "PAYMENT_QUEUE", body)).chain
@@ -101,6 +104,7 @@ def test_a_request_number_goes_before_the_equal_id_of_a_queued_payment():
     assert chain.find("payment bank-a#1").outcome == "waiting"
 
 
+@pytest.mark.slow
 def test_one_freeze_cancels_two_trades_although_its_stored_receipt_names_one():
     steps = []
     for number in range(3):
@@ -114,12 +118,14 @@ def test_one_freeze_cancels_two_trades_although_its_stored_receipt_names_one():
     assert outcomes == ["waiting", "cancelled", "cancelled"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", sized([2, 47], range(50)))
 def test_a_generated_market_ends_as_its_balances_and_settlements_say(tmp_path, seed):
     run = chainsim.run("explore-money", seed=seed, out=tmp_path)
     assert set(balances_agree(run)) == set(outcomes_agree(run)) == {""}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 def test_the_slowest_life_tells_the_crash_and_the_new_leader(tmp_path, protocol):
     changes = FAST | {"consensus.protocol": protocol, "workload[0].rate": "3/s"}
@@ -136,6 +142,7 @@ def test_the_slowest_life_tells_the_crash_and_the_new_leader(tmp_path, protocol)
     assert change.cause == f"{crashed} is down"
 
 
+@pytest.mark.slow
 def test_requests_that_reached_no_block_can_be_opened():
     faults = [{"kind": "crash", "node": node, "at": "0s"} for node in ("v0", "v1")]
     chain = chainsim.run("gridlock", settings=FAST | {"faults": faults}).chain
@@ -157,6 +164,7 @@ def test_any_text_fits_the_width_and_stays_text(width):
     assert notebook_html(screen, "").count("&lt;b&gt;") == 5
 
 
+@pytest.mark.slow
 def test_a_logged_payment_that_stays_queued_is_the_slowest_and_keeps_its_reference(tmp_path):
     (log := tmp_path / "log.csv").write_text(
         "Ref,Timestamp,Sender,Receiver,Amount,Currency\n"

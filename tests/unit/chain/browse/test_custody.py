@@ -10,6 +10,8 @@ from chainsim.results.story.wording import sentences_of
 from tests.simulation.stories.event_table import events
 from tests.unit.chain.browse.market import market, sent
 
+pytestmark = pytest.mark.slow
+
 STEPS = (
     {"onboard": "joy", "by": "fir"},
     {"pay": "70 USD", "from": "ash", "to": "joy"},

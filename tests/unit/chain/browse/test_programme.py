@@ -21,6 +21,8 @@ from tests.cases import sized
 from tests.unit.chain.browse.market import market, sent
 from tests.unit.chain.edits import execute
 
+pytestmark = pytest.mark.slow
+
 SALE = {"sell": "500 USD NOTE", "from": "fir", "to": "elm", "for": "495 USD"}
 SUSPENSION = sent("reg", "LICENCE_SET", party="fir", state="SUSPENDED") | {"at": "9s"}
 

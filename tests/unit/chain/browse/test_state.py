@@ -17,6 +17,8 @@ from tests.unit.chain.browse.market import day, market, sent, transfer
 from tests.unit.chain.edits import execute
 from tests.unit.report.explorer import explorer_agrees
 
+pytestmark = pytest.mark.slow
+
 STORED = Path(__file__).parents[3] / "stored"
 
 

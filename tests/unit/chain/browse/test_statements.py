@@ -16,6 +16,8 @@ from tests.cases import sized
 from tests.properties.statements import deals_add_up, deals_agree
 from tests.unit.chain.browse.scripts import BOND, FAST, payment, scripted
 
+pytestmark = pytest.mark.slow
+
 MARKET = """
 schema = 6
 name = "statement"

@@ -5,9 +5,13 @@ from __future__ import annotations
 import sqlite3
 from contextlib import closing
 
+import pytest
+
 import chainsim
 from chainsim.chain.entries import read_chain
 from tests.unit.chain.browse.market import day, market, sent
+
+pytestmark = pytest.mark.slow
 
 
 def forge(folder, *statements):

@@ -21,6 +21,8 @@ from tests.cases import sized
 from tests.mutants import by_hand
 from tests.mutants.counterexamples import saved
 
+pytestmark = pytest.mark.slow
+
 FAST = 'consensus.signatures="fast"'
 
 

@@ -90,6 +90,7 @@ for = "2s"
 """
 
 
+@pytest.mark.slow
 def test_executing_on_a_corrupted_byzantine_commit_is_rejected() -> None:
     """Under mutant 30, corrupted COMMITs of the Byzantine v4 replace valid ones."""
     scenario = load_text(QUICK.replace("validators = 4", "validators = 6") + DAMAGED)

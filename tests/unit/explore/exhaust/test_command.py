@@ -21,6 +21,7 @@ def exhaust(*arguments: object) -> Result:
     return CliRunner().invoke(cli, ["exhaust", *map(str, arguments)])
 
 
+@pytest.mark.slow
 def test_finished_search_prints_its_bound_and_reports_complete(tmp_path: Path) -> None:
     done = exhaust(EXAMPLE, "--out", tmp_path)
     assert done.exit_code == 0
@@ -30,6 +31,7 @@ def test_finished_search_prints_its_bound_and_reports_complete(tmp_path: Path) -
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("early_limits")
 def test_search_stopped_by_the_memory_limit_reports_not_complete(tmp_path: Path) -> None:
     done = exhaust(EXAMPLE, "--plain", "--memory", "1MB", "--out", tmp_path)
@@ -37,6 +39,7 @@ def test_search_stopped_by_the_memory_limit_reports_not_complete(tmp_path: Path)
     assert "NOT complete (out of memory)" in done.output
 
 
+@pytest.mark.slow
 def test_violation_is_printed_and_saved_as_a_replayable_schedule(tmp_path: Path) -> None:
     with planted(Planted(MODULE, 2)):
         done = exhaust(EXAMPLE, "--out", tmp_path)
@@ -57,6 +60,7 @@ def test_violation_is_printed_and_saved_as_a_replayable_schedule(tmp_path: Path)
     assert "No property is violated any more" in fixed.output
 
 
+@pytest.mark.slow
 def test_json_output_reports_coverage_and_violations(tmp_path: Path) -> None:
     done = exhaust(EXAMPLE, "--json", "--out", tmp_path)
     found = json.loads(done.output)
@@ -107,6 +111,7 @@ class HaltsAfterAnEarlyVote(Replica):
         return super().handle(event)
 
 
+@pytest.mark.slow
 def test_reductions_do_not_hide_the_flaw_of_a_subclass(tmp_path: Path) -> None:
     protocol = f"consensus.protocol={__name__}:HaltsAfterAnEarlyVote"
     done = exhaust(EXAMPLE, "--set", protocol, "--out", tmp_path)

@@ -82,6 +82,7 @@ def test_unreduced_search_of_view_0_has_the_known_state_count_and_depth() -> Non
     assert coverage.depth == 25, "three proposals, and each PREPARE and COMMIT, arrive one by one"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("byzantine", sized([("r0",)], [(), ("r0",)]))
 def test_reduced_search_reaches_the_same_outcomes_as_unreduced_search(
     byzantine: tuple[str, ...],
@@ -96,6 +97,7 @@ def test_reduced_search_reaches_the_same_outcomes_as_unreduced_search(
     assert len(outcomes(small)) > 10
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("byzantine", [(), ("r0",), ("r3",)])
 def test_symmetry_reduction_keeps_all_outcomes_with_fewer_states(
     byzantine: tuple[str, ...],
@@ -115,6 +117,7 @@ def of_qbft(*byzantine: str, **limits: int) -> Search:
     return Search(bound, setting_of(made, bound))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("byzantine", [(), ("r0",), ("r3",)])
 def test_search_of_the_first_qbft_round_completes_without_a_violation(
     byzantine: tuple[str, ...],
@@ -126,6 +129,7 @@ def test_search_of_the_first_qbft_round_completes_without_a_violation(
     assert len(digests) == 1 + (byzantine == ("r0",)), "either proposal may be decided, never both"
 
 
+@pytest.mark.slow
 def test_search_of_the_first_qbft_round_finds_the_small_quorum_mutant() -> None:
     with planted(Planted(MODULE, 2)):
         found = of_qbft("r0").run().found
@@ -133,6 +137,7 @@ def test_search_of_the_first_qbft_round_finds_the_small_quorum_mutant() -> None:
     assert found.check == "one-prepared-digest"
 
 
+@pytest.mark.slow
 def test_qbft_search_with_one_timeout_reaches_round_1() -> None:
     done = of_qbft(views=2, timeouts=1)
     assert done.run(limit_s=0).found is None  # the clock is first read after 4096 states
@@ -140,6 +145,7 @@ def test_qbft_search_with_one_timeout_reaches_round_1() -> None:
     assert {local.view for local in done.actors.locals} == {0, 1}
 
 
+@pytest.mark.slow
 def test_pbft_search_with_one_timeout_enters_view_1() -> None:
     done, _ = search(views=2, timeouts=1)
     coverage = done.run(limit_s=0)
@@ -151,6 +157,7 @@ def test_pbft_search_with_one_timeout_enters_view_1() -> None:
     assert later, "a replica entered view 1"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("number", "byzantine", "views", "check"),
     [
@@ -199,6 +206,7 @@ def test_unreachable_quorum_is_reported_as_a_deadlock() -> None:
 # -- limits ------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("early_limits")
 def test_search_stops_at_the_memory_or_time_limit_with_partial_coverage() -> None:
     done, _ = search(plain=True)
@@ -210,6 +218,7 @@ def test_search_stops_at_the_memory_or_time_limit_with_partial_coverage() -> Non
     assert done.run(limit_s=0).stop is Stop.TIME
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("early_limits")
 def test_interrupted_search_returns_its_coverage_so_far() -> None:
     def interrupt(_: Coverage) -> None:

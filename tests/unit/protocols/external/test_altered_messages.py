@@ -27,6 +27,8 @@ from scenarios.support.rng import Stream
 from tests.mutants.published import BUGS
 from tests.unit.protocols.external.altered_example import SCENARIO, example
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def _no_permission() -> Iterator[None]:

@@ -67,6 +67,7 @@ def receipt(number: int, peer: str, index: int, *effects: Item) -> TimelineStep:
     )
 
 
+@pytest.mark.slow
 def test_timeline_of_a_paxos_fork_shows_both_quorums_and_the_ignored_promises(
     shown: Shown,
 ) -> None:
@@ -81,6 +82,7 @@ def test_timeline_of_a_paxos_fork_shows_both_quorums_and_the_ignored_promises(
     assert "send accept to n1, n2, n3, n4: {ballot:9, slot:1, token:null}" in text
 
 
+@pytest.mark.slow
 def test_timeline_of_a_fork_shows_the_message_behind_each_decision(
     shown: Shown,
     tmp_path: Path,
@@ -132,6 +134,7 @@ def test_timeline_file_of_format_1_is_loaded_with_typed_fields() -> None:
     assert next(step.height for step in steps if step.height) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 def test_timeline_of_a_stall_shows_the_last_decision_and_each_nodes_height_and_timers(
     protocol: str, shown: Shown, tmp_path: Path
@@ -147,6 +150,7 @@ def test_timeline_of_a_stall_shows_the_last_decision_and_each_nodes_height_and_t
     assert re.search(rf"v2 is up, reached index {height}, waits for \S+ \(\S+ m?s from", text)
 
 
+@pytest.mark.slow
 def test_contradicting_claims_are_both_marked_with_the_crash_between_them(
     shown: Shown, tmp_path: Path
 ) -> None:

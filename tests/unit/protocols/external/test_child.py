@@ -67,6 +67,7 @@ def test_bulk_replay_compares_every_answer_of_a_transcript_longer_than_the_pipes
         assert echo.repeats([*transcript, (b"end", last)]) == is_repeated
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("program", "processes"),
     [(ONE_ANSWER_PER_LINE, [1, 1]), (ONE_ANSWER_PER_READ, [2, 1])],

@@ -15,6 +15,8 @@ from chainsim.protocols.external import commands, setting
 from scenarios.loader import load
 from tests.unit.protocols.external.claimant import CHILD, SCENARIO
 
+pytestmark = pytest.mark.slow
+
 Run = Callable[..., Outcome]
 
 

@@ -36,6 +36,8 @@ from tests.unit.protocols.external.support import (
     stalling,
 )
 
+pytestmark = pytest.mark.slow
+
 FORK = """faults = [
   { kind = "restart", node = "a", at = "1s", downtime = "100ms" },
   { kind = "slow-fsync", node = "b", at = "1ms", for = "1ms", factor = 2 },

@@ -6,11 +6,15 @@ import shlex
 import sys
 from pathlib import Path
 
+import pytest
+
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.protocols.external import commands, setting
 from chainsim.trace.records import MessageMoved
 from consensus.external import Packet
 from scenarios.loader import load
+
+pytestmark = pytest.mark.slow
 
 # The first peer decides each token on a timer, and numbers all that it sends.
 CHILD = """

@@ -17,7 +17,7 @@ from scenarios.schema import Scenario
 from tests.cases import sized
 from tests.etcd import adapter, needs_etcd
 
-pytestmark = [pytest.mark.needs_installed("Go"), needs_etcd]
+pytestmark = [pytest.mark.slow, needs_etcd]
 
 FORGOTTEN_VOTE = str(Path(__file__).with_name("send-before-sync.toml"))
 

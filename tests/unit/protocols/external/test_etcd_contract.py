@@ -12,7 +12,7 @@ import pytest
 
 from tests.etcd import adapter, needs_etcd
 
-pytestmark = [pytest.mark.needs_installed("Go"), needs_etcd]
+pytestmark = [pytest.mark.slow, needs_etcd]
 
 PEERS = ("a", "b", "c")
 TIMEOUT_US = 300_000

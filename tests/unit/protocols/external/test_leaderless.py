@@ -1,10 +1,14 @@
 """Outputs assume neither Raft's elections nor its time-outs of a user's protocol."""
 
+import pytest
+
 import chainsim
 from chainsim.results.story.facts import story_of
 from chainsim.runs.vote_times import timeout_warning
 from scenarios.loader import load_text
 from tests.unit.protocols.external.leaderless_nodes import Leaderless, LedOnce
+
+pytestmark = pytest.mark.slow
 
 TEXT = """
 schema = 2

@@ -14,6 +14,8 @@ from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from scenarios.loader import load_text
 
+pytestmark = pytest.mark.slow
+
 # The leader changes every 100 ms. All nodes share one queue, and decide a token every 500 ms.
 CHILD = """
 import json, sys

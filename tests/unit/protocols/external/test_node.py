@@ -42,6 +42,7 @@ def test_a_restart_creates_a_new_node_with_the_stored_values() -> None:
     assert after.voted == before.voted != {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "changes",
     ["value=another parent=repeated", "colour=another echo", "parent=another votes=mixed"],
@@ -55,6 +56,7 @@ def test_forged_messages_keep_their_types_and_raise_no_alarm(changes: str) -> No
     c.check("claims")
 
 
+@pytest.mark.slow
 def test_nested_fields_are_forged_but_no_literal_or_length_of_a_tuple() -> None:
     c = cluster(protocol=Voting)
     c.byzantine("r0", "alter-messages", changes=["height=next", "step=far", "parent=shorter"])
@@ -65,6 +67,7 @@ def test_nested_fields_are_forged_but_no_literal_or_length_of_a_tuple() -> None:
     assert (second.block.height, second.step, second.block.parent) == (3, 1, (1, b"p"))
 
 
+@pytest.mark.slow
 def test_a_certificate_of_repeated_votes_is_found() -> None:
     c = cluster(protocol=CountsRepeats)
     c.byzantine("r0", "alter-messages", changes=["votes=own-repeated"])
@@ -74,6 +77,7 @@ def test_a_certificate_of_repeated_votes_is_found() -> None:
         c.check("claims")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "kind", "text"),
     [
@@ -105,6 +109,7 @@ def test_a_run_leaves_the_callers_cpu_timer_running() -> None:
     assert left_s > 900
 
 
+@pytest.mark.slow
 def test_a_long_stop_in_the_debugger_is_no_endless_handler_and_happens_once(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

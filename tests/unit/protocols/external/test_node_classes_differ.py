@@ -124,6 +124,7 @@ def test_claims_of_the_lower_interface_keep_their_classes_when_stored() -> None:
     assert msgspec.json.decode(msgspec.json.encode(ballot), type=Claim) == ballot
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rule", "text"), [("same", r'= \{"@Skip": \[4\]\}, but'), ("backed", "0 of the 3 votes")]
 )

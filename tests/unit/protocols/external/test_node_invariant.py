@@ -15,6 +15,8 @@ from consensus.errors import ConfigurationError
 from tests.unit.cli.conftest import Chainsim, chainsim
 from tests.unit.protocols.external.counting_nodes import Counting, StartsOnce
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["chainsim"]
 
 

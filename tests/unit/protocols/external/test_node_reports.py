@@ -8,6 +8,8 @@ from chainsim import Node
 from chainsim.testing import cluster
 from tests.unit.protocols.external.stalling_nodes import Forks, Led, Stalls
 
+pytestmark = pytest.mark.slow
+
 
 def failure(protocol: type[Node]) -> str:
     c = cluster(n=4, protocol=protocol)

@@ -13,6 +13,8 @@ from chainsim.runs.build import build
 from scenarios.loader import load_text
 from tests.unit.protocols.external.support import RESTART, SCENARIO, command, scenario
 
+pytestmark = pytest.mark.slow
+
 SHORT = 'workload=[{kind="transfers",rate="10/s",start="100ms",stop="400ms"}]'
 
 

@@ -69,13 +69,14 @@ def test_files_are_restored_from_the_recorded_disk_writes() -> None:
     assert Disk(records, power_loss=False).files == {"journal": b"abxyz\0"}
 
 
+@pytest.mark.slow
 def test_folder_without_the_library_is_refused_with_the_remedy(tmp_path: Path) -> None:
     ended = subprocess.run([*ADAPTER, str(tmp_path)], capture_output=True, text=True, check=False)
     assert ended.returncode == 2
     assert f"pip install --target {tmp_path}" in ended.stderr
 
 
-@pytest.mark.needs_installed("PySyncObj")
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "release", "options", "violated"),
     [

@@ -130,6 +130,7 @@ def test_an_exceeded_limit_is_named_with_the_authors_line(host, act, text, monke
     assert failure.value.kind == "oversized"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "act",
     [
@@ -146,6 +147,7 @@ def test_what_a_node_no_longer_has_does_not_count(host, act, monkeypatch):
     assert node.now_us >= 400_000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("act", [lambda n: n.store(1), lambda n: n.send(["r1"] * 30, 1)])
 @ONLY_MARKED_BYZANTINE
 def test_a_byzantine_node_over_a_limit_only_falls_silent(host, act, monkeypatch):
@@ -192,6 +194,7 @@ def snapshot_then_decision(node):
         node.decide(2, None, block="second", parent="first")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("act", "violated"),
     [
@@ -222,6 +225,7 @@ def test_a_run_forgets_large_messages_after_their_delivery(monkeypatch):
     assert kept.steps[0][0] > 300_000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("effect", "text"),
     [

@@ -35,6 +35,8 @@ from tests.unit.protocols.external.support import (
     stalling,
 )
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def _no_permission() -> Iterator[None]:

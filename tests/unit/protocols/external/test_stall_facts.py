@@ -23,6 +23,8 @@ from chainsim.trace import activity
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import Chainsim, chainsim, process
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["chainsim", "process"]
 
 # v0 orders the tokens, and the others poll it for its log.

@@ -10,6 +10,8 @@ from chainsim.trace.records import MessageMoved
 from scenarios.loader import load_text
 from tests.unit.protocols.external.altered_example import SCENARIO, example
 
+pytestmark = pytest.mark.slow
+
 LEARNS = 'self.learn(data["signed"])'
 RESTARTS_TIMER = f"""{LEARNS}
                 if not data["wanted"] and data["signed"][0][2] == "propose":

@@ -20,6 +20,8 @@ from tests.simulation.consensus import elections as raft
 from tests.unit.dashboard.support import live, screen
 from tests.unit.protocols.external.support import SCENARIO, cli, command, scenario
 
+pytestmark = pytest.mark.slow
+
 ISOLATED = 'faults = [{ kind = "isolate", node = "d", at = "1s", until = "3s" }]'
 """Cuts a follower off until the workload is over."""
 

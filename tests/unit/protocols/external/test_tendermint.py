@@ -35,6 +35,7 @@ def sweep(strategy: str, seeds: int) -> Iterator[Outcome]:
     return (run_scenario(drawn(base, strategy, model_of(base), seed)) for seed in range(seeds))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["twins", "swarm"])
 def test_sweep_of_correct_tendermint_finds_nothing(strategy: str) -> None:
     outcomes = list(sweep(strategy, sized(2, 4)))
@@ -42,6 +43,7 @@ def test_sweep_of_correct_tendermint_finds_nothing(strategy: str) -> None:
     assert any(it.height for it in outcomes)
 
 
+@pytest.mark.slow
 def test_restarted_first_leader_that_announces_its_term_again_causes_no_view_change() -> None:
     restart = 'faults=[{ kind = "restart", node = "v0", at = "1s", downtime = "10ms" }]'
     result = build(load("explore-twins", overrides=[setting(command()), restart])).run()
@@ -70,6 +72,7 @@ TRANSFER = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("expected", ["", ', expect_code = "OK"'])
 def test_request_that_is_decided_twice_has_one_result(expected: str) -> None:
     text = DECIDED_TWICE.format(transfer=TRANSFER, expected=expected)
@@ -90,6 +93,7 @@ def test_proposal_of_a_value_that_is_invalid_at_its_height_gets_a_nil_prevote(
     assert [(it.step, it.value) for it in node.unsynced] == [("prevote", vote)]
 
 
+@pytest.mark.slow
 def test_stalled_leader_resubmits_one_token_at_growing_intervals() -> None:
     overrides = [
         setting(command()),

@@ -28,6 +28,8 @@ from scenarios.loader import load_text
 from scenarios.schema import Scenario
 from tests.unit.protocols.external.support import SCENARIO, cli, command
 
+pytestmark = pytest.mark.slow
+
 SHORT = 'workload=[{kind="transfers",rate="10/s",start="100ms",stop="300ms"}]'
 LONG = 'workload=[{kind="transfers",rate="20/s",start="100ms",stop="1s"}]'
 TWINS = 'faults=[{kind="byzantine",node="a",behaviour="twins",groups=[["b"],["c","d"]]}]'

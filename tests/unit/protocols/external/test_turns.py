@@ -10,6 +10,8 @@ from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
 
+pytestmark = pytest.mark.slow
+
 # All nodes share one queue, and decide a token 100 ms after its submission, up to index ``last``.
 # A term lasts for one block, or for ``turn_us``.
 CHILD = """

@@ -73,6 +73,7 @@ def test_a_vote_for_an_id_supports_the_value_of_the_proposal_that_caused_it():
         assert (values["Prepare"], values["Vote"], values["Status"]) == (decided, decided, 0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flawed", "step", "first"),
     [
@@ -92,6 +93,7 @@ def test_a_directed_run_finds_a_fork_that_repeats_from_its_file(flawed, step, fi
     assert repeats(fork)
 
 
+@pytest.mark.slow
 def test_trials_leave_no_mark_and_a_correct_protocol_raises_no_alarm():
     runs = studied(base(simplex.Simplex))
     for run in map(runs.directed, range(sized(8, 2000))):
@@ -100,6 +102,7 @@ def test_trials_leave_no_mark_and_a_correct_protocol_raises_no_alarm():
         assert repeats(run)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kinds", "expected"),
     [(("isolate",), set()), (("isolate", "restart"), {spec.Reboot})],
@@ -141,6 +144,7 @@ def test_a_seed_divides_its_events_between_blind_and_directed_runs(protocol, kin
     assert (runs.blind.call_count, runs.directed.call_count) == shares
 
 
+@pytest.mark.slow
 @commands.temporary_permissions()
 def test_the_goal_keeps_a_decision_secret_behind_the_pipe():
     command = shlex.join([sys.executable, "-S", tendermint.__file__])

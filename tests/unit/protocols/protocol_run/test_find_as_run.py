@@ -24,6 +24,8 @@ from tests.unit.cli.tiny_nodes import Mute, Selfish
 from tests.unit.protocols.external.support import cli
 from tests.unit.protocols.protocol_run.bench import Ping, Signing, scheduled
 
+pytestmark = pytest.mark.slow
+
 HOTSTUFF_FORK = STORED / "e9ebb4c/explore-protocol-372562239-63addb35"
 PAXOS_FORK = STORED / "e9ebb4c/sweep/explore-protocol-3539611746-ca38bef8"
 LIE_AND_TWIN = STORED / "e9ebb4c/lie-and-twin-1-bb1d4ec1"

@@ -38,6 +38,7 @@ def test_a_find_is_told_round_by_round_and_ends_with_both_chains(
     golden("hotstuff-fork.txt", capsys.readouterr().out)
 
 
+@pytest.mark.slow
 def test_a_find_replays_and_its_report_has_a_row_for_each_line(folder):
     assert cli("replay", folder, "--verify") == 0
     assert cli("report", folder) == 0
@@ -64,6 +65,7 @@ def test_impossible_steps_are_skipped_and_counted():
     assert (finished.skipped, finished.has_decided) == ((0, 1), True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "wrong", "warning"),
     [('"GiveUp"', '"Skip"', 'type "Skip"'), ('name = "round"', 'name = "rond"', 'timer "rond"')],
@@ -90,6 +92,7 @@ def test_a_schedule_outside_the_model_is_refused(protocol, steps, more, error):
         scheduled(protocol, steps, more)
 
 
+@pytest.mark.slow
 def test_shrinking_drops_a_needless_byzantine_node_and_leaves_no_step_that_can_go():
     find = load(FORK)
     noise = (spec.Reboot(node="n4"), spec.Reboot(node="n4'"), spec.Timer(node="n2", name="ask"))

@@ -225,6 +225,7 @@ def test_a_run_is_spent_by_work_that_breaks_no_limit_of_a_node(monkeypatch, limi
         assert kernel.is_spent
 
 
+@pytest.mark.slow
 def test_an_endless_handler_is_ended(monkeypatch):
     def loop(self):
         while True:

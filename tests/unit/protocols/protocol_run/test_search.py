@@ -25,6 +25,8 @@ from tests.cases import sized
 from tests.unit.protocols.protocol_run.bench import base, repeats
 from tests.unit.protocols.protocol_run.small_nodes import Busy, Chatty, Switched, Switching
 
+pytestmark = pytest.mark.slow
+
 REPAIRED = "chainsim.examples.hotstuff:Repaired"
 
 

@@ -14,6 +14,8 @@ from scenarios.support.rng import Stream
 from scenarios.values.money import parse_amount
 from tests.unit.scenarios.files.local_logs import market
 
+pytestmark = pytest.mark.slow
+
 LOCALES = (
     "en_US", "en_GB", "en_IN", "en_PK", "en_NG", "en_KE", "en_ZM", "en_ZA", "de_DE", "de_CH",
     "fr_FR", "pt_PT", "pt_BR", "es_CO", "es_CL", "es_PE", "es_PA", "sv_SE", "da_DK", "pl_PL",

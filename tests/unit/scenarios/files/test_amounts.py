@@ -36,6 +36,7 @@ def characters():
             yield it
 
 
+@pytest.mark.slow
 def test_character_beside_an_amount_is_understood_or_refused():
     for it in characters():
         for cell in (f"{it}5.25", f"5.25{it}", f'"{it}"0.00', f'0.00"{it}"'):
@@ -90,6 +91,7 @@ def statement(folder, schema=2, options=DEBIT):
     return [(it.from_, it.to, str(it.amount)) for it in rows_of(scenario)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "cells",
     [

@@ -7,6 +7,8 @@ import pytest
 import chainsim
 from tests.unit.scenarios.files.calendars import loaded
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("name", "start", "text"),

@@ -28,6 +28,7 @@ def holiday_warnings(cells, header="Date", **options):
     return " ".join(load_text(f"{BASE}genesis.calendar = {inline(file)}").warnings or ())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("header", ["Amount (kr)", "Amount kr.", "Amount_KR", "Belopp (tkr)"])
 def test_sign_in_a_header_becomes_only_a_currency_that_uses_it(header):
     def amount(codes, unit="thousand"):
@@ -40,6 +41,7 @@ def test_sign_in_a_header_becomes_only_a_currency_that_uses_it(header):
         amount("EUR")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("header", "cell"), [("Monto (M$)", 5), ("Monto M$", 5), ("Monto", "M$ 5")]
 )
@@ -54,6 +56,7 @@ def test_m_before_the_sign_of_chilean_pesos_needs_a_scale(header, cell):
     assert amount("CAD") == "5000000.00 CAD"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("header", "codes", "amount"),
     [
@@ -74,6 +77,7 @@ def test_soles_are_refused_in_a_scenario_without_them():
         log([("09:00", 5)], "BRL", "Monto S/")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("codes", "header", "read_as", "unit"),
     [
@@ -92,6 +96,7 @@ def test_letter_that_may_be_a_sign_gets_a_warning_with_a_remedy(codes, header, r
     assert not log([("09:00", 5)], "USD", header).warnings
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "header"), [("IDR", "Nominal (Rp juta)"), ("BRL", "Valor (R$ mil)")]
 )
@@ -110,6 +115,7 @@ def test_currency_alone_does_not_settle_a_local_scale_in_a_title(title, is_doubt
     assert bool(market(Path(), ["BRL"], file).warnings) == is_doubted
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("header", "cell"), [("Amount (Rp M)", 5), ("Amount", "Rp 5 M")])
 def test_abbreviation_with_another_local_scale_gets_a_warning(header, cell):
     [warning] = log([("09:00", cell)], "IDR", header).warnings
@@ -120,6 +126,7 @@ def test_abbreviation_with_another_local_scale_gets_a_warning(header, cell):
     assert not log([("09:00", 5)], "CHF", "Amount (bn)").warnings
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("sign", "code"), [("E£", "EGP"), ("S$", "SGD")])
 def test_letters_before_a_shared_sign_name_the_country(sign, code):
     scenario = log([("09:00", 5)], f"EUR GBP USD SEK {code}", f"Amount ({sign} m)")
@@ -133,6 +140,7 @@ def test_shared_sign_leaves_the_scale_clear():
     assert rows_of(log(*file, units={"amount": "SEK"}))[0].amount == "5000000.00 SEK"
 
 
+@pytest.mark.slow
 def test_foreign_sign_in_a_cell_is_not_advised_as_a_code():
     with pytest.raises(ScenarioErrors, match=r'"kr" is a sign of DKK or .*SEK; add the right code'):
         log([("09:00", "5 kr")])
@@ -159,6 +167,7 @@ def test_sign_in_a_register_becomes_only_a_currency_that_uses_it():
         with_crowns(field, "Account;Amount (kr);Currency\nbank-a/cash;5;PKR\n", "SEK NOK")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("codes", "message"),
     [("EUR", "but not of PKR"), ("SEK", "SEK, but .* PKR"), ("SEK NOK", "may mean NOK or SEK")],
@@ -168,12 +177,14 @@ def test_bids_in_crowns_are_refused_for_a_series_in_rupees(codes, message):
         with_crowns("workload[1].bids", "Amount (kr);Price\n500000000;99.5\n", codes)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("sign", "code"), [("Fr.", "CHF"), ("Nkr", "NOK"), ("net", "EUR")])
 def test_usual_spelling_of_a_sign_is_understood(sign, code):
     scenario = log([("09:00", 5)], "EUR CHF NOK SEK", f"Amount ({sign})", units={"amount": "ones"})
     assert rows_of(scenario)[0].amount == f"5.00 {code}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "cell"),
     [
@@ -194,6 +205,7 @@ def test_weekday_is_read_and_compared_with_its_date(code, cell):
     assert "on line 2 is read as Wednesday, 2027-03-17" in warning
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("code", ["HUF", "EUR", "USD"])
 @pytest.mark.parametrize(
     "cell", ["2027. 03. 16. du. 2:05", "2027. 03. 15. Du. 2:05", "Du. 2:05", "16/03/2027 2:05 Ch"]
@@ -206,6 +218,7 @@ def test_weekday_in_a_language_of_the_scenario_is_not_taken_for_the_afternoon():
     assert rows_of(log([("15.03.2027 Du 9:05", 5)], "UZS"))[0].time == "09:05:00"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("word", ["Sa", "Sa.", "sa", "SA"])
 def test_saturday_is_not_taken_for_the_vietnamese_morning(word):
     scenario = log([(f"19.03.2027 {word} 12:07", 5)])
@@ -228,6 +241,7 @@ def test_column_of_weekdays_is_compared_with_the_dates():
 DAYS = [date(2027, 1, 4) + timedelta(19 * n) for n in range(19)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("late", ["%m/%d/%Y", "%d.%m.%Y", "%Y-%m-%d"])
 @pytest.mark.parametrize("days", [DAYS, DAYS[::-1]])
 def test_dates_get_a_warning_only_if_they_were_swapped(late, days):

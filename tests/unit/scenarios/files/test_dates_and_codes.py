@@ -141,6 +141,7 @@ def test_repeated_names_without_codes_are_all_listed_and_no_row_is_to_be_skipped
     assert "skip" not in text
 
 
+@pytest.mark.slow
 def test_five_thousand_institutions_with_repeated_names_load_after_one_round():
     rows = (f"{70_000 + 3 * n},Bank {n % 4500},{n % 9 + 1}" for n in range(5000))
     banks = "Code,Bank,Balance\n" + "\n".join(rows)
@@ -179,6 +180,7 @@ def test_a_new_party_whose_code_differs_only_in_padding_gets_a_warning(listed, l
     assert (f'"{logged}" became a new party beside' in reports) == is_doubted
 
 
+@pytest.mark.slow
 def test_a_question_counts_the_whole_column():
     rows = (f"Bank {n},5,{'Closed' if n >= 1100 else 'Active'}" for n in range(1200))
     assert '"Active" (1,100), "Closed" (100)' in refusal(

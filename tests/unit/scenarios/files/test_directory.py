@@ -112,6 +112,7 @@ def test_new_names_that_are_alike_get_a_warning():
     assert '"Acme Ltd" became a new party beside acme-ltd' in read
 
 
+@pytest.mark.slow
 def test_folding_drops_no_character_of_unicode():
     characters = map(chr, range(sys.maxunicode + 1))
     assigned = (it for it in characters if unicodedata.category(it) not in ("Cn", "Co"))
@@ -124,6 +125,7 @@ def folded(name):
     return tuple(unicodedata.normalize("NFKD", once.casefold()).split())
 
 
+@pytest.mark.slow
 @settings(max_examples=150)
 @given(st.text(min_size=1, max_size=4), st.text(max_size=5))
 def test_new_names_are_one_party_exactly_if_they_fold_alike(stem, extras):
@@ -151,6 +153,7 @@ def test_id_is_what_the_workbook_shows(load, code, id_):
     assert holdings(load("balances", numbered(code), NEW)) == {(f"{id_}/cash", "PKR"): 900}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["123", "000123"])
 def test_later_files_may_spell_an_id_with_or_without_zeros(load, tmp_path, name):
     write(tmp_path / "r.xlsx", numbered("000000"))

@@ -30,6 +30,7 @@ def test_column_beyond_the_header_can_be_mapped(tmp_path: Path) -> None:
     assert len(rows_of(scenario)) == 2
 
 
+@pytest.mark.slow
 def test_headerless_token_register_keeps_its_first_row(tmp_path: Path) -> None:
     text = f"1,0xaa,{7 * 10**20}\n2,0xbb,{25 * 10**17}\n"
     meanings = {"column 2": "account", "column 3": "amount"}

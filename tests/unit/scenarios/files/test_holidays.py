@@ -64,6 +64,7 @@ def test_holiday_list_skips_titles_and_footnotes(text: str) -> None:
     assert [str(day) for day in values_of("calendar", text)] == ["2021-03-23"]
 
 
+@pytest.mark.slow
 def test_all_footnotes_of_a_calendar_are_skipped_by_one_remedy(tmp_path: Path) -> None:
     text = (
         holiday_table("Name", "A", "B") + "Fonte: Banco,\n1) A lei 9.504 fixa o dia das eleições,\n"

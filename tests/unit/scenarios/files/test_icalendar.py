@@ -98,6 +98,7 @@ def test_regional_holidays_are_refused_with_options_that_work() -> None:
     assert closed(text, FileTable(file="", closed=("hesse",), open=options.open)) == "210324 210325"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "message"),
     [

@@ -20,6 +20,7 @@ LOCALES = (
 )  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("style", ["short", "medium"])
 @pytest.mark.parametrize("locale", LOCALES)
 def test_log_of_each_locale_gives_equal_payments_after_at_most_one_round(tmp_path, locale, style):
@@ -108,6 +109,7 @@ def test_sign_of_several_currencies_or_of_none_is_refused(currencies, cell, titl
         paid(currencies, cell, title=title)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "code", "plain"),
     [
@@ -126,6 +128,7 @@ def test_time_with_words_is_rewritten_unless_it_may_be_something_else(text, code
     assert plain_moment(text, frozenset([code])) == plain
 
 
+@pytest.mark.slow
 def test_month_of_two_meanings_follows_the_currency_or_is_refused():
     assert Dates((), None, frozenset(["PLN"])).date("10 lip 2027") == date(2027, 7, 10)
     assert Dates((), None).date("10.marras.2027") == date(2027, 11, 10)
@@ -133,6 +136,7 @@ def test_month_of_two_meanings_follows_the_currency_or_is_refused():
         Dates((), None).date("10 lip 2027")
 
 
+@pytest.mark.slow
 def test_plain_log_is_read_without_importing_babel():
     program = (
         "import sys, chainsim.cli\n"

@@ -126,6 +126,7 @@ def test_deadline_that_cannot_apply_is_refused(cell, queue, message):
         log(timed(f"09:30,{cell}", header="Time,Deadline"), queue, **DEADLINES)
 
 
+@pytest.mark.slow
 def test_unfunded_payment_fails_at_its_deadline_although_cash_comes_later(tmp_path):
     text = "Time,Sender,Receiver,Amount,Deadline\n09:00,north,east,1000500,11:00\n"
     text += "09:00,south,east,1000500,13:00\n12:00,east,north,9000,\n12:00,east,south,1000,\n"
@@ -220,6 +221,7 @@ def in_berlin(header, cells, **options):
     return log(timed(cells, header=header), meanings=meanings, timezone="Europe/Berlin", **options)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("header", "local"),
     [("Time (EDT)", "16:30:00"), ("Time IST", "07:00:00"), ("Hora (BRT)", "15:30:00")],
@@ -283,6 +285,7 @@ def test_short_dates_that_cannot_begin_with_the_day_get_month_first_as_advice():
         log(timed("3/11/27 9:30", "3/15/27 9:30"))
 
 
+@pytest.mark.slow
 def test_unreadable_deadlines_get_one_question_whose_answer_keeps_the_payments():
     cells = ("12:00 Uhr", "17h", "EOD", "13:00 sharp")
     text = timed(*(f"09:30,{cell}" for cell in cells), header="Time,Deadline")

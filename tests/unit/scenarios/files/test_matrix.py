@@ -102,6 +102,7 @@ def test_zero_latency_in_a_list_of_city_pairs_is_accepted_with_a_warning_under_s
     assert (one_way_us(made, "a1", "b1"), len(made.warnings)) == (0, 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_square", [True, False])
 def test_only_the_needed_cities_of_a_large_file_are_stored(tmp_path: Path, is_square: bool) -> None:
     span = range(80)

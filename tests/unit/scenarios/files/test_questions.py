@@ -36,6 +36,7 @@ def test_sample_for_trials_keeps_rare_values_and_empty_cells() -> None:
     assert {2001, 2002} <= {it.line for it in sample}
 
 
+@pytest.mark.slow
 def test_trials_read_a_sample_of_a_register_and_do_not_question_its_total(tmp_path, monkeypatch):
     sizes, read = [], kinds.KINDS["balances"]
 

@@ -49,6 +49,7 @@ GOOD = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bad", ["", "null", "-5", "#REF!", "0"])
 @pytest.mark.parametrize("kind", GOOD)
 def test_any_bad_cell_is_either_read_or_refused_with_a_suggestion_that_works(
@@ -66,6 +67,7 @@ def test_any_bad_cell_is_either_read_or_refused_with_a_suggestion_that_works(
         assert re.search(r": [345] rows", summary)
 
 
+@pytest.mark.slow
 def test_one_suggested_option_skips_many_bad_rows_and_excludes_them_from_the_total(
     tmp_path: Path,
 ) -> None:

@@ -109,6 +109,7 @@ def test_a_calendar_in_an_old_workbook_is_not_decoded_as_text(tmp_path: Path) ->
     assert "as a workbook" in error.message
 
 
+@pytest.mark.slow
 def test_one_very_long_row_among_many_short_ones_is_refused(tmp_path):
     text = "Holder;Amount\nbank-a;1" + ";x" * 1900 + "\nbank-a;1" * 5300
     with pytest.raises(ScenarioErrors, match="cells, counting empty ones"):

@@ -82,6 +82,7 @@ SUBTOTALS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("rows", "total"), SUBTOTALS)
 def test_subtotals_in_any_language_can_be_left_out_or_confirmed(load, rows, total):
     doubted = load("balances", register(rows), NEW)

@@ -35,6 +35,7 @@ PHRASE = st.lists(WORD, min_size=1, max_size=3).map(" ".join)
 FIGURE = st.sampled_from(["", "0", "7", "1,500", "2.500", "05.03.2024", "3/4/2021", "12 %"])
 
 
+@pytest.mark.slow
 @must_reach(ignored=8)
 @settings(max_examples=25, deadline=None, derandomize=True)
 @pytest.mark.parametrize("kind", CLEAN)
@@ -62,6 +63,7 @@ def test_extra_columns_titles_and_notes_are_either_ignored_or_refused(
         assert meaning(changed) == clean_meaning(kind)
 
 
+@pytest.mark.slow
 @settings(max_examples=40, deadline=None, derandomize=True)
 @given(
     name=st.tuples(st.sampled_from(["", "Total ", "Sum ", "Mean ", "Note: ", "* "]), PHRASE),
@@ -79,6 +81,7 @@ def test_balance_row_with_any_account_name_adds_exactly_its_amount_to_the_total(
     assert total == 57_050 + round(100 * float(amount))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", CLEAN)
 def test_unknown_column_is_refused_under_schema_2_and_a_warning_under_1(kind: str) -> None:
     cells = ("Zork", "plugh", "xyzzy")
@@ -108,6 +111,7 @@ def test_single_import_error_lists_all_questions_with_sample_values(
     assert sorted(holdings(scenario).values()) == [150_000, 250_000]
 
 
+@pytest.mark.slow
 def test_unread_column_warning_appears_in_the_notes_summary_and_stored_run(
     tmp_path: Path,
 ) -> None:
@@ -181,6 +185,7 @@ def test_first_import_error_already_asks_for_the_needed_option(
     assert option in str(proposal(refusal.value))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", CLEAN)
 @pytest.mark.parametrize("unit", ["1", "in ("])
 def test_huge_cell_anywhere_is_ignored_or_refused_briefly(kind: str, unit: str) -> None:

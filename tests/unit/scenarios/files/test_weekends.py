@@ -21,6 +21,7 @@ BARE = 'schema = 3\nname = "week"\nvalidators = 4\nduration = "9s"\ncalendar.sta
 EGYPT = "genesis.calendar=country:EG"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("calendar", "week"),
     [
@@ -35,6 +36,7 @@ def test_a_named_calendar_sets_the_weekend(calendar, week):
     assert show_week(genesis_of(f"genesis.calendar={calendar}", text=BARE).weekend) == week
 
 
+@pytest.mark.slow
 def test_a_weekend_that_changes_is_right_before_and_after_the_change():
     closed = genesis_of(
         "genesis.calendar=country:AE", "calendar.start=2021-12-26", text=BARE
@@ -44,6 +46,7 @@ def test_a_weekend_that_changes_is_right_before_and_after_the_change():
         assert (day not in closed) == country.is_working_day(day), day
 
 
+@pytest.mark.slow
 def test_calendars_that_disagree_warn_unless_the_weekend_is_stated():
     both, stated = 'genesis.calendar=["country:EG", "market:ECB"]', 'genesis.weekend=["friday"]'
     assert "closes on Friday, Saturday and Sunday" in reported(both, text=BARE)
@@ -51,6 +54,7 @@ def test_calendars_that_disagree_warn_unless_the_weekend_is_stated():
     assert genesis_of(both, stated, "schema=2", text=BARE).weekend == (4,)
 
 
+@pytest.mark.slow
 def test_schema_2_keeps_its_weekend_and_rules_and_names_the_remedy():
     genesis = genesis_of(EGYPT, "schema=2", text=BARE)
     assert (genesis.weekend, genesis.rules_version) == ((5, 6), 4)
@@ -72,6 +76,7 @@ def test_an_impossible_weekend_is_refused(setting, message):
         genesis_of('genesis.weekend=["friday"]', setting)
 
 
+@pytest.mark.slow
 def test_a_redemption_that_is_due_on_friday_is_paid_on_sunday():
     text = MARKET.partition('[[workload]]\nkind = "auction"')[0]
     dates = "genesis.series[0].issue_date=2026-11-05", "genesis.series[0].maturity_date=2027-02-05"
@@ -85,6 +90,7 @@ def test_a_redemption_that_is_due_on_friday_is_paid_on_sunday():
     assert [(it.due.day, it.type) for it in due] == [*opened, (7, "REDEEM")]
 
 
+@pytest.mark.slow
 def test_a_log_moves_its_rows_off_the_calendars_weekend(tmp_path):
     rows = "".join(f"2027-02-0{day} 09:00,dealer-a,dealer-b,5\n" for day in (5, 7))
     (tmp_path / "log.csv").write_text(f"Time,From,To,Amount\n{rows}")
@@ -101,6 +107,7 @@ def test_no_union_drops_the_weekend():
         frozenset().union(closed)
 
 
+@pytest.mark.slow
 def test_the_warning_of_a_one_day_weekend_names_the_market_of_the_country():
     text = reported("genesis.calendar=country:HK", text=BARE)
     assert "set genesis.weekend, or name a market (market:XHKG" in text

@@ -118,6 +118,7 @@ def test_stored_number_is_read_if_the_format_only_changes_its_look(
     assert register(tmp_path, header, (1_500_000, code)) == 150_000_000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("header", "code"),
     [("Amount (Rs million)", "#,##0,"), ("Amount (Rs '000)", '0," m"'), ("Amount", '0.00" Cr"')],

@@ -109,6 +109,7 @@ def test_visible_table_with_unknown_headers_is_a_question_that_names_the_hidden_
     assert 'hidden sheet "Old" is read' in summary_of(xlsx, tabs, schema=1).warnings[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cover", [COVER, Tab("Empty", [])])
 def test_only_table_on_a_hidden_sheet_is_read_with_a_warning_until_it_is_named(summary_of, cover):
     tabs = [cover, Tab("Data", OLD, 1)]

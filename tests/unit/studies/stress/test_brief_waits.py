@@ -37,6 +37,7 @@ def test_a_wait_adds_to_the_peak_only_once_it_has_lasted_for_the_setting():
     assert rule.peak([(0, 100, 5), (30, 200, 7), (50, 200, 1), (20, 80, 99)]) == (12, 90)
 
 
+@pytest.mark.slow
 def test_a_change_of_the_leader_keeps_its_figure_but_ranks_below_a_smaller_long_wait(tmp_path):
     [section] = stress([LEADER, "cedar"], tmp_path).findings.sections
     held = [(outage.value, bool(outage.hold_up.is_brief)) for outage in section.targets]
@@ -44,6 +45,7 @@ def test_a_change_of_the_leader_keeps_its_figure_but_ranks_below_a_smaller_long_
     assert (section.hold_up.outage.value, section.hold_up.equals) == (90_00, ())
 
 
+@pytest.mark.slow
 def test_a_test_with_only_brief_waits_has_no_finding_and_does_not_deny_them(tmp_path):
     test = stress([LEADER], tmp_path)
     assert test.findings.sections[0].hold_up is None
@@ -53,6 +55,7 @@ def test_a_test_with_only_brief_waits_has_no_finding_and_does_not_deny_them(tmp_
     )
 
 
+@pytest.mark.slow
 def test_a_hold_up_is_not_brief_if_a_smaller_amount_waits_long_after_its_peak():
     day = log(("14:11:00", "birch", "cedar", 1000), ("15:00:00", "alder", "birch", 90))
     settings = [*day, ALONE, "faults[0].node=city:north", "expect.beside=undisturbed"]
@@ -61,6 +64,7 @@ def test_a_hold_up_is_not_brief_if_a_smaller_amount_waits_long_after_its_peak():
     assert held.duration_us < 60 * SECOND_US
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("full", [False, True])
 def test_with_the_setting_at_a_minute_a_change_of_the_leader_holds_up_nothing(tmp_path, full):
     test = stress([LEADER, "cedar"], tmp_path, *DAY, "calendar.held_up_after=1m", full=full)

@@ -8,7 +8,7 @@ import pytest
 import chainsim
 from tests.unit.cli.stress_market import MARKET, RATE, log
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 MINUTE_US = 60_000_000
 
 

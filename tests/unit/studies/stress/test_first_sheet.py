@@ -9,7 +9,7 @@ import chainsim
 from chainsim.studies.stress.outages.grid import OutageGrid
 from scenarios.loader import load_text
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 HOUR_US = 3_600_000_000
 BANKS = {"north": "bogota", "south": "cali", "west": "medellin", "east": "cali", "mid": "cali"}
 PARTIES = ",".join(f'{{id="{bank}",role="bank",city="{city}"}}' for bank, city in BANKS.items())

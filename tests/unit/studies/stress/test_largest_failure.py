@@ -5,7 +5,7 @@ import pytest
 import chainsim
 from tests.unit.cli.stress_market import MARKET, log
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 # If Alder's 50 EUR come late, Birch's payment waits, and Birch's own transfer takes the cash.
 KNOCK_ON = log(

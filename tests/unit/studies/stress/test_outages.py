@@ -109,6 +109,7 @@ def test_pairs_are_those_of_the_five_most_critical_institutions_at_all_starts():
     assert column(grid_of(targets=["pairs"]), 0) == ["cb", "alder.desk", "birch", "cedar"]
 
 
+@pytest.mark.slow
 def test_no_outage_of_a_remedy_ends_exactly_at_an_extended_close_or_at_midnight():
     grid = grid_of(varied=[("calendar.extension", ["0s", "1h"])], targets=["cb"])
     assert times(grid) == ["10:00", "12:00", "13:59", "14:59"]

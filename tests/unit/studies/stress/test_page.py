@@ -21,7 +21,7 @@ from scenarios.loader import load_text
 from tests.unit.cli.stress_market import MARKET, RATE
 from tests.unit.results.auction_market import AUCTION
 
-pytestmark = pytest.mark.usefixtures("shared_runs")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 LENGTH = "faults[0].for=3h"
 VARIED = {"faults[0].node": ["city:north", "birch"], "validators[1].city": ["north", "west"]}

@@ -41,6 +41,7 @@ def judged(*rows, **options):
     return second.judgement.verdict, verdict_on(second, first, rows[0].money)[1]
 
 
+@pytest.mark.slow
 def test_less_cash_is_worse_although_the_outages_then_add_less_harm():
     cash = {"genesis.accounts[0].balance[0]": ["5000.00 EUR", "500.00 EUR"]}
     varied = {"faults[0].node": ["alder.desk"], **cash}
@@ -159,6 +160,7 @@ def test_a_gain_that_a_normal_day_has_too_is_no_gain_against_outages():
         assert reason in reasons
 
 
+@pytest.mark.slow
 def test_a_protocol_that_tolerates_no_dishonest_validator_has_that_price_in_its_verdict(tmp_path):
     vary = {"consensus.protocol": ["pbft", "raft"]}
     test = chainsim.stress(MARKET, [RATE], targets=["cb"], every="6h", vary=vary, out=tmp_path)

@@ -106,6 +106,7 @@ def test_only_a_wait_behind_an_absent_party_is_the_simulators_own():
     assert not Turns([Hold("other", 10, 16)], {}, Spans(), 6, 2).explain(11, 17)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("full", [False, True])
 def test_a_payment_that_waits_only_for_the_clients_patience_is_not_held_up(tmp_path, full):
     # Alder's payment waits behind Birch's, and Cedar's needs Alder's money.
@@ -119,6 +120,7 @@ def test_a_payment_that_waits_only_for_the_clients_patience_is_not_held_up(tmp_p
     assert [(row.estimate or row.money).amount("EUR", "value_held_up") for row in rows] == [1_00]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("screened_steps", [0, 1000])
 def test_the_sketch_alone_finds_a_knock_on_effect_a_deadline_and_a_late_finish(
     tmp_path, monkeypatch, screened_steps
@@ -141,6 +143,7 @@ def test_the_sketch_alone_finds_a_knock_on_effect_a_deadline_and_a_late_finish(
     assert (section.finish.outage.when, section.finish.value) == ("15:49:59", 2_00)
 
 
+@pytest.mark.slow
 def test_a_sketch_with_several_steps_in_a_block_finds_a_knock_on_effect(tmp_path, monkeypatch):
     monkeypatch.setattr("chainsim.studies.stress.search.worst.SCREENED_STEPS", 0)
     monkeypatch.setattr("chainsim.studies.stress.search.sketch.MAX_BLOCKS", 30)
@@ -157,6 +160,7 @@ def test_a_sketch_with_several_steps_in_a_block_finds_a_knock_on_effect(tmp_path
     assert (section.hold_up.outage.value, section.hold_up.outage.when) == (1025_00, "11:29:59")
 
 
+@pytest.mark.slow
 def test_a_verdict_covers_the_worst_start_of_each_setting(tmp_path):
     # With less cash, Birch needs one of two payments that no outage of the grid withholds both of.
     day = log(
@@ -171,6 +175,7 @@ def test_a_verdict_covers_the_worst_start_of_each_setting(tmp_path):
     assert scarce.setting.on_normal_day.verdict == "no-difference"
 
 
+@pytest.mark.slow
 def test_the_page_says_how_much_waits_for_cash_without_an_outage(tmp_path):
     day = log(("11:00:00", "birch", "cedar", 1500), ("11:40:00", "alder", "birch", 600))
     test = chainsim.stress(MARKET, day, targets=["cb"], every="6h", out=tmp_path)
@@ -178,6 +183,7 @@ def test_the_page_says_how_much_waits_for_cash_without_an_outage(tmp_path):
     assert "1,500.00 EUR waits for cash before it settles, for 40 min on average" in page
 
 
+@pytest.mark.slow
 def test_run_vary_says_what_fails_without_any_outage():
     rows = chainsim.vary(
         MARKET,

@@ -50,6 +50,7 @@ def test_every_type_and_code_has_its_words() -> None:
     assert set(REFUSALS) == {name for name in vars(codes) if name.startswith("E_")} | {"REPEAT"}
 
 
+@pytest.mark.slow
 def test_the_stored_sample_of_every_type_reads_as_business(golden: Any) -> None:
     lines = []
     for type_name, make in ALL:
