@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import msgspec
+import pytest
 
 import chainsim
 from chainsim.dashboard.actions.command_syntax import read_verb
 from nodes.ledger.transactions import TYPES
 from scenarios.verbs.table import VERBS
+
+pytestmark = pytest.mark.slow
 
 STEPS = (
     {"issue": "1000 USD BOND", "to": "bank-a"},

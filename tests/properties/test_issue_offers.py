@@ -34,6 +34,7 @@ def holdings(run):
     return held
 
 
+@pytest.mark.slow
 def test_an_issue_succeeds_only_if_its_buyer_gets_the_whole_amount():
     seen = Counter()
     for seed in sized(range(2), range(200)):

@@ -55,6 +55,7 @@ def test_public_api_page_shows_only_public_names() -> None:
     assert sorted(shown - set(names())) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("commit", releases_with("documented.txt"))
 def test_names_in_released_docs_and_examples_import_at_their_old_paths(commit: str) -> None:
     released = (STORED / commit / "documented.txt").read_text("utf-8").split()

@@ -21,6 +21,7 @@ def moves(package: str) -> dict[str, str]:
     return {f"{package}.{old}": f"{package}.{new}" for old, new in table.items()}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("package", PACKAGES)
 def test_old_path_of_a_moved_module_imports_the_new_module(package: str) -> None:
     for old, new in moves(package).items():
@@ -29,6 +30,7 @@ def test_old_path_of_a_moved_module_imports_the_new_module(package: str) -> None
         assert module.__name__ == module.__spec__.name == new
 
 
+@pytest.mark.slow
 def test_each_module_of_a_moved_package_is_one_object_under_both_paths() -> None:
     compared = 0
     for old, new in moves("chainsim").items():
@@ -56,6 +58,7 @@ def test_a_missing_module_of_a_moved_package_is_reported_as_missing() -> None:
         import_module("chainsim.results.obligations.absent")
 
 
+@pytest.mark.slow
 def test_old_paths_hold_if_a_program_uses_chainsim_before_it_starts_pytest(tmp_path: Path) -> None:
     (tmp_path / "test_paths.py").write_text(
         "import chainsim.results.money.table as new\n"

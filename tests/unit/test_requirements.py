@@ -1,15 +1,17 @@
 """setup.cfg declares what the source imports, and the locks contain what it declares."""
 
+import ast
 import configparser
 import re
 import sys
+from functools import cache
 from importlib.metadata import packages_distributions
 
 import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
-from tests.sources import ROOT
+from tests.sources import MODULES, ROOT, imported
 from tests.timing.quick import is_slow_file
 
 SETUP = configparser.ConfigParser()
@@ -65,17 +67,25 @@ def test_a_locked_installation_resolves_no_dependencies(script):
     assert all("--no-deps" in command for command in installs)
 
 
+@cache
+def imported_directly(module):
+    """The modules that importing one of the repository's modules imports without a guard."""
+    path = MODULES.get(module, ROOT / f"{module.replace('.', '/')}.py")
+    if not path.exists():  # a library
+        return set()
+    unguarded, *_ = path.read_text("utf-8").split("\npytest.importorskip(")
+    statements = ast.parse(unguarded).body
+    imports = [node for node in statements if isinstance(node, ast.Import | ast.ImportFrom)]
+    return set(imported("\n".join(map(ast.unparse, imports))))
+
+
 def imported_on_collection(path):
-    """The top-level names that a test file imports, also through the tests' support modules."""
-    pending, seen = [path], set()
+    """The top-level names that a test file imports, also through the repository's modules."""
+    pending = [".".join(path.relative_to(ROOT).with_suffix("").parts)]
+    seen = set()
     while pending:
-        text = pending.pop().read_text("utf-8")
-        unguarded, *_ = text.split("\npytest.importorskip(")
-        modules = set(re.findall(r"(?m)^(?:import|from(?= \S+ import)) ([\w.]+)", unguarded))
-        for module in modules - seen:
-            support = ROOT / f"{module.replace('.', '/')}.py"
-            if module.startswith("tests.") and support.exists():
-                pending.append(support)
+        modules = imported_directly(pending.pop()) - seen
+        pending.extend(modules)
         seen |= modules
     return {module.partition(".")[0] for module in seen}
 

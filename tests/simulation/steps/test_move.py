@@ -349,6 +349,7 @@ def back_and_forth(count, subject="ida", **fields):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("subject", ["ida", ""])
 def test_the_plan_grows_linearly_with_the_number_of_moves(subject):
     def planned(count):
@@ -359,6 +360,7 @@ def test_the_plan_grows_linearly_with_the_number_of_moves(subject):
     assert planned(60) - planned(40) == planned(40) - planned(20) > 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fields", [{}, {"by": "regulator"}])
 def test_a_move_empties_accounts_that_are_too_old_for_planned_transfers(fields):
     *earlier, last = back_and_forth(RECENT_ACCOUNTS + 5, **fields)

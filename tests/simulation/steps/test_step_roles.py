@@ -41,6 +41,7 @@ def business(party):
     return [step | {"origin": f"#{number}"} for number, step in enumerate(steps)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("party", ROLES)
 def test_a_verb_gets_a_warning_if_and_only_if_the_ledger_refuses_its_role(party):
     loaded, texts = load(market(business(party)))

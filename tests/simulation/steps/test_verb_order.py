@@ -93,6 +93,7 @@ ABSENCES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("steps", "fault", "expected"), ABSENCES.values(), ids=ABSENCES)
 def test_an_absence_holds_up_only_the_verbs_that_need_its_step(steps, fault, expected):
     assert codes(ran(steps, [fault])) == expected
@@ -123,6 +124,7 @@ GOVERNANCE = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("validators", [[*FIVE[:3], "regulator"], FIVE], ids=["four", "five"])
 @pytest.mark.parametrize(
     "pair", list(itertools.permutations(sized(GOVERNANCE[:2], GOVERNANCE), 2)), ids=str

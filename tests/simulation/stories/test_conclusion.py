@@ -135,6 +135,7 @@ def test_an_issue_that_reaches_its_deadline_blames_the_absent_issuer_and_not_the
     assert "because the finance ministry was down" in first
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_compared", [True, False])
 def test_the_opening_is_one_sentence_and_dependent_steps_follow_their_cause(is_compared):
     steps = (
@@ -177,6 +178,7 @@ def test_a_silent_validator_is_silent_from_the_start_of_its_fault():
     assert "From 10:58 to 11:01" in " ".join(sentences_of(story_of(api.run(scenario).summary)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("length", "is_named"), [("2s", False), ("10s", True)])
 def test_short_summary_names_an_outage_that_causes_its_warning_mark(length, is_named):
     split = {"kind": "partition", "groups": [["ministry", "central-bank"]], "at": "5s"}

@@ -117,6 +117,7 @@ def test_lane_of_an_attack_ends_with_its_last_act(calm):
     assert remark.endswith("first at 00:00, last at 00:00:05")
 
 
+@pytest.mark.slow
 def test_finality_explains_a_wait_that_outlasts_the_outage():
     run = chainsim.run(loader.load("programme", ["--fault=crash node=primary at=5s for=10s"]))
     words = " ".join(brief(run.summary, run.scenario).split())
@@ -124,6 +125,7 @@ def test_finality_explains_a_wait_that_outlasts_the_outage():
     assert float(outage) < float(part) <= float(slowest)
 
 
+@pytest.mark.slow
 def test_money_that_still_waits_opens_the_summary_before_its_unfinished_steps():
     run = chainsim.run(loader.load("programme", ["--fault=crash node=bank-a at=3s"]))
     words = " ".join(brief(run.summary, run.scenario).split())

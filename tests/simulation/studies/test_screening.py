@@ -76,6 +76,7 @@ def test_a_row_that_its_full_run_demotes_lets_the_next_one_be_confirmed(monkeypa
     assert (result.table["rank_value"][-1], result.table["screened_value"][-1]) == (0, 10**9)
 
 
+@pytest.mark.slow
 def test_a_row_that_stops_early_has_the_figures_of_one_that_runs_to_the_end(monkeypatch):
     early, market = estimate(load(DAY))
     assert market.now_us < 12 * 60 * MINUTE_US
@@ -173,6 +174,7 @@ def test_an_invalid_move_or_another_change_is_left_to_the_loader(setting):
     assert with_moved_outages(load(DAY), [f"faults[0].{setting}"]) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("max_replayed", "forks"), [(rows.MAX_REPLAYED, 1), (0, 6)])
 def test_rows_of_a_small_market_share_a_fork_and_equal_those_screened_alone(
     monkeypatch, max_replayed, forks

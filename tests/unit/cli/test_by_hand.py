@@ -163,6 +163,7 @@ def test_added_fault_does_not_dilute_a_share_that_has_a_limit(chainsim: Chainsim
         assert load("outage.toml", [LATE_CRASH, *other]).duration == 92_000_000
 
 
+@pytest.mark.slow
 def test_limit_on_a_share_gets_a_warning_if_an_added_fault_would_move_the_end(
     chainsim: Chainsim,
 ) -> None:

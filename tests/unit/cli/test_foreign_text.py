@@ -10,7 +10,6 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.report.figure_files import literal
 from chainsim.support.text.foreign import as_cell, harmless, harmless_json
 from tests.unit.cli.conftest import Chainsim
 
@@ -62,7 +61,10 @@ def test_untrusted_text_is_sanitised_in_terminal_html_and_csv(
     assert not CONTROL_CHARACTERS.search(receipt["detail"])
 
 
+@pytest.mark.slow
 def test_chart_labels_have_no_control_characters() -> None:
+    from chainsim.report.figure_files import literal  # the quick tests have no Matplotlib
+
     assert literal(TITLE) == SHOWN
     encoded = json.dumps([TITLE, "a\\b\\u001b\r\n"], ensure_ascii=False)
     assert json.loads(harmless_json(encoded)) == [SHOWN, "a\\b\\u001b\n"]

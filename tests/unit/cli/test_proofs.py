@@ -189,6 +189,7 @@ def test_no_edit_of_a_field_proves_another_fact(chainsim, runs, run, name):
     assert rejected > 100
 
 
+@pytest.mark.slow
 def test_another_chains_genesis_is_refused_even_with_the_same_keys(chainsim, runs):
     proven(chainsim, runs["gridlock"].folder, "bank-a#1")
     chainsim("export", str(runs["changing"].folder), "--format", "genesis", "-o", "genesis.json")

@@ -17,8 +17,6 @@ from chainsim.api.results import Variation
 from chainsim.cli import output
 from chainsim.cli.variation_table import COSTS, tables
 from chainsim.runs.build import build
-from chainsim.studies.planning.charts import variation_chart
-from chainsim.studies.planning.charts.variation_chart import draw
 from chainsim.studies.planning.setting_labels import headings, labels
 from chainsim.studies.planning.variation import MAX_RUNS, RunRow, Search, grid, measure, parse_limit
 from chainsim.trace.recorder import Recorder
@@ -208,6 +206,8 @@ at = "1500ms"
 @pytest.mark.slow
 @pytest.mark.parametrize("expected", ["recovers", "stalls", "ignore"])
 def test_vary_reports_a_stall_regardless_of_expectations(expected: str, tmp_path: Path) -> None:
+    from chainsim.studies.planning.charts import variation_chart  # needs Matplotlib
+
     row = measure(loader.load_text(f'{SMALL}liveness = "{expected}"\n{DEAD}'), ("seed=5",))
     assert row.verdict == "STALLS"
     assert not parse_limit("finality_p99 <= 1h").holds(row)
@@ -215,7 +215,7 @@ def test_vary_reports_a_stall_regardless_of_expectations(expected: str, tmp_path
     cells = {str(column.header): next(iter(column.cells)) for column in table.columns}
     assert str(cells["verdict"]) == "STALLS"
     assert str(cells["finality\np99"]).startswith("at least "), "requests are pending"
-    draw([row], tmp_path / "chart.svg")
+    variation_chart.draw([row], tmp_path / "chart.svg")
     assert "still open" in (tmp_path / "chart.svg").read_text()
 
 
@@ -346,6 +346,8 @@ def test_table_chart_and_api_give_the_same_median(
     median_ms: int,
     is_bound: bool,
 ) -> None:
+    from chainsim.studies.planning.charts import variation_chart  # needs Matplotlib
+
     name = "finality_p50"
     rows = [
         replace(one_run, metrics=one_run.metrics | {name: ms * 1000}, rising=frozenset(rising))
@@ -357,7 +359,7 @@ def test_table_chart_and_api_give_the_same_median(
     assert str(cell) == "at least " * is_bound + f"{median_ms} ms"
 
     with patch.object(variation_chart, "write") as write:
-        draw(rows, Path("chart.svg"))
+        variation_chart.draw(rows, Path("chart.svg"))
     axes = write.call_args.args[0].axes[-1]
     line = next(line for line in axes.lines if line.get_label() == METRICS[name].label)
     assert (list(line.get_ydata()), bool(axes.texts)) == ([median_ms / 1000], is_bound)

@@ -61,6 +61,7 @@ def test_no_long_outage_is_drawn_that_could_not_be_skipped() -> None:
     assert not list(added("long-outage", own))
 
 
+@pytest.mark.slow
 def test_several_observers_catch_the_same_forger() -> None:
     catchers = set()
     for scenario in islice(added("forged-answers", ATTACKED), 2):

@@ -89,6 +89,7 @@ def with_option(name):
             yield scenario
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FAULTS_OF_OPTIONS)
 def test_a_drawn_option_of_qbft_comes_with_its_fault_and_changes_a_run(name):
     for scenario in islice(with_option(name), 6):

@@ -77,6 +77,7 @@ def test_a_sweep_without_the_specification_says_so_in_its_output(
     assert "the specification is of PBFT" in " ".join(refused.stderr.split())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "reason"),
     [

@@ -91,6 +91,7 @@ def test_a_protocol_without_rounds_or_claims_is_told_so():
     assert {NO_ROUNDS, NO_CLAIMS} <= set(caveats(swept("Idle")))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "kinds", "reason", "words"),
     [

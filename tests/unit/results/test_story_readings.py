@@ -12,12 +12,13 @@ from chainsim.runs.recorded import summarise
 from scenarios.loader import load
 from tests.simulation.stories.event_table import events
 
+pytestmark = pytest.mark.slow
+
 
 def told(summary):
     return " ".join(sentences_of(story_of(summary)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "wanted", "unwanted"),
     [
@@ -55,7 +56,6 @@ def test_a_shipped_run_lists_its_rulings_with_their_effects(shipped_run, name, w
     assert unwanted not in table
 
 
-@pytest.mark.slow
 def test_a_loss_beside_a_fault_is_not_attributed_without_a_comparison():
     scenario = load("cap-race")
     result = build(scenario, memoise=True, baseline="unread").run()
@@ -65,7 +65,6 @@ def test_a_loss_beside_a_fault_is_not_attributed_without_a_comparison():
     assert "), because" not in story
 
 
-@pytest.mark.slow
 def test_the_story_says_whether_censored_bids_got_in(shipped_run):
     summary = shipped_run("ministry-censors-bids")
     assert "censored 2 bids" in told(summary)
@@ -81,7 +80,6 @@ def test_the_story_says_whether_censored_bids_got_in(shipped_run):
     assert "accepted" not in told_with(None)
 
 
-@pytest.mark.slow
 def test_the_ledger_is_called_intact_only_if_lies_to_users_explain_every_failure(shipped_run):
     summary = shipped_run("liars-fool-a-client")
     story = told(summary)

@@ -154,6 +154,7 @@ def test_a_byzantine_node_over_a_limit_only_falls_silent(host, act, monkeypatch)
     assert host(ticking(monkeypatch, act), 50_000, ("r0",)) == (set(), None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("act", "kind", "text"),
     [

@@ -157,6 +157,7 @@ def with_crowns(field, text, codes):
     return load_text(MARKET + AUCTION if "bids" in field else MARKET, overrides=settings)
 
 
+@pytest.mark.slow
 def test_sign_in_a_register_becomes_only_a_currency_that_uses_it():
     field, text = "genesis.balances", "Account;Amount (kr)\nbank-a/cash;5\n"
     assert with_crowns(field, text, "SEK").genesis.balances[-1].amount == "5.00 SEK"
@@ -214,6 +215,7 @@ def test_word_for_the_afternoon_is_not_taken_for_a_weekday(cell, code):
     assert rows_of(log([(cell, 5)], code))[0].time == "14:05:00"
 
 
+@pytest.mark.slow
 def test_weekday_in_a_language_of_the_scenario_is_not_taken_for_the_afternoon():
     assert rows_of(log([("15.03.2027 Du 9:05", 5)], "UZS"))[0].time == "09:05:00"
 

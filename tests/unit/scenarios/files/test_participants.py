@@ -165,6 +165,7 @@ def test_the_ministry_of_a_validator_gets_the_account_that_issues_bonds():
     assert {account.id: account.owner for account in scenario.genesis.accounts}["mof/cash"] == "mof"
 
 
+@pytest.mark.slow
 def test_a_warning_about_several_files_is_reported_after_them_and_before_the_next_file() -> None:
     parties = inline({"file": "list.csv", "text": LIST, "meanings": BONDS, "defaults": BANKS})
     settings = ['genesis.calendar=["country:KE", "country:SA"]', f"genesis.parties={parties}"]
