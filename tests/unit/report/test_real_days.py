@@ -40,7 +40,7 @@ def test_report_of_a_passing_run_opens_with_a_long_outage_as_a_warning(
     assert re.findall(r'class="(?:story|verdict) (\w+)"', html) == ["warning"] * 2
     opening = Reader(html).ids["answer"]
     assert "From 00:15 to 00:20 on Monday 29 March, " in opening
-    assert "Service stopped for 5 min" in opening
+    assert ", service stopped for 5 min" in opening
     assert "Two of four validators are in Karachi, and three are needed." in opening
     assert "Bangko <b>Sentral</b>" in opening, "as text"
 
