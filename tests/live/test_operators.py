@@ -9,6 +9,8 @@ import pytest
 
 from tests.live.pilot.machine import Operators
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.acceptance
 @pytest.mark.skipif(not hasattr(resource, "prlimit"), reason="needs Linux")

@@ -82,5 +82,5 @@ def _sample(jobs: int) -> dict[str, Any]:
             output.note(f"measuring {name} …")
             results[name] = run()
     except ImportError as error:
-        raise Refused(f"samples need the dependencies of `make test`: {error}") from None
+        raise Refused(f"samples need the dependencies of `make test-slow`: {error}") from None
     return results
