@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import cache
 from typing import Any, Final
 
 import msgspec
+from msgspec import inspect
 
 from chainsim.simulation.draws import ATTEMPT_SHIFT, Identity
 from consensus.messages import Batch, Message
@@ -163,10 +165,14 @@ class Mangler:
 def corrupted(message: Message, field: str) -> Message:
     """Return a copy of ``message`` with a minimal change to ``field``, to simulate corruption.
 
-    The change depends on the field's type: for example, a number is incremented, and a tuple loses
-    its last item.
+    The change depends on the field's type: for example, a number is incremented, and a list loses
+    its last item. The copy keeps its declared types, since a receiver would decode no other.
     """
-    value = _damaged(getattr(message, field))
+    value = getattr(message, field)
+    if isinstance(value, tuple) and _has_fixed_length(type(message), field):
+        value = (*value[:-1], _damaged(value[-1]))
+    else:
+        value = _damaged(value)
     copy = msgspec.structs.replace(message, **{field: value})
     copy.__dict__[DAMAGED] = True
     return copy
@@ -176,6 +182,15 @@ def corrupted_by(message: Message, draw: int) -> Message:
     """A copy of ``message`` with one field corrupted, chosen by the random number ``draw``."""
     fields = [name for name in message.__struct_fields__ if _can_be_damaged(message, name)]
     return corrupted(message, fields[draw % len(fields)])
+
+
+@cache
+def _has_fixed_length(kind: type[Message], field: str) -> bool:
+    """Whether a field is declared as a tuple such as a pair, which may be optional."""
+    (annotation,) = (it.type for it in msgspec.structs.fields(kind) if it.name == field)
+    declared = inspect.type_info(annotation)
+    options = declared.types if isinstance(declared, inspect.UnionType) else (declared,)
+    return any(isinstance(option, inspect.TupleType) for option in options)
 
 
 def _can_be_damaged(message: msgspec.Struct, field: str) -> bool:

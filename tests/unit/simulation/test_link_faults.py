@@ -10,7 +10,7 @@ from hypothesis import given
 from chainsim.simulation.mangling import corrupted
 from consensus.effects import Broadcast, Effect, SetTimer
 from consensus.events import Boot, Event, Receive, TimerFired
-from consensus.messages import Message, Prepare
+from consensus.messages import BalanceProof, Message, Prepare
 from scenarios.faults import Fault
 from scenarios.faults.network import Clog, Flapping, Isolate, Link, Mangle, Priorities
 from tests.unit.consensus.strategies import MESSAGES
@@ -196,6 +196,11 @@ def test_every_field_of_every_message_can_be_damaged(message: Message) -> None:
         assert type(damaged) is type(message)
         if getattr(message, field) not in ((), None):
             assert damaged != message, field
+
+
+def test_damage_to_a_pair_keeps_its_length_as_any_decoder_demands() -> None:
+    proof = BalanceProof(b"chain", 0, "a", 1, "a/cash", "USD", b"", (), ("path", b"\x02"))
+    assert corrupted(proof, "neighbour").neighbour == ("path", b"\x03")
 
 
 @pytest.mark.parametrize("kind", [Clog, Flapping])
