@@ -11,6 +11,8 @@ from rich.console import Console
 from chainsim.report.terminal.scenario import ScenarioView
 from scenarios.loader import load
 
+pytestmark = pytest.mark.slow
+
 
 def page(name: str, width: int, encoding: str = "utf-8") -> str:
     raw = io.BytesIO()

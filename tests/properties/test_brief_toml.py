@@ -47,6 +47,7 @@ def test_randomly_generated_faults_round_trip_through_brief_toml(strategy: str) 
         assert_round_trip(validated(STRATEGIES[strategy].draw(base, FaultModel(), seed)))
 
 
+@pytest.mark.slow
 def test_market_workload_expanded_into_a_script_round_trips_through_brief_toml() -> None:
     assert_round_trip(spelt_out(load("explore-money")))
 

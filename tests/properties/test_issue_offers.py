@@ -13,6 +13,8 @@ from tests.simulation.steps.offer_market import CASH, market, order
 from tests.simulation.steps.verb_market import codes, outcomes
 from tests.simulation.stories.event_table import events
 
+pytestmark = pytest.mark.slow
+
 ACCOUNTS = {
     "north": ("north/cash", "north"),
     "south": ("south/cash", "south"),
@@ -34,7 +36,6 @@ def holdings(run):
     return held
 
 
-@pytest.mark.slow
 def test_an_issue_succeeds_only_if_its_buyer_gets_the_whole_amount():
     seen = Counter()
     for seed in sized(range(2), range(200)):

@@ -18,6 +18,8 @@ from tests.cases import sized
 from tests.unit.scenarios.imported_tables import CITIES, LOG, WORD, meaning
 from tests.unit.scenarios.registers import AUCTION, BOND, MARKET, proposal
 
+pytestmark = pytest.mark.slow
+
 SCRIPT = '[[workload]]\nkind = "script"\n'
 REGISTER = """owner,custodian,currency,partition,amount
 Ash,bank-a,EUR,free,500
@@ -89,7 +91,6 @@ def filled_in(proposed: dict[str, Any], truth: dict[str, Any]) -> dict[str, Any]
     return merged(answered(proposed), answers)
 
 
-@pytest.mark.slow
 @settings(max_examples=sized(10, 60), deadline=None)
 @pytest.mark.parametrize("kind", CLEAN)
 @given(data=st.data())

@@ -16,6 +16,8 @@ import chainsim as api
 from chainsim.support.text.quantities import seconds
 from tests.stored.runs import GRIDLOCK, RUNS, assert_recorded_figures, copied, flat, summary_of
 
+pytestmark = pytest.mark.slow
+
 RECOUNTED, DIVERGING = "recounted", "diverging"
 CASES = [*RUNS, RECOUNTED, DIVERGING]
 """The last two imitate a later release, which computes other figures from the same execution, or
@@ -55,7 +57,6 @@ def prepared(case: str, tmp_path: Path) -> tuple[Path, Any]:
     return folder, summary
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("case", [RECOUNTED, DIVERGING])
 def test_each_figure_in_a_report_is_the_recorded_one(chainsim, tmp_path: Path, case: str) -> None:
     """``test_stored_runs.py`` checks the same on the reports of the unchanged runs."""

@@ -80,6 +80,7 @@ def test_a_stored_find_passes_and_decides_with_the_repaired_protocol(file: Path)
     assert summary.warnings == ()
 
 
+@pytest.mark.slow
 def test_stored_steps_of_a_byzantine_node_and_a_slow_disk_have_their_recorded_effects() -> None:
     recorded = dict(flat(recorded_summary(LIE_AND_TWIN)["schedule"]))
     summary = api.run(str(LIE_AND_TWIN / "scenario.toml")).summary
@@ -120,6 +121,7 @@ def test_replay_verifies_a_stored_find_or_names_the_other_version(
         assert (done.returncode, "another version recorded the run" in done.stdout) == (5, True)
 
 
+@pytest.mark.slow
 def test_the_timeline_and_the_report_of_a_stored_find_show_its_fork(chainsim: Chainsim) -> None:
     shutil.copytree(HOTSTUFF_FORK, "find")
     fork = "n3 decided token 52300c648d7bf3be with digest b52eab19 at index 1"

@@ -55,6 +55,7 @@ def time_units_defined(source: str) -> list[str]:
     return re.findall(rf"(?m)^({unit}|_?{unit}_US)(?:: \w+)? = [0-9A-Z]", source)
 
 
+@pytest.mark.slow
 def test_only_the_units_module_defines_units_of_time() -> None:
     assert time_units_defined("_HOUR_US: Final = 3_600\nDAY = 24 * HOUR") == ["_HOUR_US", "DAY"]
     assert time_units_defined('SECOND = "twin"\nROUND_US = 2_000') == []
@@ -74,6 +75,7 @@ def views_set(source: str) -> list[int]:
     ]
 
 
+@pytest.mark.slow
 def test_only_the_current_view_module_assigns_the_pbft_view_number() -> None:
     assert views_set("core.view, self.core.active = 1, slot.view") == [1, 1]
     modules = (ROOT / "consensus" / "pbft").glob("*.py")

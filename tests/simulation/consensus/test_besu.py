@@ -118,6 +118,7 @@ def test_one_block_contains_all_transfers_sent_during_its_block_period():
     assert sizes == pytest.approx([1200, 2400, 2400, 1200], abs=10)
 
 
+@pytest.mark.slow
 def test_idle_chain_makes_empty_blocks_and_includes_a_request_in_the_next_block_period():
     result = run(
         "consensus.besu={blockperiodseconds=2, emptyblockperiodseconds=10}",

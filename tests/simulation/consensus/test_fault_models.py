@@ -84,6 +84,7 @@ def test_five_validators_serve_with_two_down_and_have_no_quorum_with_three() -> 
     assert [it.from_us for it in three.service.periods if it.state == "no-quorum"] == [2_000_000]
 
 
+@pytest.mark.slow
 def test_crash_of_the_elected_leader_is_one_view_change_and_an_outage() -> None:
     result = build(scenario(crash('"primary"'))).run()
     (leader,) = (id_ for id_, node in result.end.nodes.items() if not node.up)
@@ -92,6 +93,7 @@ def test_crash_of_the_elected_leader_is_one_view_change_and_an_outage() -> None:
     assert causes == [f"{leader} is down"]
 
 
+@pytest.mark.slow
 def test_vote_checks_of_an_opaque_protocol_are_not_applicable_and_others_are_judged() -> None:
     result = build(scenario()).run()
     states = {it.name: (it.applicable, it.judged) for it in result.checks}
@@ -101,6 +103,7 @@ def test_vote_checks_of_an_opaque_protocol_are_not_applicable_and_others_are_jud
         assert states[name] == (True, True)
 
 
+@pytest.mark.slow
 def test_byzantine_fault_is_refused_under_the_crash_model_and_a_wrong_clock_is_not() -> None:
     with pytest.raises(ScenarioErrors, match="outside the protocol's fault model"):
         scenario('kind = "byzantine"; node = "v0"; behaviour = "silent"', n=7)
@@ -108,6 +111,7 @@ def test_byzantine_fault_is_refused_under_the_crash_model_and_a_wrong_clock_is_n
     assert skewed.exit_code == 0
 
 
+@pytest.mark.slow
 def test_protocol_that_never_replaces_its_leader_misses_its_declared_bound() -> None:
     protocol = f"{__name__}:GivesUpAfterOneTerm"
     liveness = check(build(scenario(crash('"primary"'), protocol=protocol)).run(), "liveness")

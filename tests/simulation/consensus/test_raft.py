@@ -66,6 +66,7 @@ def test_rule_03_raft_request_latency_includes_two_fsyncs() -> None:
     assert 200_000 < slow["finality_p50"] - fast["finality_p50"] < 330_000
 
 
+@pytest.mark.slow
 def test_rule_14_leader_with_a_stalled_disk_goes_on_deciding_through_its_followers() -> None:
     fault = 'faults=[{kind="slow-fsync", node="v0", factor=2000.0, at="2s", for="5s"}]'
     load = ("duration=60s", "workload[0].rate=1/s", "workload[0].stop=6s")
@@ -74,6 +75,7 @@ def test_rule_14_leader_with_a_stalled_disk_goes_on_deciding_through_its_followe
     assert result.metrics["finality_max"] < 100_000
 
 
+@pytest.mark.slow
 def test_rule_14_entry_that_the_leader_sent_and_then_lost_was_not_committed() -> None:
     """Only v1 stores entry 2. v0 loses its copy in a crash, and goes on with v2 alone."""
     faults = """faults=[
@@ -108,6 +110,7 @@ def test_validator_removal_under_raft_adds_a_note_instead_of_a_violation() -> No
     assert "this protocol has a fixed set" in chain.notes[0]
 
 
+@pytest.mark.slow
 def test_costs_say_that_the_disk_figure_assumes_pruning() -> None:
     costs = chainsim.costs(quiet("duration=5s", "workload[0].rate=2/s", "workload[0].stop=3s"))
     assert "assumes PBFT's pruning" in dict(costs.assumptions)["disk"]

@@ -103,6 +103,7 @@ def test_idle_party_needs_no_city_and_adds_none():
     assert selectable_cities(load(*DECLARED))[3:] == ["nairobi", "Eldoret"]
 
 
+@pytest.mark.slow
 def test_older_schema_warns_only_if_a_fault_selects_a_city():
     assert "in karachi only by default: east, west;" in warnings("schema=3")
     assert '"nairobi" and "Nairobi" count as two' in warnings("schema=3", *DECLARED)
@@ -220,6 +221,7 @@ def test_refused_register_causes_no_errors_about_its_contents(mistake, node):
     assert error.path.startswith("genesis.balances")
 
 
+@pytest.mark.slow
 def test_screened_stress_test_warns_of_similar_cities_after_other_targets():
     read = []
     register = REGISTER.replace("NAIROBI", "Nairbi")

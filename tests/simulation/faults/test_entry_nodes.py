@@ -10,6 +10,8 @@ from chainsim.trace.records import MessageMoved, Routed
 from tests.simulation.faults.two_sites import SECOND, failed_checks, fault, run, scenario
 from tests.unit.cli.printed import brief_words
 
+pytestmark = pytest.mark.slow
+
 PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 
 
@@ -37,7 +39,6 @@ def test_a_client_exchanges_messages_only_with_its_entry_node():
     assert summary.transactions.final == summary.transactions.submitted > 0
 
 
-@pytest.mark.slow
 def test_the_story_gives_a_partys_own_outage_beside_that_of_its_entry_node():
     own = fault("crash", "a", 1, 3)
     text = story(run(via("v3"), faults=[own, fault("crash", "v3")]))
@@ -57,7 +58,6 @@ def test_a_fault_that_touched_no_message_costs_no_time_in_the_short_summary():
     assert "no service" not in brief_words(summary)
 
 
-@pytest.mark.slow
 @PROTOCOLS
 def test_a_party_with_one_entry_node_is_out_while_that_node_is(protocol):
     summary = run(via("v3"), f"consensus.protocol={protocol}", faults=[fault("crash", "v3")])
@@ -71,7 +71,6 @@ def test_a_party_with_one_entry_node_is_out_while_that_node_is(protocol):
     assert not failed_checks(summary)
 
 
-@pytest.mark.slow
 @PROTOCOLS
 def test_a_party_with_two_entry_nodes_loses_one_time_out(protocol):
     summary = run(via("v3", "v1"), f"consensus.protocol={protocol}", faults=[fault("crash", "v3")])
@@ -89,7 +88,6 @@ def test_a_request_that_two_entry_nodes_have_forwarded_executes_once():
     assert result.exit_code == 0
 
 
-@pytest.mark.slow
 def test_a_full_observer_serves_as_an_entry_node():
     observer = 'observers=[{ id = "gate", city = "frankfurt" }]'
     summary = run(observer, via("gate"), faults=[fault("isolate", "gate", until=15)])
@@ -98,7 +96,6 @@ def test_a_full_observer_serves_as_an_entry_node():
     assert not failed_checks(summary)
 
 
-@pytest.mark.slow
 def test_under_nearest_a_client_starts_in_its_own_city_and_goes_on_by_latency():
     recorder, routes = Recorder(), []
     recorder.subscribe(Routed, lambda it: it.node == "b" and routes.append(it.via))
@@ -106,21 +103,18 @@ def test_under_nearest_a_client_starts_in_its_own_city_and_goes_on_by_latency():
     assert routes == ["v1", "v0"]
 
 
-@pytest.mark.slow
 def test_the_service_is_down_while_the_entry_node_of_all_parties_is():
     summary = run('clients.via=["v3"]', faults=[fault("crash", "v3")])
     origin = summary.service.longest_outage().origin
     assert (origin.length_us, origin.reason.nodes) == (20 * SECOND, ("v3",))
 
 
-@pytest.mark.slow
 def test_a_client_that_a_byzantine_entry_node_deceives_is_a_warning_and_no_violation():
     summary = run(via("v3"), faults=[cheats("false-reply")])
     assert not failed_checks(summary)
     assert "The Byzantine entry node v3 deceived a with" in story(summary)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_a_client_that_its_only_entry_node_censors_is_no_violation_of_liveness(protocol):
     censor = cheats("censor", ', clients = ["a"]')
@@ -132,7 +126,6 @@ def test_a_client_that_its_only_entry_node_censors_is_no_violation_of_liveness(p
     assert not summary.service.time_us("stalled")
 
 
-@pytest.mark.slow
 def test_steps_that_a_censored_client_never_gets_to_send_are_blamed_on_the_censor():
     censor = cheats("censor", ', clients = ["a"]')
     settings = ["workload[0].ordered=true", "workload[0].stop=30s", "expect.beside=undisturbed"]

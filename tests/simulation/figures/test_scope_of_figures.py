@@ -13,6 +13,8 @@ from chainsim.results.story.wording import sentences_of
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import finish, label, live, screen, until
 
+pytestmark = pytest.mark.slow
+
 MARKET = """
 schema = 5
 name = "scope"
@@ -61,7 +63,6 @@ def story(summary):
     return " ".join(sentences_of(story_of(summary)))
 
 
-@pytest.mark.slow
 def test_uptime_names_its_window_if_the_simulation_stopped_earlier(run):
     text = market(pay("20s", "1.00 USD"))
     early, whole = run(text).summary, run(text, "stop_early=false").summary
@@ -148,7 +149,6 @@ def test_under_schema_6_a_run_that_stops_early_ends_at_its_duration(run):
     assert figure_rows(summary, ", ")["service"].startswith("uptime 95.00 %, time down 5 s")
 
 
-@pytest.mark.slow
 def test_an_outage_that_outlasts_the_run_does_not_meet_the_recovery_objective(run):
     outage = OUTAGE.replace('for = "5s"', 'for = "5m"')
     summary = run(market(pay("20s", "1.00 USD"), faults=outage)).summary

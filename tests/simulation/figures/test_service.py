@@ -103,11 +103,13 @@ def test_full_disks_lose_the_quorum_and_the_attempted_rounds_are_counted():
     assert summary.settlement.market["unrecovered"]
 
 
+@pytest.mark.slow
 def test_a_quorum_lost_after_the_last_payment_lowers_availability_for_the_rest_of_the_run():
     summary = run('{ kind = "crash", nodes = ["v1", "v2"], at = "15s" }', stop="2s")
     assert summary.settlement.market["availability_ppm"] == 250_000
 
 
+@pytest.mark.slow
 def test_a_silent_validator_does_not_count_towards_the_quorum():
     faults = """{ kind = "byzantine", node = "v3", behaviour = "silent" },
         { kind = "pause", node = "v2", at = "10s", for = "5s" }"""

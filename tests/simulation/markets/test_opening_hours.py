@@ -74,17 +74,20 @@ def test_an_outage_at_night_costs_no_uptime_and_a_late_request_belongs_to_the_ne
     assert figures["payments_missed_close"] == 0
 
 
+@pytest.mark.slow
 def test_uptime_is_a_share_of_the_whole_last_day_although_the_run_ends_earlier():
     summary = run(transfers("26T09:00", "26T09:10"), outage=("26T10:00", "26T11:30"))
     assert summary.virtual_time_us < 150 * SECOND
     assert summary.figures["uptime_ppm"] == 750_000
 
 
+@pytest.mark.slow
 def test_uptime_and_rates_are_unknown_before_the_market_has_opened():
     summary = run(transfers("26T01:00", "26T04:00"), settings=['duration="50s"'])
     assert not {"uptime_ppm", "availability_ppm", "final_rate"} & summary.figures.keys()
 
 
+@pytest.mark.slow
 def test_payments_that_never_settle_miss_the_close():
     summary = run(
         transfers("26T09:00", "26T15:00"),
@@ -157,6 +160,7 @@ def test_the_close_is_the_cut_off_for_coupons_and_queued_payments(hours, late):
     assert {it.due_us for it in summary.obligations.worst} <= {390 * SECOND}
 
 
+@pytest.mark.slow
 def test_opening_hours_do_not_change_the_digest_and_are_stored_in_the_summary():
     scenario = market(transfers("26T09:00", "26T11:00"))
     always = replace(scenario.calendar, hours=None)
@@ -231,6 +235,7 @@ def test_capacity_search_extends_the_workload_past_closing_time_without_a_pause(
     assert longer.steady_count(hours_of(load.scenario)) == 600
 
 
+@pytest.mark.slow
 def test_yearly_downtime_and_costs_count_the_same_business_days_before_a_leap_day():
     reliability = 'reliability.validator = { mtbf = "90d", mttr = "4h" }'
     scenario = market(settings=[reliability])
@@ -239,6 +244,7 @@ def test_yearly_downtime_and_costs_count_the_same_business_days_before_a_leap_da
     assert (year.days, downtime.counted_hours_per_year) == (366, 6 * year.business_days)
 
 
+@pytest.mark.slow
 def test_yearly_downtime_counts_the_opening_hours_of_business_days():
     scenario = market(settings=['reliability.validator = { mtbf = "90d", mttr = "4h" }'])
     always = replace(scenario, calendar=replace(scenario.calendar, hours=None))

@@ -142,6 +142,7 @@ def test_newly_added_holiday_does_not_cost_a_buyer_its_coupon(version, coupon_ce
     assert len(notes(result)) == (version == 2)
 
 
+@pytest.mark.slow
 def test_leftover_units_of_an_offer_go_to_the_largest_remainders_and_banks_may_subscribe():
     series = f'{{id="B", issue_date=2026-03-04, maturity_date=2028-03-04, {BOND}}}'
     limits = ', minimum="200.00 USD", increment="20000 B"'
@@ -159,6 +160,7 @@ def test_leftover_units_of_an_offer_go_to_the_largest_remainders_and_banks_may_s
     ]
 
 
+@pytest.mark.slow
 def test_gold_is_sold_by_offer_and_trade_and_bought_back():
     series = '{id="G", instrument="commodity", issue_date=2026-03-02, denomination="1 G", '
     series += 'issuer_account="mof/cash", metal="gold", currency="USD"}'
@@ -206,6 +208,7 @@ def test_tax_on_a_coupon_follows_the_holders_country_also_in_a_late_issue(settle
     assert (held(result, "mof/tax"), held(result, "mof/cash")) == (7_500, 2 * paid - 60_000)
 
 
+@pytest.mark.slow
 def test_tax_on_a_bill_is_on_its_discount_at_issue_whoever_holds_it_at_maturity():
     terms = 'instrument="bill", issue_date=2026-03-03, maturity_date=2026-03-05, '
     terms += f'denomination="100.00 USD", issuer_account="mof/cash", terms={{tax={TAX}}}'
@@ -223,6 +226,7 @@ def test_tax_on_a_bill_is_on_its_discount_at_issue_whoever_holds_it_at_maturity(
     assert (held(result, "bob/a"), held(result, "bob/a", partition="frozen")) == (149_100, 99_400)
 
 
+@pytest.mark.slow
 def test_auction_settles_on_its_settlement_date_at_the_exact_price_of_a_simple_yield():
     series = '{id="B", instrument="bill", issue_date=2026-03-04, maturity_date=2026-07-01, '
     series += 'denomination="100.00 USD", issuer_account="mof/cash", terms={bids="yield"}}'

@@ -285,6 +285,7 @@ def test_fault_of_membership_means_its_verb_in_a_running_network():
         net.fault("add-validator", node="r4", at="1h")
 
 
+@pytest.mark.slow
 def test_new_account_does_not_divert_the_payments_to_its_owner():
     net = started()
     assert net.party("bank").submit("ACCOUNT_OPEN", {"id": "bank/bonds", "owner": "bank"}).ok

@@ -56,6 +56,7 @@ def test_expectation_takes_the_accounts_that_verbs_open(steps, name, amount, acc
     assert balance_line(run.summary) == (f"balance {account}", is_met)
 
 
+@pytest.mark.slow
 def test_name_means_the_new_account_once_its_move_is_due():
     network = cluster(scenario=MARKET + MOVES)
     assert (network.party("ida").balance().account, network.balance("ida")) == ("ida/cash", 500)

@@ -90,6 +90,7 @@ def test_clogged_node_catches_up_when_the_fault_ends():
     assert network.heights["r2"] == 1
 
 
+@pytest.mark.slow
 def test_message_between_two_named_nodes_is_hit_once():
     def delayed(**ends):
         network = cluster(4)

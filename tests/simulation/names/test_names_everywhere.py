@@ -412,6 +412,7 @@ def test_party_that_registers_during_the_run_goes_by_its_display_name():
     assert network.party("Ama Mensah").id == "ama"
 
 
+@pytest.mark.slow
 def test_the_text_of_a_fault_takes_a_name_in_python():
     net = cluster(scenario=MARKET)
     net.fault(LINE)

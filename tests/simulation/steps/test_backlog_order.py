@@ -94,6 +94,7 @@ def test_older_schema_warns_if_an_outage_holds_up_several_payers(setting, warns)
     assert any("keep the planned order" in warning for warning in read) == warns
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("base", ["sovereign-week", "national-day"])
 def test_variant_of_a_shipped_stress_test_keeps_schema_3_unless_it_states_another(base):
     assert load_text(f'extends = "{base}"').schema == 3

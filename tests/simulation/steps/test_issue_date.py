@@ -6,6 +6,8 @@ import pytest
 
 import chainsim
 
+pytestmark = pytest.mark.slow
+
 HELD_BOND = """
 schema = 6
 name = "held-bond"

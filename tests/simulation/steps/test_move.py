@@ -225,6 +225,7 @@ def test_a_second_move_opens_no_account_for_a_frozen_customer_either():
     assert len(final_s(run, "south", "ACCOUNT_OPEN")) == 1
 
 
+@pytest.mark.slow
 def test_a_move_that_outlasts_its_deadline_lists_what_arrived_meanwhile():
     run = ran(
         {"at": "10s", "move": "ida", "to": "new"},
@@ -335,6 +336,7 @@ def test_the_test_kit_moves_customers_and_its_saved_run_is_the_same(tmp_path):
     assert held(run) == MOVED | {("joe/new", "USD"): 499}
 
 
+@pytest.mark.slow
 def test_a_name_follows_a_move_of_its_custodian_directly_after_the_investors_own_move():
     run = ran({"move": "ida", "to": "north"}, {"move": "north", "to": "south"}, PAYMENT)
     assert held(run)["ida/south", "USD"] == 999

@@ -111,6 +111,7 @@ def test_the_repetition_of_a_forbidden_verb_gets_a_warning():
     assert "may not trade debt" in text
 
 
+@pytest.mark.slow
 def test_an_authorised_minter_gets_a_warning_only_for_another_token():
     body = {"party": "bank", "limit": "9000000 USD"}
     steps = [
@@ -125,6 +126,7 @@ def test_an_authorised_minter_gets_a_warning_only_for_another_token():
         assert codes(chainsim.run(loaded)) == ["OK", "OK", "E_ROLE"]
 
 
+@pytest.mark.slow
 def test_a_large_payment_between_exchanges_needs_its_travel_data():
     pay = {"pay": "100 USD", "from": "bourse", "to": "other"}
     run = chainsim.run(travelling([pay, pay | {"travel_data": "Ann to Bob, salt 81"}]))
@@ -132,6 +134,7 @@ def test_a_large_payment_between_exchanges_needs_its_travel_data():
     assert "Ann to Bob" not in "".join(run.transactions["body"])
 
 
+@pytest.mark.slow
 def test_the_kit_sends_travel_data():
     net = cluster(scenario=chainsim.load(travelling([])))
     bourse = net.party("bourse")

@@ -10,6 +10,8 @@ from tests.cases import sized
 from tests.simulation.membership.governed_market import MARKET
 from tests.simulation.steps.verb_market import codes, executed
 
+pytestmark = pytest.mark.slow
+
 FIVE = ["ministry", "cb", "north", "south", "regulator"]
 
 
@@ -93,7 +95,6 @@ ABSENCES = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("steps", "fault", "expected"), ABSENCES.values(), ids=ABSENCES)
 def test_an_absence_holds_up_only_the_verbs_that_need_its_step(steps, fault, expected):
     assert codes(ran(steps, [fault])) == expected
@@ -124,7 +125,6 @@ GOVERNANCE = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("validators", [[*FIVE[:3], "regulator"], FIVE], ids=["four", "five"])
 @pytest.mark.parametrize(
     "pair", list(itertools.permutations(sized(GOVERNANCE[:2], GOVERNANCE), 2)), ids=str

@@ -197,6 +197,7 @@ def test_a_refusal_for_a_role_names_only_those_who_can_help():
     assert upgraded.got == "E_ROLE (bob may not send RULES_UPGRADE, but a validator may)"
 
 
+@pytest.mark.slow
 def test_missing_cosigner_of_a_transaction_among_verbs_is_named_by_its_id():
     body = '{ series = "GOLD", account = "bob/cash", amount = 1 }'
     mint = f'at = "5s", from = "ministry", tx = "COMMODITY_MINT", body = {body}'

@@ -15,6 +15,8 @@ from scenarios.loader import load_text
 from tests.simulation.studies.estimated import estimate
 from tests.unit.cli.printed import brief_words
 
+pytestmark = pytest.mark.slow
+
 WEEK = """
 schema = 5
 name = "week"
@@ -52,7 +54,6 @@ def opening(summary):
     return sentences_of(story_of(summary))[0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("code", "concerns"), [("E_FROZEN", ()), ("any", ("untested-order",))])
 def test_only_an_expected_refusal_turns_the_wait_for_an_order_into_a_note(code, concerns):
     expected = '{ pay = "5 KZT", from = "oasis", to = "lotus", expect_code = "E_FROZEN" }'
@@ -63,7 +64,6 @@ def test_only_an_expected_refusal_turns_the_wait_for_an_order_into_a_note(code, 
     assert ("to let them race" in str(sentences_of(story_of(summary))).lower()) == bool(concerns)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("steps", "is_repaid", "held_up"),
     [
@@ -83,7 +83,6 @@ def test_only_the_repayment_of_issued_units_is_held_up(steps, is_repaid, held_up
     assert estimate(scenario)[0].hold_ups[0].value_held_up == held_up
 
 
-@pytest.mark.slow
 def test_a_freeze_leads_the_verdict_and_the_story():
     summary = api.run(week(ISSUE, FREEZE, PAY)).summary
     assert verdict(summary).startswith("5.00 KZT was blocked by a freeze; an expectation fails")
@@ -98,7 +97,6 @@ def test_short_summary_opens_with_the_amount_of_its_row_if_a_freeze_blocked_a_pa
     assert "failed 95,005.00 KZT (2 settlements); of the total, 5.00 KZT was blocked" in words
 
 
-@pytest.mark.slow
 def test_a_default_goes_before_a_larger_failure_and_is_never_cut(monkeypatch):
     spend = PAY.replace("03-02", "03-03").replace("5 KZT", "80000 KZT")
     summary = api.run(week(ISSUE, spend, text=WEEK.replace("100000 KZT", "1 KZT"))).summary
@@ -116,7 +114,6 @@ def test_a_calm_week_begins_with_what_settled():
     assert seats(summary, Names(summary)).endswith("held by v0, v1, v2 and v3.")
 
 
-@pytest.mark.slow
 def test_a_party_that_was_cut_off_leads_the_story_and_has_a_bar():
     cut = '{ kind = "isolate", node = "oasis", at = "2027-03-02 10:30", for = "2h" }'
     summary = api.run(week(ISSUE, PAY, faults=cut)).summary
@@ -127,7 +124,6 @@ def test_a_party_that_was_cut_off_leads_the_story_and_has_a_bar():
     assert (label, bar) == ("oasis: cut off for 2 h", [(False, 34), (True, 3), (False, 28)])
 
 
-@pytest.mark.slow
 def test_an_issue_that_reaches_its_deadline_blames_the_absent_issuer_and_not_the_buyer():
     absence = '{ kind = "crash", node = "ministry", at = "2027-03-01 09:30", for = "26h" }'
     scenario = week(ISSUE, faults=absence, text=WEEK.replace("schema = 5", "schema = 6"))
@@ -135,7 +131,6 @@ def test_an_issue_that_reaches_its_deadline_blames_the_absent_issuer_and_not_the
     assert "because the finance ministry was down" in first
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_compared", [True, False])
 def test_the_opening_is_one_sentence_and_dependent_steps_follow_their_cause(is_compared):
     steps = (
@@ -178,7 +173,6 @@ def test_a_silent_validator_is_silent_from_the_start_of_its_fault():
     assert "From 10:58 to 11:01" in " ".join(sentences_of(story_of(api.run(scenario).summary)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("length", "is_named"), [("2s", False), ("10s", True)])
 def test_short_summary_names_an_outage_that_causes_its_warning_mark(length, is_named):
     split = {"kind": "partition", "groups": [["ministry", "central-bank"]], "at": "5s"}

@@ -36,6 +36,7 @@ def told(run):
     return " ".join(sentences_of(story_of(run.summary, run.scenario)))
 
 
+@pytest.mark.slow
 def test_the_summary_says_what_moved_and_what_stayed(run):
     assert run.ok
     table = events(run.summary, run.scenario)
@@ -50,6 +51,7 @@ def test_the_summary_says_what_moved_and_what_stayed(run):
     assert not run.summary.money.blocked  # No order has emptied the old account.
 
 
+@pytest.mark.slow
 def test_the_events_have_one_customers_moves_in_order_and_its_refused_transactions():
     steps = {"move": "ivy", "to": "elm"}, {"move": "ivy", "to": "ash"}, {"suspend": "fir"}
     refused = {"move": "ivy", "to": "fir", "expect_code": "E_LICENCE"}

@@ -56,6 +56,7 @@ def test_summary_keeps_the_height_when_all_validators_are_down():
     assert service == nodes == "=" * half + "X" * (len(service) - half)
 
 
+@pytest.mark.slow
 def test_partition_of_31_validators_has_one_lane_for_the_smaller_side(calm):
     ids = tuple(f"v{number}" for number in range(31))
     split = FaultLine(
@@ -98,6 +99,7 @@ def test_lane_of_several_parties_says_which_is_the_client(calm):
     assert "validator (v0) and client (dealer-a) down" in words
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("at", "target"), [("0s", "candidate"), ("15s", "validator")])
 def test_lane_tells_a_candidate_from_a_validator(at, target):
     steps = 'steps = [{ at = "1s", admit = "new" }]\n'
@@ -202,12 +204,14 @@ def test_full_screen_tells_the_outage_once_and_counts_further_failed_steps():
     assert [words for words in ("no service for", "settled on time") if words in text] == []
 
 
+@pytest.mark.slow
 def test_uptime_names_the_open_hours_and_the_part_of_an_outage_within_them():
     run = chainsim.run(WEEK.replace('12T11:00:00, for = "1h"', '12T15:00:00, for = "3h"'))
     _, remark = lanes(brief(run.summary, run.scenario, encoding="ascii"))["service"]
     assert remark == "uptime 92.85 % of 14 h open, down for 3 h (1 h while open)"
 
 
+@pytest.mark.slow
 def test_run_that_a_fault_lengthened_gives_its_downtime_and_no_share(tmp_path):
     (path := tmp_path / "network.toml").write_text(NETWORK, "utf-8")
     fault = "crash node=v0,v1 at=10m for=10m"

@@ -13,6 +13,8 @@ from chainsim.support.text.prose import sentences
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import brief_words
 
+pytestmark = pytest.mark.slow
+
 MARKET = """
 schema = 6
 name = "claims"
@@ -58,7 +60,6 @@ def told(result):
     return " ".join(paragraphs(result))
 
 
-@pytest.mark.slow
 def test_a_failed_sale_is_not_told_as_the_loss_of_its_absent_seller():
     issue = '{ at = "10h", issue = "1000 USD BOND", to = "ann" }'
     fault = '{ kind = "crash", node = "ministry", at = "9h", for = "26h" }'
@@ -67,14 +68,12 @@ def test_a_failed_sale_is_not_told_as_the_loss_of_its_absent_seller():
     assert not re.search("(on|for) the finance ministry", story)
 
 
-@pytest.mark.slow
 def test_the_conclusion_tells_all_that_orders_blocked_in_an_asset():
     orders = '{ freeze = "bob" }, { suspend = "east" }'
     opening = conclusion(run(orders, pay(70, "bob", "ann"), pay(55, "east", "ann")))
     assert re.findall(r"(\S+) USD was blocked", opening) == ["70.00", "55.00"]
 
 
-@pytest.mark.slow
 def test_the_conclusion_tells_all_failures_in_an_asset():
     steps = pay(9000, "bob", "east", "10h"), pay(5, "ann", "bob", "12h")
     fault = '{ kind = "crash", node = "ann", at = "11h" }'
@@ -83,7 +82,6 @@ def test_the_conclusion_tells_all_failures_in_an_asset():
     assert "With or without the faults, 9,000.00 USD failed" in opening
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("start", "is_at_deadline"), [("15h", True), ("10h", False)])
 def test_the_conclusion_tells_an_outage_in_which_a_deadline_passed(start, is_at_deadline):
     faults = f'{{ kind = "crash", nodes = ["v0", "v1"], at = "{start}", for = "3h" }}'
@@ -125,7 +123,6 @@ def test_a_payment_ahead_of_a_delayed_freeze_is_told_without_a_comparison(payer,
     assert ("undisturbed measures what escaped" in told(result)) == is_ahead
 
 
-@pytest.mark.slow
 def test_licences_and_seats_are_told_in_order_of_time():
     result = run('{ suspend = "west" }, { admit = "east" }, { suspend = "east" }')
     assert re.findall(r"licence of \w*|east joined", " ".join(events(result.summary))) == [
@@ -135,7 +132,6 @@ def test_licences_and_seats_are_told_in_order_of_time():
     ]
 
 
-@pytest.mark.slow
 def test_the_regulator_has_one_name():
     result = run('{ suspend = "east" }', pay(55, "east", "ann"))
     assert "a licence decision that the regulator ordered" in told(result)
@@ -150,18 +146,15 @@ def forked():
     return run(*steps, fault=fault, settings=["consensus.quorum=2"])
 
 
-@pytest.mark.slow
 def test_a_step_that_one_branch_lacks_is_told_with_that_branch(forked):
     assert 'On branch A, the step "pay 30 USD from bob to ann" did not finish' in told(forked)
     assert forked.summary.expectations[-1].got.startswith("no result on branch A (")
 
 
-@pytest.mark.slow
 def test_validators_that_a_fork_halts_are_not_told_as_back(forked):
     assert "At least one validator stopped taking part in decisions." in told(forked)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("others", "words"),
     [
@@ -181,7 +174,6 @@ def test_a_trade_whose_deadline_has_not_come_is_not_told_as_failed(others, words
     assert (summary.money.count("open"), summary.money.count("failed")) == (1, len(others))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("down", "is_tolerable"), [(["v3"], True), (["v2", "v3"], False)])
 def test_a_stall_names_a_quorum_that_the_scenario_sets(down, is_tolerable):
     fault = f'{{ kind = "crash", nodes = {down}, at = "5s" }}'

@@ -156,6 +156,7 @@ def test_what_a_schedule_cannot_express_is_refused_with_the_reason(settings, rea
         vary(DAY, {"faults[0].at": "every:4h"}, settings, screen=True)
 
 
+@pytest.mark.slow
 def test_screening_refuses_to_rank_by_a_latency():
     with pytest.raises(Refused, match="and not longest_wait"):
         vary(DAY, AT_THE_CLOSE, rank="longest_wait", screen=True)
@@ -192,6 +193,7 @@ def test_rows_of_a_small_market_share_a_fork_and_equal_those_screened_alone(
     assert start.call_count == forks
 
 
+@pytest.mark.slow
 def test_a_long_stress_test_suggests_screening():
     variants = Variants(lambda point: load(DAY, point), [("faults[0].node", ["every:party"])])
     assert variants.long_run_warning(seeds=1, jobs=1) == ""
@@ -287,6 +289,7 @@ def test_a_killed_worker_or_a_signal_keeps_the_finished_rows(
     assert "--jobs" not in notes
 
 
+@pytest.mark.slow
 def test_the_size_of_a_test_is_known_before_its_scenarios_are_loaded():
     sizes = []
     Variants(

@@ -31,6 +31,7 @@ def _listed(count: int, *tables: str) -> Scenario:
     return _loaded(parts.scenario(1, parts.dealers(count), plan, *tables, genesis="none"))
 
 
+@pytest.mark.slow
 def test_every_party_gets_a_client_if_the_scenario_has_few_parties() -> None:
     assert len(build(_listed(FEW_PARTIES)).clients) == FEW_PARTIES
 
@@ -74,6 +75,7 @@ def test_crashed_validator_is_freed_without_the_garbage_collector() -> None:
     simulation.discard()
 
 
+@pytest.mark.slow
 def test_auction_table_reads_each_figure_a_fixed_number_of_times(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

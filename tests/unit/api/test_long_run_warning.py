@@ -84,6 +84,7 @@ def no_simulation(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(build.Simulation, "__init__", refuse)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("no_simulation")
 def test_variation_warns_once_before_its_first_run(chainsim: Chainsim, capsys) -> None:
     Path("morning.toml").write_text(MORNING)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 
+import pytest
 from msgspec.structs import replace
 from rich.console import Console
 
@@ -37,6 +38,7 @@ def verbose(summary: RunSummary) -> str:
     return capture.get()
 
 
+@pytest.mark.slow
 def test_the_second_finding_is_in_the_json_and_the_verbose_summary() -> None:
     summary = summary_with(["lost 1 coin", "lost [bold] 2 coins"])
     (check,) = json.loads(to_json(summary))["checks"]

@@ -61,6 +61,7 @@ def test_votes_before_and_after_a_lost_disk_both_count():
     assert verdict(*cast, relies(1), relies(2)).ok
 
 
+@pytest.mark.slow
 def test_evicted_votes_cause_no_alarm_and_other_keys_are_still_checked(monkeypatch):
     monkeypatch.setattr(claims, "MAX_KEYS", 4)
     *early, late = votes(*"aaa")

@@ -59,6 +59,7 @@ def test_ledger_benchmark_updates_the_state_root_only_if_state_hashing_is_enable
     assert State.rehashed.__name__ == "rehashed", "and is put back"
 
 
+@pytest.mark.slow
 def test_decision_benchmark_counts_all_pbft_messages() -> None:
     work = network.decisions(7, 3)
     n, count = 7, work.count

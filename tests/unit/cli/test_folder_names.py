@@ -12,6 +12,8 @@ import pytest
 from chainsim.cli import options
 from tests.unit.cli.conftest import Chainsim
 
+pytestmark = pytest.mark.slow
+
 TOO_DEEP = "/".join(["d" * 60] * 9)
 """A path that the file system accepts, but SQLite doesn't."""
 LATIN_1 = pytest.param(
@@ -21,7 +23,6 @@ LATIN_1 = pytest.param(
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("out", [LATIN_1, "file:runs", "a?b#c%41"])
 def test_run_in_a_folder_with_an_unusual_name_can_be_exported(
     chainsim: Chainsim, small: str, out: str

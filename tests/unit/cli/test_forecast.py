@@ -15,6 +15,8 @@ from chainsim.support import wall_clock
 from scenarios import loader
 from tests.simulation.skipping.idle_faults import EXAMPLES, is_steady, scenario_with
 
+pytestmark = pytest.mark.slow
+
 LATE = """
 schema = 2
 name = "late"
@@ -66,7 +68,6 @@ def test_long_run_names_its_time_and_cause(monkeypatch, until_s, settings, time,
     assert cause in text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("from_s", "turn", "time"),
     [(0, "parallel", "5 min"), (0, "later", "10 min"), (360, "later", "7 min")],
@@ -77,7 +78,6 @@ def test_estimate_adds_the_part_of_the_baseline_that_runs_later(monkeypatch, fro
     assert f"the runs with and without faults need about {time} more." in text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name in EXAMPLES if not is_steady(name)])
 def test_first_estimate_names_each_fault_that_prevents_skipping(monkeypatch, name):
     # The loader would refuse a behaviour that is made for external protocols.
@@ -93,12 +93,10 @@ def test_first_estimate_names_each_fault_that_prevents_skipping(monkeypatch, nam
     assert faults.endswith("set a shorter `for`.")
 
 
-@pytest.mark.slow
 def test_estimate_waits_for_the_sample_of_empty_blocks(monkeypatch):
     assert not warning(monkeypatch, 10, "consensus.protocol=besu", samples_before=20)
 
 
-@pytest.mark.slow
 def test_empty_blocks_remain_the_cause_when_their_votes_are_left_out(monkeypatch):
     monkeypatch.setattr(empty_sample, "SAMPLES_BEFORE", 0)
     text = warning(monkeypatch, 60, "consensus.protocol=besu")
@@ -106,7 +104,6 @@ def test_empty_blocks_remain_the_cause_when_their_votes_are_left_out(monkeypatch
     assert "votes" not in text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("until_s", "setting", "reason"),
     [
@@ -121,7 +118,6 @@ def test_reason_for_simulating_votes_is_named(monkeypatch, until_s, setting, rea
     assert reason in warning(monkeypatch, until_s, "consensus.protocol=besu", setting)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("until_s", "settings"),
     [
@@ -143,7 +139,6 @@ def test_run_that_will_soon_be_fast_or_over_gets_no_warning(monkeypatch, until_s
     assert not warning(monkeypatch, until_s, *settings)
 
 
-@pytest.mark.slow
 def test_run_prints_one_warning_on_standard_error_and_keeps_its_digest(chainsim, monkeypatch):
     asked = ("run", "quick", "--set", "consensus.signatures=fast", "--json")
     plain, ticks = chainsim(*asked), count(step=10 * WINDOW_NS)
@@ -154,7 +149,6 @@ def test_run_prints_one_warning_on_standard_error_and_keeps_its_digest(chainsim,
     assert json.loads(slow.stdout)["digest"] == json.loads(plain.stdout)["digest"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "lines"),
     [

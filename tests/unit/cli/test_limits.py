@@ -64,6 +64,7 @@ def test_an_xls_file_with_a_stray_cell_is_refused() -> None:
         sheets(data.getvalue())
 
 
+@pytest.mark.slow
 def test_a_workbook_with_too_many_sheets_is_refused(tmp_path: Path) -> None:
     write_workbook(tmp_path / "a.xlsx", **{f"s{n}": [[1]] for n in range(MAX_SHEETS + 1)})
     with pytest.raises(FileError, match="more than 500 sheets"):

@@ -98,6 +98,7 @@ def test_a_stored_run_replays_and_is_read_without_the_attacks_module(chainsim, m
     assert "tests.own_attacks" not in sys.modules
 
 
+@pytest.mark.slow
 def test_an_exception_exits_with_70_and_shows_the_users_line(chainsim):
     Path("attacked.toml").write_text(text(f"{__name__}:Raises"))
     done = chainsim("run", "attacked.toml")

@@ -55,6 +55,7 @@ def test_exception_in_a_custom_protocol_is_reported_with_its_location(
     assert (again.returncode, again.stderr.splitlines()[:2]) == (70, [head, place])
 
 
+@pytest.mark.slow
 def test_invalid_effect_names_the_custom_protocol_as_a_possible_cause(chainsim: Chainsim) -> None:
     done = chainsim("run", "quick", "--set", "consensus.protocol=third_party:Mute")
     assert done.returncode == 70

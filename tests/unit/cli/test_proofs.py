@@ -301,6 +301,7 @@ def test_an_exported_genesis_is_ascii(chainsim):
     assert b"B\\u00f6rse" in Path("genesis.json").read_bytes()
 
 
+@pytest.mark.slow
 def test_a_file_of_another_format_is_no_proof_even_if_it_quotes_one(chainsim, runs):
     proven(chainsim, runs["gridlock"].folder, "bank-a#1")
     proof = json.loads(Path("proof.json").read_text())

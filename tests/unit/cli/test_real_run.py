@@ -9,6 +9,8 @@ from chainsim.cli.real_run import business_note, length_note
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def template(chainsim, tmp_path) -> str:
@@ -21,7 +23,6 @@ def note(source: str, *overrides: str) -> str:
     return length_note(load(source, overrides), source, overrides)
 
 
-@pytest.mark.slow
 def test_the_template_gets_advice_that_shortens_it(chainsim, template):
     assert "about 3 d 10 h. Half of that is a second run" in note(template)
     assert "to 205 s, add --set calendar.day=1m." in note(template)

@@ -14,6 +14,7 @@ from scenarios import loader
 from tests.unit.cli.printed import invoke
 
 
+@pytest.mark.slow
 def test_new_writes_a_valid_scenario_and_never_overwrites(tmp_path: Path) -> None:
     path = tmp_path / "try-this.toml"
     assert invoke("new", str(path))[0] == 0
@@ -39,6 +40,7 @@ def test_new_rejects_an_invalid_name_or_path(tmp_path: Path, name: str, message:
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.slow
 def test_validate_lists_every_error_of_every_file(tmp_path: Path) -> None:
     good, bad = tmp_path / "good.toml", tmp_path / "bad.toml"
     invoke("new", str(good))
@@ -58,6 +60,7 @@ def test_schema_command_prints_the_scenario_json_schema() -> None:
     assert "validators" in json.dumps(json.loads(text))
 
 
+@pytest.mark.slow
 def test_show_prints_validators_coalitions_and_timeline(tmp_path: Path) -> None:
     path = tmp_path / "a.toml"
     invoke("new", str(path))
@@ -72,6 +75,7 @@ def test_show_prints_validators_coalitions_and_timeline(tmp_path: Path) -> None:
     assert bar.index("█") / len(bar) == pytest.approx(30 / (40 * 9 / 8), abs=0.05)
 
 
+@pytest.mark.slow
 def test_show_toml_output_loads_as_an_equal_scenario(tmp_path: Path) -> None:
     path = tmp_path / "a.toml"
     invoke("new", str(path))

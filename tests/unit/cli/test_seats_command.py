@@ -121,6 +121,7 @@ def test_failover_time_follows_the_protocol_and_its_timeout(
     assert added == pytest.approx(only["per_year"] * only["gap_us"] / 3.6e9)
 
 
+@pytest.mark.slow
 def test_text_names_contributors_assumptions_and_unused_overrides(
     chainsim: Chainsim, small: str
 ) -> None:

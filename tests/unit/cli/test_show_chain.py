@@ -30,6 +30,7 @@ def test_a_summary_suggests_show_first_and_a_scenario_stays_a_scenario(chainsim)
     assert chainsim("show", "@last", "--toml").returncode == 2
 
 
+@pytest.mark.slow
 def test_long_lists_are_cut_unless_all_is_asked_for(chainsim):
     arguments = "show", str(RUNS["quick-1-04e00a6d"]), "transactions"
     assert "60 more are not shown; --all shows them." in chainsim(*arguments).stdout

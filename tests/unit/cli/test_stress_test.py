@@ -36,6 +36,7 @@ def market(*settings):
     return load_text(MARKET, "market", settings)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "expected"),
     [
@@ -205,6 +206,7 @@ def test_another_faults_harm_is_not_presented_as_the_targets(chainsim, tmp_path)
         assert "1 other fault" in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("step", "lengths", "untried"),
     [("4h", "4h", "12:00"), ("1h", "4h", None), ("2h", "2h,3h", "13:00"), ("3h", "9h", None)],

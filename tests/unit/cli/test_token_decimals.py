@@ -147,6 +147,7 @@ def test_every_output_shows_a_token_with_its_decimals(
     assert status.brief(10**places, "USDC") == status.brief(10**places, "B") == f"1.{zeros} USDC"
 
 
+@pytest.mark.slow
 def test_written_and_shrunk_scenarios_load_to_the_same_transactions() -> None:
     transfers = '[[workload]]\nkind = "transfers"\nrate = "9/s"\nstop = "3s"\n'
     scenario = load_text(

@@ -70,6 +70,7 @@ def test_real_nodes_are_refused_on_windows(chainsim, monkeypatch):
             party("bank")
 
 
+@pytest.mark.slow
 def test_python_3_11_on_windows_gets_one_line():
     done = python(
         "import chainsim, runpy, sys; sys.platform = 'win32'; sys.version_info = (3, 11, 9); "

@@ -185,5 +185,6 @@ def test_block_hash_is_a_misuse_of_the_interface():
         c.run_for("1s")
 
 
+@pytest.mark.slow
 def test_delivering_another_batch_remains_a_violation():
     assert "delivered a batch" in run_scenario(base(SwapsBatch)).failure("agreement").detail

@@ -154,6 +154,7 @@ def test_event_lines_have_dates_and_party_names(capsys: pytest.CaptureFixture[st
     assert "2021-03-05 00:04:00.000 ! mof's client process is down\n" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_messages_of_a_qbft_run_do_not_use_the_terms_of_pbft() -> None:
     app = App(live(load("quick", ["consensus.protocol=qbft"])), 1_000)
     app.press("p")

@@ -19,6 +19,8 @@ from scenarios.loader import load_text
 from tests.unit.evidence.cases import A, B, vote
 from tests.unit.pbft.bench import CHAIN, Bench
 
+pytestmark = pytest.mark.slow
+
 KIND = "conflicting-pre-prepare"
 
 
@@ -70,7 +72,6 @@ culprits = ["v0"]
 """
 
 
-@pytest.mark.slow
 def test_equivocating_leader_is_convicted_even_if_no_replica_sees_both_proposals() -> None:
     """With seven validators neither half prepares a batch; they only notice a time-out."""
     simulation = build(load_text(SEVEN.format("equivocate"), "two-stories"))

@@ -48,6 +48,7 @@ def records(scenario: Scenario, kind: type) -> list:
     return found
 
 
+@pytest.mark.slow
 def test_time_is_skipped_within_a_long_outage() -> None:
     scenario = next(added("long-outage", BASE))
     (outage,) = scenario.faults
@@ -55,6 +56,7 @@ def test_time_is_skipped_within_a_long_outage() -> None:
     assert any(outage.at < skip.at_us <= outage.at + outage.for_ for skip in skips)
 
 
+@pytest.mark.slow
 def test_no_long_outage_is_drawn_that_could_not_be_skipped() -> None:
     assert not list(added("long-outage", ATTACKED))
     own = load("explore-base", ["consensus.protocol=chainsim.examples.paxos:Paxos"])
@@ -70,6 +72,7 @@ def test_several_observers_catch_the_same_forger() -> None:
     assert len(catchers) > 1
 
 
+@pytest.mark.slow
 def test_an_observer_is_the_first_entry_node_and_shrinking_keeps_the_route_valid() -> None:
     scenario = next(added("entry-nodes", resized(OBSERVED, 5)))
     assert scenario.clients.via[0] == FULL
@@ -80,12 +83,14 @@ def test_an_observer_is_the_first_entry_node_and_shrinking_keeps_the_route_valid
     assert not any(map(problems, smaller))
 
 
+@pytest.mark.slow
 def test_large_requests_fill_a_block_by_their_bytes() -> None:
     scenario = next(added("large-requests", BASE))
     sizes = [len(it.block.batch.requests) for it in records(scenario, Executed) if it.block]
     assert max(sizes) == 3 < scenario.consensus.block_max_txs
 
 
+@pytest.mark.slow
 def test_a_burst_leaves_a_backlog_in_the_pool(monkeypatch: pytest.MonkeyPatch) -> None:
     waiting, on_request = [], Requests.on_request
 
@@ -98,6 +103,7 @@ def test_a_burst_leaves_a_backlog_in_the_pool(monkeypatch: pytest.MonkeyPatch) -
     assert max(waiting) > LARGE_LOAD
 
 
+@pytest.mark.slow
 def test_damaged_links_are_those_of_observers_and_clients() -> None:
     scenario = next(added("damaged-links", OBSERVED))
     hit = {fault.node for fault in scenario.faults if fault.corrupt}

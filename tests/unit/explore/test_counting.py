@@ -46,6 +46,7 @@ def swept(folder, seeds, limit_s=None, **settings):
         return report(job, 0, {}, sweep(job, 0, seeds, Here(), journal=journal, limit_s=limit_s))
 
 
+@pytest.mark.slow
 def test_a_fork_after_many_stalls_is_listed_first_and_exits_3(scripted, tmp_path):
     scripted |= dict.fromkeys(range(6), (STALL,)) | {6: (STALL, FORK)}
     for resumed in (0, 7):

@@ -22,6 +22,8 @@ from scenarios.schema import Scenario
 from scenarios.tables.qbft_spec import Qbft
 from tests.docs.pages import ROOT
 
+pytestmark = pytest.mark.slow
+
 TABLES = ("consensus", "network", "cpu", "disk", "clients")
 QBFT = load("explore-base", ["consensus.protocol=qbft"])
 FAULTS_OF_OPTIONS = {
@@ -61,7 +63,6 @@ def settings(table, prefix=""):
     return found
 
 
-@pytest.mark.slow
 def test_each_setting_is_either_randomised_in_sweeps_or_documented_as_fixed():
     model = replace(model_of(QBFT), small_limits=1_000_000, slow_network=200_000)
     own, varied = settings(QBFT), set()
@@ -89,7 +90,6 @@ def with_option(name):
             yield scenario
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", FAULTS_OF_OPTIONS)
 def test_a_drawn_option_of_qbft_comes_with_its_fault_and_changes_a_run(name):
     for scenario in islice(with_option(name), 6):
@@ -117,7 +117,6 @@ def test_shrinking_resets_the_options_of_qbft_together_and_singly():
     assert simpler == [None, Qbft(late_commits=False), Qbft(gossip=True)]
 
 
-@pytest.mark.slow
 def test_random_delays_include_fsyncs_both_faster_and_slower_than_a_round_trip():
     base = load("explore-protocol", ["consensus.protocol=raft"])
     runs = [drawn(base, "aimed", model_of(base), seed) for seed in range(40)]

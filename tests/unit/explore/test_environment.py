@@ -86,6 +86,7 @@ def test_steady_traffic_excludes_the_censored_client() -> None:
     assert len(ignored) == 4
 
 
+@pytest.mark.slow
 def test_steady_traffic_on_a_slow_network_scales_with_the_latency() -> None:
     model = FaultModel(
         slow_network=PPM,

@@ -22,6 +22,8 @@ from scenarios.loader import brief_toml, load, load_text
 from scenarios.market.genesis import make_genesis
 from scenarios.support.keys import Keys
 
+pytestmark = pytest.mark.slow
+
 BASE = load("explore-money")
 SMALL = replace(
     BASE,
@@ -56,7 +58,6 @@ def assert_refused_without_an_alarm(odds, expected):
     pytest.fail(f"never refused: {sorted(missing)}")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("odds", "expected"),
     [
@@ -78,7 +79,6 @@ def test_rare_transactions_reach_the_ledgers_limits_without_an_alarm(odds, expec
     assert_refused_without_an_alarm(odds, expected)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("odds", "bug", "detail"),
     [
@@ -96,7 +96,6 @@ def test_lost_guard_is_found_by_rare_transactions_and_repeats_as_a_script(odds, 
         assert run_on_ledger(saved).found == ()
 
 
-@pytest.mark.slow
 def test_script_of_a_run_with_variants_and_proofs_gives_the_same_blocks():
     with refusals("VARIANT_ODDS", "BYZANTINE_ODDS"):
         drawn = ledger(SMALL, 0)

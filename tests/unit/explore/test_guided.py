@@ -110,6 +110,7 @@ def test_a_coverage_failure_stores_a_scenario_that_reproduces_it(monkeypatch) ->
         assert again.kinds == group.faults
 
 
+@pytest.mark.slow
 def test_a_full_corpus_evicts_the_scenario_with_the_fewest_new_states(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -28,6 +28,7 @@ def test_mutants_json_has_a_row_per_mutant_and_a_cell_per_strategy(chainsim: Cha
         assert row["shrunk"] == ""
 
 
+@pytest.mark.slow
 def test_an_inapplicable_mutant_is_listed_with_its_reason(chainsim: Chainsim) -> None:
     done = chainsim("mutants", "--module", "tests.unit.explore.unplantable", "--json")
     assert done.returncode == 0, done.stderr

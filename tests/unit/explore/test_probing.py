@@ -42,6 +42,7 @@ def drafts(preview, type_, count):
     return list(filter(None, (candidates.draw(type_, HOLDING, None) for _ in range(count))))
 
 
+@pytest.mark.slow
 def test_generic_generator_produces_a_well_formed_transaction_of_every_type():
     preview = opening_preview()
     for type_, cls in tx.BODIES.items():

@@ -108,6 +108,7 @@ def test_digest_is_unknown_after_an_edit_between_the_import_and_the_first_sweep(
     assert running_digest("u_node:Own") != UNKNOWN
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("has_swept", "reloaded"),
     [(True, "u_base u_part u_node"), (True, "u_part u_node"), (False, "u_node u_base u_part")],

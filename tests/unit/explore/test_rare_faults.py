@@ -125,6 +125,7 @@ def test_fault_model_with_only_rare_kinds_generates_them_in_every_seed() -> None
         assert kinds == {"skew", "flood"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_requested_view_changes_are_drawn_while_messages_are_held(protocol: str) -> None:
     base = load("explore-base", [f"consensus.protocol={protocol}"])

@@ -73,6 +73,7 @@ def shown(result):
     return captured.get()
 
 
+@pytest.mark.slow
 def test_a_green_sweep_names_sizes_rounds_and_the_only_line_that_cannot_run():
     result = swept("Labelled")
     line = inspect.getsourcelines(Idle.on_message)[1] + 2
@@ -87,6 +88,7 @@ def test_a_green_sweep_names_sizes_rounds_and_the_only_line_that_cannot_run():
     assert not result.reach.undirected
 
 
+@pytest.mark.slow
 def test_a_protocol_without_rounds_or_claims_is_told_so():
     assert {NO_ROUNDS, NO_CLAIMS} <= set(caveats(swept("Idle")))
 
@@ -105,6 +107,7 @@ def test_a_sweep_without_directed_runs_says_why(name, kinds, reason, words):
     assert f"no directed runs in 1 seed, because {words}" in shown(result)
 
 
+@pytest.mark.slow
 def test_runs_from_an_older_journal_are_unknown_and_raise_no_warning_about_rounds():
     result = swept("Idle", lambda chunk: replace(chunk, reach=Reach()))
     assert result.reach is None

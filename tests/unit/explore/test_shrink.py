@@ -145,6 +145,7 @@ def test_shrinking_switches_to_a_seed_that_needs_fewer_faults() -> None:
     assert (len(small.scenario.faults), small.scenario.seed) == (1, drawn.seed + 3)
 
 
+@pytest.mark.slow
 def test_shrinking_rejects_a_scenario_that_does_not_violate_the_check() -> None:
     with pytest.raises(NothingFails, match="violates nothing"):
         shrink(quick_base())

@@ -70,6 +70,7 @@ def test_auction_report_matches_every_column_of_the_published_log() -> None:
     assert desk.ledger.balance("mof/proceeds", "PKR") == report.paid
 
 
+@pytest.mark.slow
 def test_bid_payment_is_rounded_once_half_up() -> None:
     _, report = real_auction(40_000, 11_601)
     accrued_e4 = bonds.accrued_e4(PIB, SETTLEMENT_DAY)

@@ -162,6 +162,7 @@ def crowd(holders: int, quantity: int = UNIT) -> Any:
     )
 
 
+@pytest.mark.slow
 def test_paged_coupon_pays_every_holder_exactly_once() -> None:
     """Pages of 7 over 22 holders, who trade among themselves between the pages."""
     desk = funded(crowd(20))

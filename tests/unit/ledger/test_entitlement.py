@@ -259,6 +259,7 @@ def test_trade_cannot_settle_until_the_seller_has_the_cash_to_pass_on_the_coupon
     assert held["exchange-b/main", BOND, "free"] == 15 * MILLION
 
 
+@pytest.mark.slow
 def test_forced_transfer_with_coupons_moves_the_entitlement() -> None:
     """60 of 100 are seized with their coupon; of the other 40 the buyer of 10 claims its part.
 

@@ -80,6 +80,7 @@ def test_account_at_a_dealer_is_unaffected_by_exchange_suspension() -> None:
     assert desk.do("sbp", "CASH_MINT", account="ali/main", amount=money(5)).code == "E_LICENCE"
 
 
+@pytest.mark.slow
 def test_mint_beyond_the_maximum_supply_is_refused() -> None:
     desk = Desk()
     codes = [

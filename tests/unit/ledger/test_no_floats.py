@@ -67,6 +67,7 @@ def test_float_detector_flags_literals_imports_and_division(source: str) -> None
     assert list(floats_in(ast.parse(source), set()))
 
 
+@pytest.mark.slow
 def test_division_allowlist_has_no_stale_entries() -> None:
     for name, functions in MAY_DIVIDE.items():
         tree = ast.parse(next(FOLDER.rglob(name)).read_text(encoding="utf-8"))

@@ -90,6 +90,7 @@ def test_options_that_are_read_or_have_their_defaults_get_no_warning(fault):
     assert not warnings_of(fault)
 
 
+@pytest.mark.slow
 def test_a_coalition_that_is_selected_by_role_forks_the_ledger():
     loaded = load_text(scenario('behaviour = "collude", node = "role:exchange"'))
     assert hostile_in(loaded) == ("exchange-a", "exchange-b")

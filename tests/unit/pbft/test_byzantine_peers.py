@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from consensus.messages import (
     Batch,
     BatchReply,
@@ -147,6 +149,7 @@ def test_rule_20_running_deadlines_shrink_when_the_back_off_is_reset() -> None:
     assert host.replica.view == 1
 
 
+@pytest.mark.slow
 def test_rule_32_replayed_old_status_does_not_stop_its_sender_from_catching_up() -> None:
     """r0 replays r3's first STATUS just ahead of each real one."""
     bench = Bench(4)
@@ -341,6 +344,7 @@ def test_rule_32_proposal_stripped_of_its_batch_does_not_displace_the_complete_o
     assert kept[0].batch == batch
 
 
+@pytest.mark.slow
 def test_rule_32_many_reports_of_one_culprit_do_not_suppress_reports_of_another() -> None:
     bench = Bench(4)
     host = bench["r2"]

@@ -156,6 +156,7 @@ def test_rule_22_state_transfer_raises_its_parallel_requests_unless_answers_slow
     assert len(sources.open) == depth
 
 
+@pytest.mark.slow
 def test_rule_22_state_transfer_reports_progress_only_when_new_pieces_have_arrived() -> None:
     bench = fetching()
     bench.run_for(2 * SECOND)
@@ -165,6 +166,7 @@ def test_rule_22_state_transfer_reports_progress_only_when_new_pieces_have_arriv
     assert len(bench["r3"].reached("state-pieces-fetched")) == 1
 
 
+@pytest.mark.slow
 def test_rule_22_state_piece_in_answer_to_a_request_for_a_block_is_ignored() -> None:
     bench = fetching()
     bench.without("r3")
@@ -184,6 +186,7 @@ def test_rule_22_state_piece_in_answer_to_a_request_for_a_block_is_ignored() -> 
     assert bench["r3"].roots == bench["r0"].roots
 
 
+@pytest.mark.slow
 def test_rule_22_replica_that_has_installed_the_newest_state_asks_for_the_blocks_after_it() -> None:
     bench = fetching()
     bench.without("r3")

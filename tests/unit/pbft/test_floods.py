@@ -387,6 +387,7 @@ def test_rule_32_an_implausible_status_is_not_kept(changed: dict[str, object]) -
 # -- answers -------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_rule_32_each_fetch_request_is_answered_once_per_half_interval() -> None:
     bench, host = quiet()
     slots(bench, host)

@@ -90,6 +90,7 @@ def test_rule_7_primary_overlaps_blocks_only_up_to_its_limit_on_requests_in_flig
     assert MIN_RESTART - bench.parameters.block_max_txs < in_flight <= MIN_RESTART
 
 
+@pytest.mark.slow
 def test_rule_7_primary_throttles_under_overload_despite_a_lost_vote_and_recovers_after() -> None:
     bench = Bench(4, block_max_txs=4, checkpoint_interval=4, window=8, block_interval_us=0)
     link: dict[int, PrePrepare] = {}

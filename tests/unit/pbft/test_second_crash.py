@@ -60,6 +60,7 @@ def certified_slots(bench: TransferBench, name: str) -> set[int]:
     return {sequence for sequence, slot in slots.items() if slot.certificate is not None}
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("replaced_often")
 def test_rule_23_two_power_cuts_never_decide_a_height_twice() -> None:
     """Four honest validators: a power cut between the two files of each, then another one."""
@@ -132,6 +133,7 @@ def test_rule_13_certificates_survive_a_second_crash_after_an_interrupted_compac
     assert certified_slots(bench, "r3") >= sent
 
 
+@pytest.mark.slow
 def test_rule_13_certificates_survive_a_second_crash_after_an_interrupted_install() -> None:
     bench = TransferBench()
     bench.blocks(1, 3)

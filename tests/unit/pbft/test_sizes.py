@@ -29,6 +29,7 @@ def test_rule_01_quorum_sizes_match_the_reference_table() -> None:
     assert tuple(quorum_size(n) for n in SIZES) == QUORUMS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("n", SIZES)
 def test_rule_01_fault_free_decision_sends_the_exact_number_of_messages(n: int) -> None:
     bench = Bench(n, checkpoint_interval=1, window=2)

@@ -98,6 +98,7 @@ def test_rule_21_lost_forward_is_repeated_before_a_view_change_starts() -> None:
     assert FORWARD not in bench["r1"].timers, "nothing waits any more"
 
 
+@pytest.mark.slow
 def test_rule_21_forward_timer_shrinks_when_the_back_off_is_reset() -> None:
     """The next primary gets only the oldest request. Once that executes, the second has the base
     time-out and must be forwarded within it."""
@@ -222,6 +223,7 @@ def test_rule_20_time_outs_stop_doubling_at_the_cap() -> None:
     assert timeouts.request_timeout_us == timeouts.view_change_timeout_us == 5 * SECOND
 
 
+@pytest.mark.slow
 def test_rule_20_the_wait_for_a_dead_primary_shrinks_when_a_full_window_moves() -> None:
     bench = Bench(4, checkpoint_interval=1, window=2, block_max_txs=1)
     bench.rule = lambda _from, _to, message: message.TYPE != "checkpoint"

@@ -351,6 +351,7 @@ def test_rule_17_busy_healthy_network_sends_few_status_messages(bench: Bench) ->
     assert bench.sent["status"] <= 2 * 3 * 4  # at most the ticks that met a request on its way
 
 
+@pytest.mark.slow
 def test_rule_18_primary_that_starves_one_client_is_replaced(bench: Bench) -> None:
     """The primary orders c0's requests and ignores c1's."""
     bench.rule = lambda _from, to, m: not (to == "r0" and getattr(m, "sender", "") == "c1")

@@ -226,6 +226,7 @@ def test_calibrate_measures_a_slow_disk_and_prints_a_loadable_scenario(
     assert whole.network == load("quick").network != tables.network
 
 
+@pytest.mark.slow
 def test_logging_to_a_full_pipe_does_not_block(logged, capsys) -> None:
     reading, writing = os.pipe()
     os.set_blocking(writing, False)  # so that a write too many is an error, not a hang

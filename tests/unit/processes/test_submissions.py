@@ -137,6 +137,7 @@ async def test_answers_to_an_earlier_query_are_ignored(
     assert await ask(network, "balance", "dealer-a/cash") is None
 
 
+@pytest.mark.slow
 async def test_times_in_a_request_may_be_relative_to_now_or_timestamps_with_a_zone(
     network, autojump_clock
 ) -> None:

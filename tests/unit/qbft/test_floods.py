@@ -6,6 +6,8 @@ from collections.abc import Callable
 from itertools import product
 from typing import Any
 
+import pytest
+
 from consensus.messages import Message, signed
 from consensus.qbft.core import Core
 from consensus.qbft.early import EARLY_PER_SENDER
@@ -13,6 +15,8 @@ from consensus.qbft.messages import Commit, Prepare, RoundChange
 from tests.unit.pbft import tables
 from tests.unit.pbft.bench import CHAIN
 from tests.unit.qbft.bench import Bench
+
+pytestmark = pytest.mark.slow
 
 OWN: dict[str, Callable[[Core], int]] = {
     "early.kept": lambda core: tables.n(core) * EARLY_PER_SENDER,

@@ -113,6 +113,7 @@ def test_rule_17_state_transfer_restores_the_next_proposer() -> None:
     assert host.roots == found["r0"].roots
 
 
+@pytest.mark.slow
 def test_rule_17_restart_from_a_snapshot_restores_the_next_proposer() -> None:
     found = TransferQbft(4, checkpoint_interval=2)
     found.rewrite_after = 0

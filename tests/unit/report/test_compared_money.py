@@ -66,6 +66,7 @@ def test_a_change_helped_only_if_no_harm_rose_and_nothing_is_open(run, before, a
     assert told(run(**before), run(**after)).startswith(start)
 
 
+@pytest.mark.slow
 def test_another_seed_rate_or_end_is_no_remedy(run):
     for after, settings in (
         (replace(run(), seed=9), CHANGE),

@@ -24,6 +24,7 @@ class TestAuction:
         assert bids[0].amount == 100_000_000
         assert bids[13].price_e4 == 949_435
 
+    @pytest.mark.slow
     def test_auction_workload_fills_all_bids_at_the_published_target(self) -> None:
         (close,) = bodies(load("sovereign-day"), "AUCTION_CLOSE")
         assert isinstance(close, AuctionClose)
@@ -67,6 +68,7 @@ class TestAuction:
             load("sovereign-day", [f"workload[1].{setting}" for setting in settings])
         assert [error.path for error in caught.value.errors] == [f"workload[1].{path}"]
 
+    @pytest.mark.slow
     def test_bids_go_to_the_dealers_in_turn(self) -> None:
         found = [s.party for s in plan(load("sovereign-day")) if s.type == "BID"]
         assert found == [f"pd-{1 + index % 7}" for index in range(14)]

@@ -105,6 +105,7 @@ def test_invalid_fault_options_are_reported(fault: str, says: str) -> None:
     assert any(says in error.message for error in caught.value.errors), caught.value.errors
 
 
+@pytest.mark.slow
 def test_honest_set_excludes_validators_that_become_byzantine() -> None:
     def honest(*faults: str, n: int = 4) -> list[str]:
         simulation = build(load_text(text(*faults, n=n)))

@@ -211,6 +211,7 @@ def test_a_wrong_tax_is_refused_at_its_field(setting: str, error: str) -> None:
     assert f"{found.path}: {found.message}".startswith(f"genesis.series[0].terms.tax.{error}")
 
 
+@pytest.mark.slow
 def test_steps_take_the_fields_of_rules_version_3() -> None:
     series = 'id = "C", instrument = "bond", denomination = "1 USD", issuer_account = "mof/cash"'
     tax = f'terms.tax = {{ account = "sbp/tax", rate = 15, countries = {TREATY} }}'

@@ -23,6 +23,8 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 from tests.unit.scenarios.payment_logs import BANKS, BOND, PAY, SCENARIO, loaded, rows_of
 
+pytestmark = pytest.mark.slow
+
 DAYS = '[[workload]]\nkind = "days"\nstart = "0s"\n'
 
 
@@ -65,7 +67,6 @@ def generated(seed: int) -> tuple[str, Counter[tuple[str, str]]]:
     return text.getvalue(), changes
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "more",
     [
@@ -90,7 +91,6 @@ def test_generated_log_ends_with_the_balances_of_an_independent_sum(
         assert balance(account, asset, "free") == opening[asset] + change, (account, asset)
 
 
-@pytest.mark.slow
 def test_each_log_row_gets_its_own_outcome_although_trade_matches_are_delayed(
     tmp_path: Path,
 ) -> None:
@@ -116,7 +116,6 @@ def test_each_log_row_gets_its_own_outcome_although_trade_matches_are_delayed(
     assert (lines["trade"].ledger_id, lines["odd lot"].ledger_id) == ("trade", "log+0+5")
 
 
-@pytest.mark.slow
 def test_clean_price_gets_accrued_interest_and_waits_for_its_settlement_date(
     tmp_path: Path,
 ) -> None:
@@ -164,7 +163,6 @@ def test_stored_run_lists_rows_and_refusals_by_reference(tmp_path: Path) -> None
     assert any("E_FREE_BAL (B-2: " in row.got for row in run.summary.expectations)
 
 
-@pytest.mark.slow
 def test_settlement_delay_is_measured_from_the_time_in_the_log_row(tmp_path: Path) -> None:
     content = "ref,time,from,to,amount,currency,isin,nominal,value date\n"
     content += "waits,9:00,north,south,1500000,EUR,,,\nfunds,12:00,east,north,600000,EUR,,,\n"

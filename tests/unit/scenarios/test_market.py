@@ -70,6 +70,7 @@ def test_every_transaction_kind_and_instrument_has_a_generator():
     assert TERMS.keys() == INSTRUMENTS.keys()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FEATURES)
 def test_each_market_feature_executes_the_transaction_types_that_it_declares(name: str):
     kinds = set(FEATURES[name].kinds.split())
@@ -144,6 +145,7 @@ def test_every_generated_step_is_read_back_from_a_script_unchanged(genesis: str 
         assert planned(spelt_out(scenario)) == planned(scenario), seed
 
 
+@pytest.mark.slow
 def test_generated_step_with_an_empty_list_round_trips_through_toml():
     base = money('workload[0].features=["holidays"]', "workload[0].near_misses=1")
     text = resolved_toml(spelt_out(base))

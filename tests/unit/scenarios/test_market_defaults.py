@@ -139,6 +139,7 @@ def test_an_empty_genesis_has_no_pakistani_policy_or_country_even_in_rupees():
     assert {it.country for it in genesis.parties} == {"ZZ"}
 
 
+@pytest.mark.slow
 def test_schema_2_warns_only_of_the_pakistani_defaults_that_matter():
     assert "Pakistan" not in reported("schema=2", "workload[0].per_usd={ EGP = 0.0005 }")
     assert "Pakistan's cap" in reported("schema=2", "workload[0].per_usd={ EGP = 0.0004 }")

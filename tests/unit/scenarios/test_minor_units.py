@@ -203,6 +203,7 @@ def test_file_that_an_earlier_release_read_with_two_decimals_gets_a_warning(tmp_
         assert len(warnings_of(text, [], tmp_path)) == count
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rows", "settings", "count"),
     [

@@ -81,11 +81,13 @@ def test_defined_bill_is_sold_to_a_bank_and_its_client_and_redeemed(coupons: str
     assert not unmet(scenario(coupons, sale, define(BILL), **cash))
 
 
+@pytest.mark.slow
 def test_defined_series_without_holders_is_serviced_without_a_refusal() -> None:
     maturing = BOND.replace("2028-03-04", "2026-03-04")
     assert not unmet(scenario('kind="coupons"', define(maturing), mof_cash="1000.00 USD"))
 
 
+@pytest.mark.slow
 def test_defined_bill_is_auctioned_for_settlement_two_days_later() -> None:
     auction = f'{AUCTION}, settlement_days=2, settles="22s"'
     loaded = scenario(define(BILL), auction, 'kind="coupons"', mof_cash="990.00 USD")
@@ -93,6 +95,7 @@ def test_defined_bill_is_auctioned_for_settlement_two_days_later() -> None:
     assert not unmet(loaded)
 
 
+@pytest.mark.slow
 def test_metal_is_sold_and_bought_back_at_prices_per_ounce() -> None:
     vault = 'kind="commodity", series="N", price=4000'
     sale = f'{OFFER}, amount="2000 N", price=4000.5, minimum="500 N"'

@@ -157,6 +157,7 @@ def test_summary_shows_an_auction_as_settled_only_if_it_settled(
     assert list(failing(result)) == refused
 
 
+@pytest.mark.slow
 def test_auction_summary_shows_the_outcome_of_each_bid() -> None:
     """Dealer 2 has spent its money by the settlement day; Sara, its rival's client, has not."""
     desk = TracedDesk()

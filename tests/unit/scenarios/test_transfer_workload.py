@@ -33,6 +33,7 @@ class TestTransfers:
         scenario = transfers(rate='"7/m"', start='"0s"', stop='"30s"')
         assert [s.at_us for s in plan(scenario)] == [0, 8_571_428, 17_142_857, 25_714_285]
 
+    @pytest.mark.slow
     def test_log_normal_amounts_span_six_standard_deviations(self) -> None:
         scenario = transfers(
             rate='"200/s"', stop='"11s"', amounts='"log-normal"', largest='"1000000.00 PKR"'

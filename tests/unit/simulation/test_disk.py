@@ -189,6 +189,7 @@ def test_rule_25_superblock_records_the_length_of_each_file_at_the_last_fsync() 
 # Torn tails
 
 
+@pytest.mark.slow
 def test_rule_25_a_torn_write_keeps_any_number_of_bytes_of_each_file() -> None:
     frame = wal.OVERHEAD + 1
     for kept_log in range(2 * frame + 1):

@@ -28,6 +28,7 @@ def test_fault_fields_may_use_python_keywords_in_scenario_files() -> None:
     assert {"from", "to", "for", "at", "until", "every", "when"} <= names
 
 
+@pytest.mark.slow
 def test_fault_types_can_be_inspected_for_the_schema() -> None:
     for struct in FAULTS.values():
         assert msgspec.json.schema(struct)["$defs"]

@@ -181,6 +181,7 @@ def shadowed(faults: Sequence[Fault], until_us: int = SECOND) -> tuple[Stage, li
     return stage, heard
 
 
+@pytest.mark.slow
 def test_byzantine_wrapper_acts_only_during_its_fault_and_leaves_no_timer() -> None:
     fault = ByzantineFault(node="a", behaviour="silent", at=250 * MS, for_=300 * MS)
     stage, heard = shadowed([fault], until_us=100 * SECOND)

@@ -18,6 +18,7 @@ def note(now_us: int, event_id: int, payload: tuple[list[Any], int]) -> None:
     seen.append((now_us, priority, event_id))
 
 
+@pytest.mark.slow
 def test_events_run_by_time_then_priority_then_id_regardless_of_push_order() -> None:
     wanted = [
         (5, FAULT, 9),

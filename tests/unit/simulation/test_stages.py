@@ -52,6 +52,7 @@ class Staged:
         return [it for it in inside if it.peer.startswith("n")]
 
 
+@pytest.mark.slow
 def test_each_stage_and_its_triggered_faults_begin_when_the_previous_stage_ends() -> None:
     run = Staged(
         'kind = "stage", for = "2s", cue = "decision", count = 3, linger = "7ms"',
@@ -111,6 +112,7 @@ def test_one_way_isolation_stops_only_that_direction(direction: str, hears: bool
     assert any(it.peer == "n4" for it in run.delivered("n1", 0, 1_000_000)) != hears
 
 
+@pytest.mark.slow
 def test_stage_without_requests_decides_nothing() -> None:
     run = Staged('kind = "stage", for = "500ms", requests = false', protocol="pbft")
     assert min(it.at_us for it in run.reached("committed")) > 500_000

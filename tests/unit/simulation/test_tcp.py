@@ -131,6 +131,7 @@ def test_each_segment_carries_ninety_bytes_of_headers() -> None:
     assert times_us == [SECOND + size + 3 * 90 + 10 * MS]
 
 
+@pytest.mark.slow
 def test_long_transfer_without_loss_uses_the_full_bandwidth() -> None:
     times_us = arrivals([(MS, 100 * MSS)] * 40, bandwidth=8_000_000)
     assert times_us[-1] == pytest.approx(4000 * (MSS + 90), rel=0.02)

@@ -111,6 +111,7 @@ def test_validator_rejoins_with_an_empty_chain_after_amnesia() -> None:
     assert c.history("r3") == ()
 
 
+@pytest.mark.slow
 def test_messages_are_dropped_and_delayed_by_type() -> None:
     c = cluster(n=4)
     c.drop("commit", to="r3")
@@ -298,6 +299,7 @@ def test_partly_run_workload_is_saved_whole_and_reproduces_the_run() -> None:
     assert c.reproduces()
 
 
+@pytest.mark.slow
 def test_messages_are_in_the_transcript_when_asked_for() -> None:
     def text(*, messages: bool) -> tuple[str, str]:
         c = cluster(n=4, messages=messages)

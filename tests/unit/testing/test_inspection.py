@@ -74,6 +74,7 @@ def test_invariant_sees_a_passing_state_without_a_milestone_even_after_heal() ->
         c.settle()
 
 
+@pytest.mark.slow
 def test_invariant_and_history_cover_the_settling_after_the_end_of_the_scenario() -> None:
     watched, plain = (cluster(settings={"duration": "5ms"}) for _ in range(2))
     watched.always(asserts_no_block)
@@ -100,6 +101,7 @@ def test_history_is_complete_after_an_outage_and_invariants_change_no_digest(pro
     assert watched.digest == plain.digest
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("predicate", [asserts_no_block, fails_at_a_block])
 def test_exception_in_a_condition_leaves_a_run_that_replays(predicate) -> None:
     c = cluster()
@@ -174,6 +176,7 @@ def test_failing_settle_gives_the_facts_before_any_deadline(protocol, lost, fact
     c.check()
 
 
+@pytest.mark.slow
 def test_failing_settle_does_not_blame_the_protocol_for_an_isolated_validator() -> None:
     c = cluster()
     c.restart("r2")

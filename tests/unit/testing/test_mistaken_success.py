@@ -34,6 +34,7 @@ def test_the_truth_of_a_request_warns_until_it_has_succeeded():
     assert sent
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.*quorum")
 def test_the_truth_of_a_forked_run_warns():
     c = cluster(quorum=2)

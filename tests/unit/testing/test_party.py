@@ -61,6 +61,7 @@ def test_a_batch_line_that_is_no_transfer_waits_for_the_lines_above_it(seed):
     assert (first.ok, second.ok, first.height < second.height) == (True, True, True)
 
 
+@pytest.mark.slow
 def test_a_batch_stops_at_a_time_out():
     c = cluster(scenario=MARKET)
     bob = c.party("bob", timeout="5s")

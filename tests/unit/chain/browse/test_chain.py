@@ -37,6 +37,7 @@ def test_a_queued_payment_with_the_code_ok_reads_as_expired():
     assert kinds == ["sent", "proposed", "committed", "final", "expired"]
 
 
+@pytest.mark.slow
 def test_a_statement_has_exact_running_balances():
     [statement] = gridlock().account("bank-b/cash").statements
     assert statement.opening.major == Decimal("60.00")
@@ -182,6 +183,7 @@ def test_a_logged_payment_that_stays_queued_is_the_slowest_and_keeps_its_referen
     assert chain.transaction(slowest.id).references[0] == "FT/21 003"
 
 
+@pytest.mark.slow
 def test_a_life_does_not_say_that_a_validator_asked_for_a_view_while_it_was_down(tmp_path):
     crash = {"kind": "crash", "nodes": ["v2", "v3"], "at": "1s", "for": "9s"}
     payment = {"at": "2s", "pay": "1 PKR", "from": "bank-a", "to": "bank-b"}

@@ -103,6 +103,7 @@ def doubled(times):
     return value
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("act", "text"),
     [
@@ -217,6 +218,7 @@ def test_reports_violate_a_rule_only_at_honest_nodes(host, act, violated, monkey
     assert host(protocol, 50_000, ("r0",))[0] == set()
 
 
+@pytest.mark.slow
 def test_a_run_forgets_large_messages_after_their_delivery(monkeypatch):
     monkeypatch.setattr(activity, "MAX_PACKET_BYTES", 100_000)
     c = cluster(protocol=ticking(monkeypatch, lambda n: n.send("r1", "x" * 60_000), 20_000))

@@ -158,6 +158,7 @@ class Hasty(Recorder):
         self.decide(1, self.block.token, block=self.block.id[:8])
 
 
+@pytest.mark.slow
 def test_the_verdict_has_the_names_of_the_account_which_shows_blocks_that_reached_nobody():
     steps = """
         { kind = "submit", node = "n1", token = 1 }, { kind = "submit", node = "n2", token = 2 },

@@ -30,6 +30,7 @@ def folder(tmp_path, capsys):
     return json.loads(capsys.readouterr().out)["run_dir"]
 
 
+@pytest.mark.slow
 def test_a_find_is_told_round_by_round_and_ends_with_both_chains(
     folder, capsys, monkeypatch, golden
 ):
@@ -46,6 +47,7 @@ def test_a_find_replays_and_its_report_has_a_row_for_each_line(folder):
     assert (Path(folder) / "report.html").read_text().count('class="sentence"') == len(account) > 0
 
 
+@pytest.mark.slow
 def test_the_repaired_class_takes_the_steps_and_goes_on_until_it_decides():
     flawed, repaired = chainsim.run(FORK), chainsim.run(FORK, [REPAIR])
     assert flawed.exit_code == 3

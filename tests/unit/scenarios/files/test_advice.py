@@ -70,6 +70,7 @@ def test_zone_in_force_or_an_offset_gets_no_warning(cell):
     assert (times(scenario), scenario.warnings) == ([("08:15:00", None)], None)
 
 
+@pytest.mark.slow
 def test_shifted_deadline_that_no_setting_repairs_gets_a_remedy_for_the_cells():
     text = HEADER + row("08:15 CET", "2027-03-30 11:00 CET")
     (warning,) = log(text, timezone="Europe/Stockholm").warnings
@@ -78,6 +79,7 @@ def test_shifted_deadline_that_no_setting_repairs_gets_a_remedy_for_the_cells():
     assert times(local) == [("08:15:00", "11:00:00")]
 
 
+@pytest.mark.slow
 def test_proposed_zone_is_in_the_country_of_the_currency():
     text = HEADER + row("08:15 CST", day="2027-03-10")
     assert 'timezone = "America/Mexico_City"' in refusal(text, "MXN")

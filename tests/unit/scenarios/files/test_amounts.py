@@ -119,6 +119,7 @@ def test_format_that_may_show_a_sign_is_refused_under_schema_1(tmp_path, code):
         statement(tmp_path, 1)
 
 
+@pytest.mark.slow
 def test_unknown_word_in_all_formats_is_a_question_under_schema_3(tmp_path):
     xlsx(tmp_path / "t.xlsx", sheet((-5, '0" ευρώ"'), (7, '0" ευρώ"')))
     answer = f'{DEBIT}, units.amount = "EUR units"'

@@ -42,6 +42,7 @@ def test_balance_file_is_read_in_the_asset_and_unit_that_it_states(
     assert holdings(imported(tmp_path, "balances", text)[0]) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "cause", "expected"),
     [

@@ -49,6 +49,7 @@ def refusal(text, *settings, **options):
     return str(raised.value)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "code"),
     [
@@ -95,6 +96,7 @@ def test_a_register_that_is_half_foreign_shows_half_abroad():
     assert "holders by country: PK (1), AE (1)" in report
 
 
+@pytest.mark.slow
 @BOTH_KINDS
 def test_a_holder_without_a_country_is_not_taken_to_be_domestic(table):
     text = table.format("", "N/A") + table.splitlines()[1].replace("Oak", "Ash").format("DE")
@@ -106,6 +108,7 @@ def test_a_holder_without_a_country_is_not_taken_to_be_domestic(table):
     assert "ISO 3166" not in report
 
 
+@pytest.mark.slow
 def test_the_code_of_namibia_is_read_with_a_warning_until_it_is_confirmed():
     text = REGISTER.format("NA", "ZA")
     assert countries(text) == ["NA", "ZA"]
@@ -142,6 +145,7 @@ def test_the_country_of_an_investor_in_a_crowd_must_be_that_of_the_crowd():
     assert "holders by country: DE (1)" in load(text, crowd % ', country = "DE"')[1]
 
 
+@pytest.mark.slow
 @BOTH_KINDS
 @pytest.mark.parametrize(
     ("options", "advice"),

@@ -89,6 +89,7 @@ def test_a_value_date_before_its_row_is_not_dropped_in_silence():
     assert 'warning: "Value date" is before the day on which the row is sent' in reports
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "holidays",
     [

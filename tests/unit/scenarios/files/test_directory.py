@@ -170,6 +170,7 @@ def test_id_without_zeros_is_refused_if_it_fits_two_holders(load, tmp_path):
         load("log", PAY.replace("bank-a", "123"), settings=register)
 
 
+@pytest.mark.slow
 def test_scenario_that_spells_an_id_without_zeros_keeps_that_id(load):
     row = '{ time = "09:00", from = "123/cash", to = "bank-a", amount = "1.00 PKR" }'
     log = f'workload=[{{ kind = "log", rows = [{row}] }}]'

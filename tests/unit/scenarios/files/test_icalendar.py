@@ -140,6 +140,7 @@ def repeated(folder: Path, *events: str) -> tuple[date, ...]:
     return make_genesis(sovereign('calendar = "days.ics"', folder), Keys(1, "fast")).holidays
 
 
+@pytest.mark.slow
 def test_yearly_icalendar_events_are_expanded(tmp_path: Path) -> None:
     def of(rule: str, first: str = "20190323", after: str = "20190324") -> tuple[date, ...]:
         return repeated(tmp_path, YEARLY.format(first, rule, after))

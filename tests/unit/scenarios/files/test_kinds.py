@@ -13,6 +13,8 @@ from scenarios.workload.script import Script
 from tests.unit.scenarios.files.sovereign_market import sovereign
 from tests.unit.scenarios.payment_logs import SCENARIO
 
+pytestmark = pytest.mark.slow
+
 
 def test_script_steps_are_read_from_csv_with_located_errors(tmp_path: Path) -> None:
     (tmp_path / "pay.csv").write_text(

@@ -246,6 +246,7 @@ def test_value_date_moves_past_a_holiday_with_the_option_that_the_error_names(da
     assert due(day, "next-business-day", more=holiday) == date(2026, 3, 31)
 
 
+@pytest.mark.slow
 def test_log_rows_between_unknown_parties_are_still_read_as_trades(tmp_path: Path) -> None:
     rows = "".join(f"09:00:00,S{n},B{n},100000,99000\n" for n in range(30))
     text = f"time,seller,buyer,Share Quantity,amount\n{rows}"

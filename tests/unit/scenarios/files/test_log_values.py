@@ -83,6 +83,7 @@ def test_setting_proposed_for_times_reads_the_file(tmp_path, text, option):
     assert [row.time for row in rows] == ["09:15:00", "14:40:00"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text", [timed("09:15 XYT", "14:40 XZT"), timed("09:15,XYT", "14:40,UTC", header="Time,Zone")]
 )

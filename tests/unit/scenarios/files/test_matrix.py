@@ -62,6 +62,7 @@ def test_unmeasured_pair_is_an_error_only_if_both_cities_are_used(tmp_path: Path
         with_matrix(tmp_path, content, "North", "Gulf")
 
 
+@pytest.mark.slow
 def test_incomplete_matrix_runs_and_is_stored(tmp_path: Path) -> None:
     made = with_matrix(tmp_path, REGIONS.replace("GAP", "0"), "North", "South 2")
     assert load_text(resolved_toml(made)) == made
@@ -122,6 +123,7 @@ def test_only_the_needed_cities_of_a_large_file_are_stored(tmp_path: Path, is_sq
 SQUARE = "# From/to,lahore,Quetta,Abu Dhabi\nlahore,0,12.5,30\nquetta,,0,41\nabu_dhabi,31,41,0\n"
 
 
+@pytest.mark.slow
 def test_latency_file_parses_as_matrix_or_rows_and_must_be_complete(tmp_path: Path) -> None:
     text = BASE.replace('{ kind = "constant", value = "5ms" }', "LATENCY")
 

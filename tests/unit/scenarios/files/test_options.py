@@ -4,8 +4,12 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from tests.unit.scenarios.files.readings import MATRIX, WITH_LATENCY, file_refusal
 from tests.unit.scenarios.files.sovereign_market import bid_error, bids
+
+pytestmark = pytest.mark.slow
 
 
 def test_file_options_resolve_ambiguity_and_are_validated(tmp_path: Path) -> None:

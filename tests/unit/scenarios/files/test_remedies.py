@@ -137,6 +137,7 @@ PLAIN = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "content", "option"), PLAIN, ids=range(len(PLAIN)))
 def test_ordinary_file_has_no_warning(load, kind, content, option):
     assert not load(kind, content, option).warnings

@@ -23,6 +23,7 @@ from tests.unit.scenarios.registers import holdings, imported
 from tests.unit.scenarios.workbook import write_workbook
 
 
+@pytest.mark.slow
 def test_bids_are_read_from_the_matching_or_named_worksheet(tmp_path: Path) -> None:
     rows = [
         ["Our auction"],
@@ -38,6 +39,7 @@ def test_bids_are_read_from_the_matching_or_named_worksheet(tmp_path: Path) -> N
     assert bids(tmp_path, content, '{ file = "bids.csv", sheet = "two" }') == BIDS[:1]
 
 
+@pytest.mark.slow
 def test_oversized_missing_or_special_file_is_refused(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -89,6 +91,7 @@ def test_ambiguous_encoding_is_shown_with_both_spellings(load):
     assert not stated.warnings
 
 
+@pytest.mark.slow
 def test_titles_and_header_of_a_workbook_do_not_count_towards_its_limit(load, monkeypatch):
     for module in (sheets, table):
         monkeypatch.setattr(module, "MAX_ROWS", 2)
@@ -103,6 +106,7 @@ def test_where_ignores_the_case_of_turkish_letters(one, other):
     assert sheets.folded(one) == sheets.folded(other)
 
 
+@pytest.mark.slow
 def test_a_calendar_in_an_old_workbook_is_not_decoded_as_text(tmp_path: Path) -> None:
     (tmp_path / "days.xls").write_bytes(b"\xd0\xcf\x11\xe0" + b"\0\0\xdc\xdc" * 200)
     [error], _ = expand({"genesis": {"calendar": "days.xls"}}, tmp_path)

@@ -72,6 +72,7 @@ def test_debit_and_credit_columns_with_dates_only_need_one_answer(
     assert payments(tmp_path, text, f'{OWN}, {meanings}, units.amount = "EUR"') == OUT_THEN_IN
 
 
+@pytest.mark.slow
 def test_first_question_has_the_entries_that_its_answers_may_need(tmp_path: Path) -> None:
     text = "Tag,Zeit,Ort,Wer,Summe\n5/4/2026,09:00,CET,south,-5\n5/4/2026,10:00,CEST,east,7\n"
     first = asked(tmp_path, text)

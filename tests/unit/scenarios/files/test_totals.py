@@ -55,6 +55,7 @@ PARTS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("content", "line"), PARTS, ids=range(len(PARTS)))
 def test_part_of_another_row_can_be_left_out_or_confirmed(load, content, line):
     doubted = load("balances", content, NEW)

@@ -100,6 +100,7 @@ def test_visible_sheet_is_read_and_named_beside_a_hidden_one(summary_of, write, 
     assert not summary.warnings
 
 
+@pytest.mark.slow
 def test_visible_table_with_unknown_headers_is_a_question_that_names_the_hidden_sheet(summary_of):
     tabs = [Tab("Old", OLD, 1), Tab("Today", register(1, 2, ("Konto", "Betrag")))]
     with pytest.raises(ScenarioErrors, match=r'(?s)"Konto".*not read: "Old".*sheet = "Old"'):
@@ -137,6 +138,7 @@ def test_hidden_rows_are_read_with_their_count_and_value_until_they_are_skipped(
     assert (skipped.totals, skipped.warnings) == ({"PKR": 100}, [])
 
 
+@pytest.mark.slow
 def test_hidden_rows_that_an_option_leaves_out_get_no_warning(summary_of):
     rows = [["Date", "State"], ["2021-03-23", "Hesse"], ["2021-03-24", "Bavaria"]]
     tabs = [Tab("A", rows, hidden_lines=(3,))]
