@@ -77,6 +77,7 @@ class Host:
                 pool=self.pool,
                 next_signer=self.next_signer,
                 observers=self.bench.observers,
+                directory=self.bench.directory,
             )
         )
         self.timers.clear()
@@ -190,6 +191,8 @@ class Bench:
     host_type: type[Host] = Host
     maker: type = Replica
     """The replica class."""
+    directory: tuple[str, ...] = ()
+    """The nodes that a replica also asks when its committee is silent; read when it starts."""
 
     def __init__(self, n: int = 4, **parameters: Any) -> None:
         scheme = self.scheme = FastScheme()

@@ -7,10 +7,12 @@ from collections import Counter
 import pytest
 
 from consensus.checkpoint_state import CheckpointState
+from consensus.common.catch_up import SILENCE, STATUS
 from consensus.common.leases import LEASE_INTERVALS
 from consensus.common.membership import LATER_EPOCHS
 from consensus.common.sources import FIRST_DEPTH
 from consensus.encoding import encode
+from consensus.events import TimerFired
 from consensus.messages import (
     CertifiedBatch,
     Checkpoint,
@@ -22,6 +24,7 @@ from consensus.messages import (
 )
 from consensus.parameters import Limits
 from nodes.chain import weight_of
+from tests.unit.pbft.bench import Bench
 from tests.unit.pbft.transfer_bench import SECOND, TransferBench
 
 
@@ -235,3 +238,38 @@ def test_checkpoint_far_above_the_tip_prunes_no_block() -> None:
     chain = bench["r0"].validator.chain
     chain.forget_below(20)
     assert len(chain) == 2
+
+
+def stalled_replica() -> Bench:
+    """Only r1 is up, and has a request. It knows of a node outside the committee."""
+    bench = Bench(4, request_timeout_us=100 * SECOND)
+    bench.directory = ("outsider",)
+    for name in bench.hosts:
+        bench.crash(name)
+    bench["r1"].start()
+    bench.submit(1, to="r1")
+    return bench
+
+
+def test_rule_29_stalled_replica_asks_the_directory_once_in_several_status_intervals() -> None:
+    bench = stalled_replica()
+    asked_in = []
+    for interval in range(3 * SILENCE + 1):
+        bench.to_clients.clear()
+        bench.run_for(bench.parameters.status_interval_us)
+        if any(isinstance(message, Status) for message in bench.to_clients):
+            asked_in.append(interval)
+    assert asked_in == [SILENCE, 2 * SILENCE, 3 * SILENCE]
+
+
+@pytest.mark.parametrize(("intervals", "is_steady"), [(1, True), (2, False)])
+def test_status_period_is_known_only_if_the_last_tick_took_less_than_two_intervals(
+    intervals: int, is_steady: bool
+) -> None:
+    bench = stalled_replica()
+    interval_us = bench.parameters.status_interval_us
+    bench.run_for(interval_us)
+    now_us = bench.now_us + intervals * interval_us
+    bench["r1"].handle(TimerFired(now_us, STATUS))
+    period_us = bench["r1"].replica.core.catch_up.period_us(now_us)
+    assert period_us == (interval_us if is_steady else None)

@@ -6,6 +6,7 @@ import msgspec
 import pytest
 
 from consensus.evidence import public_rules, verify
+from consensus.forensics import Decision, Fork
 from consensus.messages import (
     NULL_DIGEST,
     Batch,
@@ -19,6 +20,8 @@ from consensus.messages import (
     signed,
 )
 from consensus.pbft.evidence import KINDS
+from consensus.pbft.forensics import blame
+from consensus.records import NewViewRecord
 from tests.unit.pbft.bench import CHAIN, Bench, Host
 from tests.unit.pbft.view_messages import certificate, new_view, view_change
 
@@ -222,3 +225,24 @@ def test_rule_33_a_refused_proposal_and_a_valid_one_convict_the_primary() -> Non
     host.receive(proposal(bench, Batch(0, (forged,))))
     host.receive(proposal(bench, batch_of(bench, 2)))
     assert proven(host) == [("r0", "conflicting-pre-prepare")]
+
+
+def test_rule_34_member_that_committed_one_batch_and_prepared_another_is_blamed() -> None:
+    """r0, r1 and r2 committed the first batch; r0 and r1 also signed the certificate of another."""
+    bench = quiet()
+    first, other = batch_of(bench, 1), batch_of(bench, 2)
+    commits = {
+        id_: signed(Commit(CHAIN, 0, id_, 0, 1, first.digest), bench.signers[id_])
+        for id_ in ("r0", "r1", "r2")
+    }
+    shown = (certificate(bench, other, voters=("r1", "r3")),)
+    voters = [view_change(bench, name, 1, shown) for name in ("r0", "r1", "r3")]
+    guilty = blame([NewViewRecord(new_view(bench, voters), tuple(voters))])
+    fork = Fork(
+        Decision(epoch=0, view=0, sequence=1, digest=first.digest, votes=commits),
+        Decision(epoch=0, view=1, sequence=1, digest=other.digest, votes={}),
+    )
+    assert {(report.culprit, report.kind) for report in guilty(fork)} == {
+        ("r0", "contradicted-commit"),
+        ("r1", "contradicted-commit"),
+    }

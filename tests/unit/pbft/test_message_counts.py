@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from tests.unit.pbft.bench import Bench
+from consensus.effects import Compute
+from consensus.messages import Batch, PrePrepare, signed
+from tests.unit.pbft.bench import CHAIN, Bench
 
 
 @pytest.mark.parametrize(("n", "per_decision"), [(4, 24), (7, 84), (10, 180)])
@@ -41,3 +43,11 @@ def test_replacing_a_crashed_primary_of_four_takes_twelve_messages() -> None:
     assert traffic["view-change"] == 9
     assert traffic["new-view"] == 3
     assert {h.replica.view for h in bench.hosts.values() if h.up} == {1}
+
+
+def test_backup_is_charged_one_signature_for_the_prepare_that_answers_a_proposal() -> None:
+    bench = Bench(4)
+    batch = Batch(0, (bench.request(1),))
+    proposal = PrePrepare(CHAIN, 0, "r0", 0, 1, batch.digest, batch=batch)
+    effects = bench["r1"].receive(signed(proposal, bench.signers["r0"]))
+    assert [effect.signatures for effect in effects if isinstance(effect, Compute)] == [1]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from consensus.common.pacing import MIN_IN_FLIGHT, MIN_RESTART, Pacer
+from consensus.common.pacing import LARGE_LOAD, MIN_IN_FLIGHT, MIN_RESTART, Pacer
 from consensus.common.timeouts import CROWD
 from consensus.encoding import digest_of
 from consensus.events import LeaveView
@@ -45,6 +45,15 @@ def test_rule_7_single_stall_that_delays_several_blocks_does_not_limit_the_block
     for block in range(1, 8):
         pacer.measured(2 * block, block * 100 * MS, 3 * SECOND)
     assert not pacer.is_limiting
+
+
+@pytest.mark.parametrize(("load", "limits"), [(LARGE_LOAD - 1, False), (LARGE_LOAD, True)])
+def test_rule_7_single_slow_block_limits_the_block_size_only_under_a_large_load(
+    load: int, limits: bool
+) -> None:
+    pacer = Pacer(Parameters())
+    pacer.measured(load, 0, 3 * SECOND)
+    assert pacer.is_limiting is limits
 
 
 def test_rule_7_slow_blocks_do_not_limit_the_block_size_while_messages_are_being_lost() -> None:

@@ -130,6 +130,21 @@ def test_diagnosis_of_a_full_window_names_the_missing_checkpoint_votes(bench: Be
     }
 
 
+def test_diagnosis_of_a_full_window_says_when_a_quorum_of_checkpoints_differs(bench: Bench) -> None:
+    bench.crash("r3")
+    bench.rule = losing(Checkpoint, of="r1")
+    for number in range(1, 6):
+        bench.submit(number)
+        bench.run_for(10)
+    bench["r0"].receive(signed(Checkpoint(CHAIN, 0, "r1", 2, b"x" * 32), bench.signers["r1"]))
+    assert waits(bench, "r0") == {
+        (
+            "the stable checkpoint 2, as its window is full: "
+            "the CHECKPOINTs that it has differ (rule 10)"
+        )
+    }
+
+
 def test_diagnosis_names_a_missing_batch_that_peers_executed(bench: Bench) -> None:
     bench.rule = lambda _from, to, _m: to != "r3"
     bench.submit(1)
