@@ -1,4 +1,4 @@
-"""The figures that ``make acceptance AREA=... ARGS=--save`` wrote to ``tests/measured/``."""
+"""The figures that the measuring tools saved in ``tests/measured/``."""
 
 from __future__ import annotations
 
@@ -29,6 +29,18 @@ def origin(area: str) -> str:
     """The sentence that names the measured code."""
     saved = _saved(area)
     return f"These are the results of version {saved['version']}, at commit `{saved['commit']}`."
+
+
+def random_mutants() -> list[tuple[str, str]]:
+    """How many of the random mutants sweeps found, how many more the tests found, and the rest."""
+    mutants = _saved("sampled")["mutants"]
+    by_sweeps = sum("found_by" in mutant for mutant in mutants)
+    by_tests = sum("failed_test" in mutant for mutant in mutants)
+    return [
+        ("sweeps", f"{by_sweeps} of {len(mutants)}"),
+        ("only tests", str(by_tests)),
+        ("neither", str(len(mutants) - by_sweeps - by_tests)),
+    ]
 
 
 def unseen_bugs() -> list[tuple[str, str, str]]:

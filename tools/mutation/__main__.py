@@ -1,7 +1,8 @@
 """Measure a sample of mutants: ``python -m tools.mutation --sample-seed N --save FILE``.
 
-A run resumes until the source changes. In the saved file, give each survivor a ``harm`` (harmful,
-harmless or equivalent) and a ``reason``; a survivor without one counts as harmful.
+Sweeps explore each mutant, and the tests then run on those that they miss. A run resumes until the
+source changes. In the saved file, give each survivor of both an ``added_test`` that fails on it, or
+an ``explanation``.
 """
 
 from __future__ import annotations
@@ -18,8 +19,9 @@ from pathlib import Path
 from chainsim import __version__
 from tools.commit import commit
 from tools.journal import Journal, Step, source_digest
-from tools.mutation.measure import SWEEPS_OF, Result, explore, isolated, probe, turns
+from tools.mutation.measure import FALLBACK_OF, SWEEPS_OF, Result, explore, isolated, probe, turns
 from tools.mutation.sites import ROOT, Site, area_of, located, population, sample
+from tools.mutation.suite import TESTS_OF, first_failure, probe_tests
 
 
 def _probe(sites: list[Site], sweep: str, first: int, share_s: float) -> Result:
@@ -32,14 +34,32 @@ def _probe(sites: list[Site], sweep: str, first: int, share_s: float) -> Result:
 def _probes(sites: list[Site], first: int, limit_s: float, journal: Journal) -> dict[str, Result]:
     """Probe each sweep that a mutant needs, for the longest time that one gives it."""
     shares: dict[str, float] = {}
-    for sweeps in {SWEEPS_OF[area_of(site.file)] for site in sites}:
+    for area in {area_of(site.file) for site in sites}:
+        sweeps = SWEEPS_OF[area]
         shares |= {it: max(shares.get(it, 0), limit_s / len(sweeps)) for it in sweeps}
+        if area in FALLBACK_OF:
+            shares[FALLBACK_OF[area]] = limit_s
     steps = (
         Step(f"probe/{sweep}", partial(_probe, sites, sweep, first, share_s))
         for sweep, share_s in sorted(shares.items())
     )
     list(journal.resume(steps))
     return {sweep: journal[f"probe/{sweep}"] for sweep in shares}
+
+
+def _tested(site: Site, sites: list[Site], journal: Journal) -> Result:
+    """The result of the tests on one of ``sites``, which share a probe of the tests."""
+    package = site.file.partition("/")[0]
+    probing, testing = f"tests/{package}", f"tests/{site.name}"
+    if probing not in journal:
+        unmodified = isolated(partial(probe_tests, sites, TESTS_OF[package]))
+        if problem := unmodified.get("stopped") or ", ".join(unmodified["failed"]):
+            raise SystemExit(f"the tests fail on unmodified code: {problem}")
+        journal.add(probing, unmodified)
+    if testing not in journal:
+        files = journal[probing]["files"][site.name]
+        journal.add(testing, isolated(partial(first_failure, site, files)))
+    return journal[testing]
 
 
 def _saved(path: Path, only: str, everything: list[Site]) -> Iterator[Site]:
@@ -50,6 +70,13 @@ def _saved(path: Path, only: str, everything: list[Site]) -> Iterator[Site]:
             yield site
         elif re.search(only, old.name):
             raise SystemExit(f"the code of {old.name} has changed: {old.code}")
+
+
+def _as_json(summary: dict[str, object], rows: list[Result]) -> str:
+    """The saved file, with one line for each mutant."""
+    fields = "".join(f' "{name}": {json.dumps(value)},\n' for name, value in summary.items())
+    mutants = ",\n".join(f"  {json.dumps(row)}" for row in rows)
+    return f'{{\n{fields} "mutants": [\n{mutants}\n ]\n}}\n'
 
 
 def _options() -> argparse.Namespace:
@@ -96,15 +123,21 @@ def main() -> None:
             rows.append({**site._asdict(), "seeds_changed": changed[site], **result})
             survives = f"survives; changes {changed[site]} seeds: {site.code}"
             print(f"{site.name}: {result or survives}", flush=True)
+    for site, row in zip(sites, rows, strict=True):
+        if "found_by" not in row:
+            row.update(_tested(site, sites, journal))
+            print(f"{site.name}: {row.get('failed_test', 'no test fails')}", flush=True)
     alarms = [alarm for each in probes.values() for alarm in each["alarms"]]
-    print(f"found {sum('found_by' in row for row in rows)} of {len(rows)}")
+    by_sweeps = sum("found_by" in row for row in rows)
+    by_tests = sum("failed_test" in row for row in rows)
+    print(f"sweeps found {by_sweeps} of {len(rows)}, and tests {by_tests} more")
     print(f"alarms on unmodified code: {'; '.join(alarms) or 'none'}")
     if options.save:
         summary: dict[str, object] = {"version": __version__, "commit": commit(), "source": source}
         summary |= {"population": len(everything), "alarms": alarms}
         summary |= {"sample_seed": options.sample_seed, "first_seed": options.first}
-        summary |= {"cpu_s": options.cpu, "mutants": rows}
-        options.save.write_text(json.dumps(summary, indent=1) + "\n", encoding="utf-8")
+        summary |= {"cpu_s": options.cpu}
+        options.save.write_text(_as_json(summary, rows), encoding="utf-8")
 
 
 if __name__ == "__main__":

@@ -30,6 +30,7 @@ SWEEPS: Final = {
     "money": ("explore-money", ()),
     "qbft": ("explore-base", ("consensus.protocol=qbft",)),
     "pbft": ("explore-base", ()),
+    "raft": ("explore-base", ("consensus.protocol=raft",)),
 }
 """The scenario and the ``--set`` options of each sweep."""
 
@@ -41,6 +42,10 @@ SWEEPS_OF: Final = {
     "consensus/qbft/": ("qbft",),
 }
 """The sweeps of each area. Two take turns, and share the time."""
+
+FALLBACK_OF: Final = {"consensus/common/": "raft"}
+"""The sweep for a mutant that changes no seed of its area's sweeps. Raft runs little of the shared
+code, so it gets no regular turn, but some of that code runs under no other built-in protocol."""
 
 Result = dict[str, Any]
 
@@ -126,7 +131,16 @@ def probe(sites: Sequence[Site], sweep: str, first: int, limit_s: float) -> Resu
 
 def turns(site: Site, probes: dict[str, Result], limit_s: float) -> list[Turn]:
     """The seeds that a mutant's sweeps complete within ``limit_s``, given their probes."""
-    sweeps = SWEEPS_OF[area_of(site.file)]
+    area = area_of(site.file)
+    regular = _turns_of(SWEEPS_OF[area], site, probes, limit_s)
+    if area in FALLBACK_OF and not any(turn.changed for turn in regular):
+        return _turns_of([FALLBACK_OF[area]], site, probes, limit_s)
+    return regular
+
+
+def _turns_of(
+    sweeps: Sequence[str], site: Site, probes: dict[str, Result], limit_s: float
+) -> list[Turn]:
     found, spent_s = [], 0.0
     for rows in zip(*(probes[sweep]["seeds"] for sweep in sweeps), strict=False):
         for sweep, (seed, cpu_s, changed) in zip(sweeps, rows, strict=True):
@@ -154,5 +168,6 @@ def explore(site: Site, seeds: Iterable[Turn], limit_s: float) -> Result:
         if failure and failure.category.startswith("MemoryError"):
             return {"stopped": "memory limit"}
         if failure:
-            return {"found_by": failure.check, "seed": turn.seed, "cpu_s": round(spent_s, 1)}
+            run = {"sweep": turn.sweep, "seed": turn.seed}
+            return {"found_by": failure.check, **run, "cpu_s": round(spent_s, 1)}
     return {}

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from tools.mutation import measure, patching
+from tools.mutation import measure, patching, suite
 from tools.mutation.sites import (
     ASSIGNMENT,
     BOUNDARY,
@@ -99,6 +99,28 @@ def test_mutant_in_shared_code_alternates_pbft_and_qbft_seeds_until_time_runs_ou
 
 
 @pytest.mark.slow
+def test_mutant_in_shared_code_that_pbft_and_qbft_never_run_gets_all_its_time_under_raft():
+    site = SITES[0]._replace(file="consensus/common/submitter.py")
+    probes = {
+        "pbft": {"seeds": [(0, 20, [])]},
+        "qbft": {"seeds": [(0, 20, [])]},
+        "raft": {"seeds": [(0, 30, []), (1, 30, [site.name])]},
+    }
+    assert measure.turns(site, probes, 60) == [("raft", 0, 30, False), ("raft", 1, 30, True)]
+
+
+@pytest.mark.slow
+def test_tests_run_only_in_the_files_that_a_mutant_changes_and_name_the_first_failure():
+    file, tests = "consensus/common/containers.py", "tests/unit/pbft/test_containers.py"
+    sites = sites_of(file, parse(file), set())
+    site = next(it for it in sites if (it.function, it.operator) == ("in_window", BOUNDARY))
+    paths = [tests, "tests/unit/consensus/test_causes.py"]
+    probed = measure.isolated(partial(suite.probe_tests, [site], paths))
+    assert probed == {"files": {site.name: [tests]}, "failed": []}
+    result = measure.isolated(partial(suite.first_failure, site, [tests]))
+    assert result["failed_test"].startswith(f"{tests}::test_window_excludes")
+
+
 def test_hang_is_stopped_and_not_counted_as_found():
     def hang() -> measure.Result:
         signal.setitimer(signal.ITIMER_PROF, 0.01)
