@@ -121,6 +121,7 @@ def test_tests_run_only_in_the_files_that_a_mutant_changes_and_name_the_first_fa
     assert result["failed_test"].startswith(f"{tests}::test_window_excludes")
 
 
+@pytest.mark.filterwarnings("ignore:.*multi-threaded:DeprecationWarning")  # xdist has a thread
 def test_hang_is_stopped_and_not_counted_as_found():
     def hang() -> measure.Result:
         signal.setitimer(signal.ITIMER_PROF, 0.01)
