@@ -32,7 +32,7 @@ def origin(area: str) -> str:
 
 
 def random_mutants() -> list[tuple[str, str]]:
-    """How many of the random mutants sweeps found, how many more the tests found, and the rest."""
+    """The table rows that count random mutants: found by sweeps, only by tests, or by neither."""
     mutants = _saved("sampled")["mutants"]
     by_sweeps = sum("found_by" in mutant for mutant in mutants)
     by_tests = sum("failed_test" in mutant for mutant in mutants)
