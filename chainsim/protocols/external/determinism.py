@@ -47,9 +47,12 @@ def check_in_new_process(host: ObjectHost, transcript: Transcript) -> None:
     lines = [line for line, _ in transcript]
     own_seed = fixed()
     first = _answers_of_new_process(host.protocol, lines, 1 if own_seed is None else own_seed)
-    if first in ([], [answer for _, answer in transcript]):
+    if not first:
         return
-    # A test may have patched the class here, so only two new processes prove a difference.
+    if own_seed is not None and first == [answer for _, answer in transcript]:
+        return
+    # Only two new processes give a verdict that repeats: a test may have patched the class here,
+    # and a random hash seed often orders a small set as the first process did.
     second = _answers_of_new_process(host.protocol, lines, 1 if own_seed == 2 else 2)
     advice = (
         "The order of a set and hash() differ between Python processes: use sorted() and hashlib, "

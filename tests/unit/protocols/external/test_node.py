@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import subprocess
 import sys
 from threading import Event
 from typing import Any
@@ -98,6 +100,22 @@ def test_a_faulty_handler_is_reported(
     assert failure.value.kind == kind
     assert "host.py" not in str(failure.value)
     assert not GUARD_TIMER.has_handler()
+
+
+@pytest.mark.slow
+def test_a_loop_over_a_set_is_reported_whichever_hash_seed_python_drew() -> None:
+    # Without the variable, the seed counts as random. It equals that of the first repetition.
+    program = f"""
+import os
+del os.environ["PYTHONHASHSEED"]
+from {__name__} import after_one_request, node_classes
+after_one_request(node_classes.OrdersBySet).check()
+"""
+    variables = os.environ | {"PYTHONHASHSEED": "1", "PYTHONPATH": os.pathsep.join(sys.path)}
+    done = subprocess.run(
+        [sys.executable, "-c", program], env=variables, capture_output=True, text=True, check=False
+    )
+    assert "is not deterministic" in done.stderr
 
 
 def test_a_run_leaves_the_callers_cpu_timer_running() -> None:
