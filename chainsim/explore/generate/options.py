@@ -38,14 +38,21 @@ MAX_EMPTY_TIMEOUTS: Final = 2_000
 """The longest run, in time-outs, that may get empty blocks, which prevent skipping idle time."""
 
 
-def with_drawn_rules(scenario: Scenario, model: FaultModel) -> Scenario:
-    """In some seeds, give the scenario random ``[consensus.qbft]`` options, and their faults.
+def why_rules_stay(scenario: Scenario) -> str | None:
+    """The reason why no seed changes the scenario's ``[consensus.qbft]``; None if seeds may."""
+    if scenario.consensus.qbft:
+        return "the scenario sets consensus.qbft"
+    if scenario.expect.within:
+        return "they could miss the scenario's expect.within"
+    if not table_of(scenario):
+        return "the scenario has no [explore] table"
+    return None
 
-    A scenario keeps its options if it sets any, expects a latency, or has no ``[explore]`` table.
-    """
+
+def with_drawn_rules(scenario: Scenario, model: FaultModel) -> Scenario:
+    """In some seeds, give the scenario random ``[consensus.qbft]`` options, and their faults."""
     stream = Stream(scenario.seed, "explore/rules")
-    is_open = table_of(scenario) and not scenario.consensus.qbft and not scenario.expect.within
-    if not is_open or not declared(scenario).qbft_rules or not stream.chance(CHANCE):
+    if not declared(scenario).qbft_rules or why_rules_stay(scenario) or not stream.chance(CHANCE):
         return scenario
     scenario = _with_switches(scenario, stream)
     draw = Draw(Stream(scenario.seed, "explore/rules-with-faults"), cast_of(scenario), model)

@@ -22,6 +22,7 @@ from chainsim.explore.sweep.untried import (
     features_ruled_out,
     never_claimed,
     never_seen,
+    not_drawn,
     strategies_not_tried,
 )
 from chainsim.explore.sweep.worst import Worst
@@ -123,6 +124,8 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     unspecified: Unspecified | None = None
     """Why the specification didn't judge the runs on a network; None if it did, or if the strategy
     makes no such runs."""
+    not_drawn: dict[str, str] = {}
+    """The faults and options that the sweep's own settings rule out, each with the reason."""
 
     def ran_like(self, other: SweepReport) -> bool:
         """Whether two sweeps are known to have made the same runs."""
@@ -197,6 +200,7 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         is_piped=command_of(job.base.consensus.protocol) is not None,
         own_checks={name: found.coverage[OWN_CHECK + name] for name in expect.checks or ()},
         unspecified=_unspecified(job),
+        not_drawn=not_drawn(job),
     )
 
 

@@ -162,14 +162,17 @@ def _run_with_states(job: Job, seed: int, scenario: Scenario) -> Outcome:
 
 
 STRATEGIES: Final[dict[str, Strategy]] = {
-    "random": Strategy(timed.random, hits_all_nodes=True),
-    DEFAULT: Strategy(timed.swarm, _run_swarm, hits_all_nodes=True, mixes=True),
+    "random": Strategy(timed.random, kinds=timed.timed_kinds, hits_all_nodes=True),
+    DEFAULT: Strategy(
+        timed.swarm, _run_swarm, kinds=timed.timed_kinds, hits_all_nodes=True, mixes=True
+    ),
     TWINS: Strategy(twins, kinds=lambda _base, _model: ("mangle", BYZANTINE), crashes=False),
     BYZZFUZZ: Strategy(byzzfuzz, kinds=byzzfuzz_kinds, crashes=False),
     "pct": Strategy(pct, kinds=pct_kinds),
     "coverage": Strategy(
         timed.coverage,
         _run_with_states,
+        kinds=timed.timed_kinds,
         hits_all_nodes=True,
         feedback=lambda job: Corpus(job.base, job.model, job.origin),
     ),

@@ -96,9 +96,9 @@ def _varied_grid(paths: Sequence[str], *figures: str) -> Table:
 
 
 def _table(reports: Sequence[SweepReport]) -> Table:
-    """One row for each combination of ``--vary``."""
+    """One row for each combination of ``--vary``. Its counts are numbers of seeds."""
     paths = tuple(reports[0].varied)
-    table = _varied_grid(paths, ">seeds", ">failures", ">view changes", ">stalls", ">seeds/s")
+    table = _varied_grid(paths, ">seeds", ">failures", ">view changed", ">stalls", ">seeds/s")
     for one in reports:
         stalls = one.failures_by_kind.get("liveness", 0)
         table.add_row(
@@ -211,8 +211,8 @@ def caveats(one: SweepReport) -> Iterator[str]:
         yield f"not ranked: {runs} whose {one.worst.metric} is unknown, and may be worse"
     if one.strategies_not_tried and one.runs:
         yield f"strategies not tried: {', '.join(one.strategies_not_tried)}"
-    for attack, reason in one.attacks_not_made.items() if one.runs else ():
-        yield f"not tested: {attack}, because {reason}"
+    for what, reason in (one.attacks_not_made | one.not_drawn).items() if one.runs else ():
+        yield f"not tested: {what}, because {reason}"
     if one.reach and one.reach.uncopyable:
         yield (
             "the node can't be copied, because pickle fails on "

@@ -10,6 +10,7 @@ from chainsim.explore.generate.faults.other_nodes import FAULT_ON, node_kinds_dr
 from chainsim.explore.generate.fixed_set import has_fixed_set
 from chainsim.explore.generate.market.ledger import has_market
 from chainsim.explore.generate.model import BYZANTINE, behaviours_of, possible
+from chainsim.explore.generate.options import why_rules_stay
 from chainsim.explore.sweep.coverage import ATTACK, IMMUTABLE, MUTABLE, WANTED, optional_fields
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.runner import Sweep
@@ -77,6 +78,8 @@ def _lies_not_told(job: Job, found: Sweep) -> dict[str, str]:
     if not max_byzantine(n, protocol.fault_bound):
         needed = protocol.fault_bound.fewest(1)
         return {"Byzantine validators": f"the protocol needs {needed} validators to tolerate one"}
+    if protocol.speaks_pbft_or_qbft:  # it gets the attacks of the shipped protocol
+        return {}
     if not protocol.opaque:
         wanted = behaviours_of(job.model)
         unfit = ", ".join(
@@ -95,6 +98,23 @@ def _lies_not_told(job: Job, found: Sweep) -> dict[str, str]:
     if mutable or found.resumed:  # an older journal doesn't say
         return {}
     return {"forged messages": f"no finished run had the behaviour {ALTER}"}
+
+
+def not_drawn(job: Job) -> dict[str, str]:
+    """Map the faults and options that the settings of this sweep rule out to the reason."""
+    if job.goal or not STRATEGIES[job.strategy].has_network:
+        return {}
+    base, model, protocol = job.base, job.model, declared(job.base)
+    missing = {}
+    if model.kinds:
+        missing["other kinds of faults"] = f"the sweep is limited to {', '.join(model.kinds)}"
+    if protocol.fault_model == "crash":
+        missing["Byzantine validators"] = "the protocol tolerates only crashes"
+    elif model.behaviours:
+        missing["other behaviours"] = f"the sweep is limited to {', '.join(model.behaviours)}"
+    if protocol.qbft_rules and (reason := why_rules_stay(base)):
+        missing["other options of QBFT"] = reason
+    return missing
 
 
 def features_ruled_out(base: Scenario) -> tuple[str, ...]:

@@ -119,7 +119,7 @@ def test_vary_gives_a_row_for_each_combination(chainsim: Chainsim, base: str) ->
     table = chainsim(
         "explore", base, "--seeds", "1", "--kinds", "crash", "--vary", "seed=1,2", COLUMNS="200"
     )
-    assert "view changes" in table.stdout
+    assert "view changed" in table.stdout
 
 
 @pytest.mark.slow

@@ -83,6 +83,44 @@ def test_byzantine_child_gets_all_strategies_early_and_its_missing_claims_are_na
     assert older.never_claimed == older.strategies_not_tried == ()
 
 
+def sweep_of_base(*overrides):
+    base = load("explore-base", overrides=overrides)
+    return replace(reported(Job(base=base, strategy="swarm", model=model_of(base))), runs=1)
+
+
+QBFT = "consensus.protocol=qbft"
+
+
+@pytest.mark.parametrize(
+    ("overrides", "line"),
+    [
+        (
+            ["explore.kinds=['crash', 'link']"],
+            "faults, because the sweep is limited to crash, link",
+        ),
+        (["explore.behaviours=['silent']"], "behaviours, because the sweep is limited to silent"),
+        (["consensus.protocol=raft"], "validators, because the protocol tolerates only crashes"),
+        ([QBFT, "consensus.qbft.gossip=true"], "QBFT, because the scenario sets consensus.qbft"),
+        ([QBFT, "expect.within=1m"], "QBFT, because they could miss the scenario's expect.within"),
+    ],
+)
+def test_a_sweep_names_what_its_settings_rule_out(overrides, line):
+    [untested] = [it for it in caveats(sweep_of_base(*overrides)) if it.startswith("not tested")]
+    assert untested.endswith(line)
+
+
+@pytest.mark.parametrize("overrides", [(), (QBFT,)])
+def test_the_settings_of_a_default_sweep_rule_nothing_out(overrides):
+    assert sweep_of_base(*overrides).not_drawn == {}
+
+
+def test_rare_faults_count_as_never_seen_unless_the_protocol_gets_none():
+    rare = {"fault:drift", "fault:jump", "fault:flood", "fault:outsider", "fault:change-view"}
+    assert rare <= set(sweep_of_base().never_seen)
+    under_raft = set(sweep_of_base("consensus.protocol=raft").never_seen)
+    assert rare & under_raft == {"fault:drift", "fault:jump"}
+
+
 def test_sweep_that_judged_no_seed_exits_with_1():
     assert reported(job()).exit_code == 1
 

@@ -92,6 +92,11 @@ def coverage(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     return _drawn(base, narrowed(model, stream), seed, stream, model)
 
 
+def timed_kinds(_base: Scenario, model: FaultModel) -> tuple[str, ...]:
+    """The fault kinds that these strategies can generate."""
+    return (*drawn_kinds(model), *rare_kinds(model))
+
+
 def narrowed(model: FaultModel, stream: Stream) -> FaultModel:
     """Return the fault model, limited to a random subset of its fault kinds and behaviours."""
     kinds = _random_subset(drawn_kinds(model), stream) if drawn_kinds(model) else ()
