@@ -40,6 +40,9 @@ UNSEEN: Final = {
         "few seeds draw a censor and steady traffic; with `censor` as the only behaviour, the "
         "ninth finds it"
     ),
+    "a STATUS with less progress than before is never answered": (
+        "it starves only a validator that has lost its disk, to which no check owes progress"
+    ),
     "who returns asks the committee that it knew alone": (
         "all members that it knew must leave office while it is away, and each change takes a "
         "dozen blocks"
