@@ -21,8 +21,8 @@ from chainsim.checks.safety.exactly_once import ExactlyOnce
 from chainsim.checks.safety.replayed import Replayed
 from chainsim.checks.suite import RANKS, CheckSuite
 from chainsim.checks.users import UsersCheck
+from chainsim.explore.generate.market.accusations import byzantine_validator
 from chainsim.explore.generate.market.disorder import drawn_out
-from chainsim.explore.generate.market.extremes import byzantine_validator
 from chainsim.explore.generate.market.ledger import as_script, planned, seeded
 from chainsim.explore.generate.market.obstruction import Blocks, Obstructor
 from chainsim.explore.generate.market.probing import Prober

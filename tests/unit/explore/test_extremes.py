@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import inspect
 from contextlib import contextmanager
 
 import pytest
 from msgspec.structs import replace
 
-from chainsim.explore.generate.market import extremes
+from chainsim.explore.generate.market import accusations, extremes
 from chainsim.explore.generate.market.ledger import as_script, ledger, seeded
 from chainsim.explore.generate.market.small_market import few_deals
 from chainsim.explore.generate.market.unusual import SECOND_ISSUER
@@ -15,6 +16,8 @@ from chainsim.explore.sweep.ledger_run import run_on_ledger
 from chainsim.runs.bare_chain import BareChain
 from chainsim.simulation.swaps import swapped
 from consensus import evidence
+from consensus.pbft import evidence as pbft_evidence
+from consensus.qbft import evidence as qbft_evidence
 from nodes.ledger import context
 from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.versions import LATEST_RULES
@@ -42,7 +45,8 @@ def refusals(*odds):
         details.extend(receipt.detail for receipt in record.block.receipts)
         return record, results
 
-    with swapped((BareChain, "execute", execute), *((extremes, name, 1) for name in odds)):
+    certain = [(extremes if hasattr(extremes, name) else accusations, name, 1) for name in odds]
+    with swapped((BareChain, "execute", execute), *certain):
         yield details
 
 
@@ -62,6 +66,7 @@ def assert_refused_without_an_alarm(odds, expected):
     ("odds", "expected"),
     [
         ("VARIANT_ODDS", ["there is no party", "first_coupon_date: must be after issue_date"]),
+        ("VARIANT_ODDS", ["the cut-off may be negative only if bids are yields"]),
         ("BYZANTINE_ODDS", ["is flagged for", "an honest validator may sign both"]),
         ("FLOOD_ODDS", ["than the ledger can count", "holders can have a rate of their own"]),
         (
@@ -94,6 +99,31 @@ def test_lost_guard_is_found_by_rare_transactions_and_repeats_as_a_script(odds, 
         assert detail in run_on_ledger(saved).found[0].detail
     with refusals(odds):
         assert run_on_ledger(saved).found == ()
+
+
+@pytest.mark.parametrize(
+    ("protocol", "function", "test"),
+    [
+        ("pbft", pbft_evidence._forgotten_commit, "change.view <= vote.view"),
+        ("pbft", pbft_evidence._forgotten_commit, "change.stable >= vote.sequence"),
+        ("pbft", pbft_evidence._forgotten_commit, "if refused"),
+        ("pbft", pbft_evidence._forgotten_commit, "not isinstance(change, ViewChange)"),
+        ("pbft", pbft_evidence._bogus_new_view, "not named"),
+        ("qbft", qbft_evidence._forgotten_commit, "keeps(change, vote)"),
+        ("qbft", qbft_evidence._forgotten_commit, "if refused"),
+        ("qbft", evidence.conflict, "statement(first) == statement(second)"),
+    ],
+)
+def test_one_run_with_accusations_finds_a_verifier_that_lacks_a_test(protocol, function, test):
+    scenario = ledger(replace(SMALL, consensus=replace(SMALL.consensus, protocol=protocol)), 0)
+    source = inspect.getsource(function)
+    assert source.count(test) == 1
+    edited = dict(function.__globals__)
+    exec(source.replace(test, "if False" if test.startswith("if ") else "False"), edited)
+    with refusals("BYZANTINE_ODDS"):
+        assert run_on_ledger(scenario).found == ()
+        with swapped((function, "__code__", edited[function.__name__].__code__)):
+            assert run_on_ledger(load_text(brief_toml(as_script(scenario)))).found
 
 
 def test_script_of_a_run_with_variants_and_proofs_gives_the_same_blocks():

@@ -17,6 +17,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.market.extremes import extremes
 from chainsim.explore.generate.market.fields import Fields
+from consensus.declaration import Declaration
 from nodes.ledger import transactions as tx
 from scenarios.support.rng import PPM, Stream
 from scenarios.workload.base import Context, Submission
@@ -71,14 +72,15 @@ class Disorder(msgspec.Struct, frozen=True, kw_only=True):
         )
 
 
-def disturbed(market: Market, context: Context) -> Iterator[Submission]:
+def disturbed(market: Market, context: Context, protocol: Declaration) -> Iterator[Submission]:
     """Plan a market workload, often enlarged, and randomly delay, repeat and alter its steps."""
     stream = context.stream("disorder")
     disorder = Disorder.drawn(stream)
     longer_us = market.stop + (market.stop - market.start) * stream.below(3) // 2
     cycles = market.cycles * stream.pick((1, 2, 4))
     plan = replace(market, cycles=cycles, stop=min(longer_us, context.duration_us)).plan(context)
-    return heapq.merge(extremes(plan), _in_blocks(plan, disorder, stream), key=attrgetter("at_us"))
+    rare = extremes(plan, protocol)
+    return heapq.merge(rare, _in_blocks(plan, disorder, stream), key=attrgetter("at_us"))
 
 
 def drawn_out(market: Market, context: Context) -> Iterator[Submission]:

@@ -12,11 +12,9 @@ from typing import Final, TypeAlias
 
 from msgspec.structs import replace
 
+from chainsim.explore.generate.market.accusations import accusations
 from chainsim.explore.generate.market.fields import Fields, size_of
-from consensus.encoding import encode
-from consensus.messages import Checkpoint, signed
-from consensus.misbehaviour import Misbehaviour
-from consensus.types import Committee
+from consensus.declaration import Declaration
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.terms import MAX_HOLDER_RATES
 from nodes.ledger.queues import queue_rules
@@ -25,28 +23,26 @@ from scenarios.support.rng import Stream
 from scenarios.syntax.conversion import struct_type
 from scenarios.workload.base import Submission
 from scenarios.workload.market.payments import TRAVEL_HASH
-from scenarios.workload.market.plan import UNKNOWN, Draft, Plan
+from scenarios.workload.market.plan import Draft, Plan
 
 Steps: TypeAlias = Iterator[tuple[int, Draft]]
 """Transactions with the numbers of their rounds."""
 
 VARIANT_ODDS: Final = 10
 """One run in this many sends variants of all the steps of a given transaction type."""
-BYZANTINE_ODDS: Final = 8
-"""One seed in this many has a Byzantine validator, against which no proof counts as false."""
 FLOOD_ODDS: Final = 30
 """One run in this many fills the supply of a currency, and likewise a series' list of tax rates."""
 QUEUE_FLOOD_ODDS: Final = 100
 """A full queue costs as much as a dozen ordinary runs."""
 
 
-def extremes(plan: Plan) -> list[Submission]:
+def extremes(plan: Plan, protocol: Declaration) -> list[Submission]:
     """Draw the transactions to add to a plan, in the order of their times."""
     context, steps = plan.context, list[tuple[int, Draft]]()
+    steps += accusations(protocol, plan, context.stream("extremes/accusations"))
     for generator, odds in (
         (_variants, 1),
-        (_lowest_bids, 1),
-        (_proofs, 1),
+        (_lowest_prices, 1),
         (_full_supply, FLOOD_ODDS),
         (_full_tax_list, FLOOD_ODDS),
         (_full_queue, QUEUE_FLOOD_ODDS),
@@ -60,13 +56,6 @@ def extremes(plan: Plan) -> list[Submission]:
         if number < len(plan.rounds)
     ]
     return sorted(sent, key=attrgetter("at_us"))
-
-
-def byzantine_validator(seed: int, committee: Committee) -> str | None:
-    """The validator that signs conflicting messages in a seed's runs; most seeds have none. It is
-    never the first, whose ledger the checks read."""
-    stream, others = Stream(seed, "explore/double-signer"), committee.ids[1:]
-    return stream.pick(others) if others and not stream.below(BYZANTINE_ODDS) else None
 
 
 def _variants(plan: Plan, stream: Stream) -> Steps:
@@ -93,9 +82,9 @@ def _variants(plan: Plan, stream: Stream) -> Steps:
             yield number, variant
 
 
-def _lowest_bids(plan: Plan, stream: Stream) -> Steps:
-    """Add a bid at the lowest price to each auction. It has an extreme yield or none, and changes
-    no allotment."""
+def _lowest_prices(plan: Plan, stream: Stream) -> Steps:
+    """Add a bid at the lowest price to each auction, and try a cut-off below it. The bid has an
+    extreme yield or none, and changes no allotment."""
     auctions = set[str]()
     for number, drafts in enumerate(plan.rounds):
         for draft in drafts:
@@ -104,31 +93,8 @@ def _lowest_bids(plan: Plan, stream: Stream) -> Steps:
                 auctions.add(bid.auction)
                 lowest = replace(bid, reference=stream.bits(30), price_e4=1)
                 yield number, Draft(draft.sender, lowest)
-
-
-def _proofs(plan: Plan, stream: Stream) -> Steps:
-    """Prove twice that the Byzantine validator signed conflicting checkpoints, and accuse an honest
-    one with messages that it may sign."""
-    committee = plan.genesis.committee
-    culprit, honest = byzantine_validator(plan.context.seed, committee), committee.ids[0]
-    if culprit is None:
-        return
-
-    def checkpoint(sender: str, sequence: int) -> Checkpoint:
-        message = Checkpoint(plan.genesis.hash, 0, sender, sequence, stream.bits(256).to_bytes(32))
-        return signed(message, plan.context.keys.validator(sender))
-
-    kind, innocent = "conflicting-checkpoint", checkpoint(honest, 1)
-    proof = Misbehaviour(kind, culprit, checkpoint(culprit, 1), checkpoint(culprit, 1))
-    flawed = (
-        replace(proof, kind=UNKNOWN),
-        replace(proof, culprit=UNKNOWN),
-        Misbehaviour(kind, honest, innocent, proof.first),
-        Misbehaviour(kind, honest, innocent, checkpoint(honest, 2)),
-    )
-    for each in (proof, proof, *flawed):
-        body = tx.Evidence(misbehaviour=encode(each), propose_removal=bool(stream.bits(1)))
-        yield stream.below(len(plan.rounds)), Draft(plan.participants.sbp, body)
+                negative = tx.AuctionClose(auction=bid.auction, cutoff_e4=-1, amount=0)
+                yield number, Draft(plan.participants.sbp, negative)
 
 
 def _full_supply(plan: Plan, stream: Stream) -> Steps:

@@ -33,7 +33,7 @@ from scenarios.market.genesis_spec import (
 )
 from scenarios.market.implied import uncounted_series, with_workloads
 from scenarios.plan.submissions import context_of, of_workload
-from scenarios.schema import Scenario
+from scenarios.schema import Scenario, declared
 from scenarios.support.keys import Keys
 from scenarios.support.rng import PPM, Stream
 from scenarios.tables.expect_spec import Expect
@@ -121,7 +121,7 @@ def _taxed(series: SeriesSpec, tax: TaxSpec) -> SeriesSpec:
 def planned(scenario: Scenario, genesis: Genesis, keys: Keys) -> list[Submission]:
     """The transactions of all workloads, in the order of execution."""
     plans = [
-        disturbed(each, context_of(scenario, genesis, keys, index))
+        disturbed(each, context_of(scenario, genesis, keys, index), declared(scenario))
         if isinstance(each, Market)
         else of_workload(scenario, genesis, keys, index)
         for index, each in enumerate(scenario.workload)
