@@ -1,4 +1,4 @@
-"""Picks random variants of QBFT's rules, and caps on time-outs. Every variant is safe and live.
+"""Picks variants of QBFT's rules, caps on time-outs and signatures. Each is safe and live.
 
 Some options matter only in a situation that other faults seldom create. Each of those comes with a
 fault that creates it, if the fault model and the budget allow that fault.
@@ -16,7 +16,7 @@ from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import drawn_kinds
 from chainsim.explore.generate.faults.rare_faults import TOLERATED_US, rare_kinds
 from chainsim.explore.generate.faults.view_changes import requests_across_hold
-from chainsim.explore.generate.limits import may_shrink_windows
+from chainsim.explore.generate.limits import has_room, may_shrink_windows
 from chainsim.explore.generate.model import FaultModel, cast_of, is_slow, table_of
 from chainsim.runs.settings import world_settings
 from scenarios.faults import Fault, When
@@ -36,6 +36,8 @@ MAX_GOSSIPING: Final = 5
 """The largest committee that relays messages, which multiplies a run's cost by its size."""
 MAX_EMPTY_TIMEOUTS: Final = 2_000
 """The longest run, in time-outs, that may get empty blocks, which prevent skipping idle time."""
+REAL_SIGNATURES_CHANCE: Final = 20_000
+"""Probability (ppm) that a seed signs with Ed25519, which takes much longer than a keyed hash."""
 
 
 def why_rules_stay(scenario: Scenario) -> str | None:
@@ -174,3 +176,10 @@ def with_drawn_cap(scenario: Scenario) -> Scenario:
         return scenario
     cap_us = cast_of(scenario).timeout_us * stream.between(2, 4)
     return replace(scenario, consensus=replace(consensus, max_view_timeout=cap_us))
+
+
+def with_real_signatures(draw: Draw, scenario: Scenario) -> Scenario:
+    """In a few short runs, replace the fast signatures by Ed25519, whose signer has caches."""
+    if not has_room(scenario, draw.model) or not draw.stream.chance(REAL_SIGNATURES_CHANCE):
+        return scenario
+    return replace(scenario, consensus=replace(scenario.consensus, signatures="ed25519"))

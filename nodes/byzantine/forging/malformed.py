@@ -40,6 +40,8 @@ def malformed(message: Message) -> Iterator[Message]:
         yield replace(message, levels=levels * (MAX_DEPTH + 1))
         for wrong in misshapen(bitmap):
             yield replace(message, levels=(*upper, (wrong, others)))
+        for wrong in misshapen(others):
+            yield replace(message, levels=(*upper, (bitmap, wrong)))
         yield from _denials(message)
 
 
@@ -61,11 +63,12 @@ def misshapen(value: Any) -> Iterator[Any]:
 
 def _denials(proof: BalanceProof) -> Iterator[BalanceProof]:
     """Yield proofs that an existing balance is absent. They present its leaf as that of another
-    key or as a sibling, so that they still hash to the true root."""
+    key or as a sibling, so that most still hash to the true root."""
     key = key_bytes(("balance", proof.account, proof.asset))
     path, value_hash = sha256(key).hexdigest(), sha256(proof.value).digest()
     denial = replace(proof, value=b"")
     yield replace(denial, neighbour=(path, value_hash))
+    yield replace(denial, neighbour=(path[::-1], value_hash))
     yield replace(denial, neighbour=(path + value_hash[:1].hex(), value_hash[1:]))
     *upper, (bitmap, others) = proof.levels
     place = (bitmap % (1 << int(path[len(upper)], 16))).bit_count()

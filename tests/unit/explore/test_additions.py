@@ -112,6 +112,13 @@ def test_damaged_links_are_those_of_observers_and_clients() -> None:
     assert records(scenario, Executed)
 
 
+@pytest.mark.slow
+def test_real_signatures_pass_under_an_attack() -> None:
+    scenario = next(added("real-signatures", ATTACKED))
+    assert (BASE.consensus.signatures, scenario.consensus.signatures) == ("fast", "ed25519")
+    assert records(scenario, Executed)
+
+
 @pytest.mark.parametrize("name", ADDITIONS)
 def test_a_fault_model_of_pauses_without_further_traffic_gets_no_addition(name: str) -> None:
     for base in (OBSERVED, ATTACKED):

@@ -9,15 +9,19 @@ from typing import get_args
 import pytest
 from msgspec.structs import replace
 
+from chainsim.checks.liveness.observers import STOPPED
 from chainsim.explore.generate.faults.other_nodes import (
     NODE_KINDS,
     node_kinds_drawn,
     node_kinds_hit,
 )
-from chainsim.explore.generate.model import model_of
+from chainsim.explore.generate.model import hostile_in, model_of
+from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.runs.build import build
 from chainsim.simulation.place import Kind
+from chainsim.trace.records import Reached
+from nodes.observer import blamed
 from scenarios.faults.process import Crash
 from scenarios.loader import load
 from scenarios.schema import Scenario
@@ -66,6 +70,29 @@ def test_some_seeds_remove_and_revoke_one_validator() -> None:
         return {fault.selectors() for fault in scenario.faults if fault.kind == kind}
 
     assert any(leaving(it, "remove-validator") & leaving(it, "revoke-licence") for it in sample())
+
+
+def milestones(scenario: Scenario, event: str) -> list[Reached]:
+    """The milestones of one kind in a run, which must pass."""
+    found: list[Reached] = []
+    outcome = run_scenario(
+        scenario, listen=lambda it: it.subscribe(Reached, found.append, (event,))
+    )
+    assert outcome.found == ()
+    return found
+
+
+def test_some_light_observers_outlive_their_trust_and_stop_without_an_alarm() -> None:
+    short = (it for it in sample() if any(node.max_age < it.duration for node in it.observers))
+    assert any(milestones(scenario, STOPPED) for scenario in short)
+
+
+def test_some_light_observer_catches_two_forgers() -> None:
+    def catches_two(scenario: Scenario) -> bool:
+        caught = {(it.node, blamed(it.cause)) for it in milestones(scenario, "liar-caught")}
+        return len(caught) > len({observer for observer, _ in caught})
+
+    assert any(catches_two(it) for it in sample() if it.observers and len(hostile_in(it)) > 1)
 
 
 def test_sweep_of_an_opaque_protocol_injects_client_faults_and_adds_no_observer() -> None:

@@ -88,7 +88,7 @@ def test_every_fault_kind_has_one_generator_or_a_stated_reason_for_having_none()
         for strategy in WITH_NETWORK
         for kind in STRATEGIES[strategy].kinds(shipped_base(), FaultModel())
     }
-    assert kinds == {*DRAWERS, "byzantine", "priorities", "stage"}
+    assert kinds == {*DRAWERS, *RARE, "byzantine", "priorities", "stage"}
 
 
 def test_view_aligned_faults_drop_messages_in_successive_views() -> None:

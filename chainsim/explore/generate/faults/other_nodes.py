@@ -6,7 +6,7 @@ these faults end, and only a validator that forges proofs counts against f.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Any, Final
 
 from msgspec.structs import replace
@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import drawn_kinds
 from chainsim.explore.generate.fixed_set import has_fixed_set
+from chainsim.explore.generate.limits import MAX_LOAD_TIMEOUTS
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, is_slow, possible
 from consensus.messages import BalanceProof, Headers, Message, ReceiptProof, Reply, StateProof
 from nodes.byzantine.forging.malformed import SHAPE
@@ -45,15 +46,18 @@ two are doubled if the validator set changes, which these nodes must follow thro
 LATE_CHANCE: Final = 200_000
 """Probability (ppm) that an observer starts after the traffic, when blocks may be pruned and its
 committee replaced."""
+SHORT_TRUST_CHANCE: Final = 250_000
+"""Probability (ppm) that a light observer trusts a checkpoint for only a few time-outs."""
 KINDS: Final = ("crash", "crash", "restart", "power-loss", "isolate", "pause")
 """The kinds of fault that are drawn here, weighted by repetition."""
 FORGERS: Final = ("false-proofs", "wrong-field")
 """The behaviours that forge proofs, unless the fault model names others."""
 FORGED_COPIES: Final = 12
-"""The number of altered copies that accompany a proof; the first to arrive counts."""
+"""The number of altered copies that accompany a proof. The first to arrive counts, so their order
+is random too."""
 FORGED_ANSWERS_CHANCE: Final = 500_000
 """Probability (ppm) that a run with a light observer and a Byzantine validator gets others."""
-FURTHER_OBSERVERS: Final = 3
+FURTHER_OBSERVERS: Final = 8
 _Types = tuple[type[Message], ...]
 _LIGHT_PROOFS: Final[_Types] = (StateProof, Headers, BalanceProof, *[ReceiptProof] * 3)
 _CLIENT_PROOFS: Final[_Types] = (StateProof, Reply)
@@ -103,7 +107,10 @@ def draw_other_nodes(draw: Draw, base: Scenario, scenario: Scenario) -> Scenario
     if _takes_observers(base) and stream.chance(FULL_CHANCE):
         added.append(Observer(id=FULL, city=city))
     if _takes_observers(base) and stream.chance(odds * LIGHT_CHANCE):
-        added.append(Observer(id=LIGHT, city=city, light=True, watch=watched(stream, base)))
+        light = Observer(id=LIGHT, city=city, light=True, watch=watched(stream, base))
+        if stream.chance(SHORT_TRUST_CHANCE):
+            light = replace(light, max_age=draw.cast.timeout_us * stream.between(1, 4))
+        added.append(light)
     scenario = replace(scenario, observers=(*scenario.observers, *added))
     faults: list[Fault] = []
     for kind, nodes in ("observer", followers), ("light-observer", light_observers):
@@ -141,18 +148,25 @@ def with_forged_answers(draw: Draw, scenario: Scenario) -> Scenario:
         added.append(replace(first, id=f"{LIGHT}-{number}"))
         # The verifiers of proofs lie behind the fields that are nested most deeply.
         changes = [name for name in changes_of(stream.pick(_LIGHT_PROOFS)) if name.count(".") > 1]
-        some = tuple(sorted(stream.sample(changes, FORGED_COPIES)))
+        some = tuple(stream.sample(changes, FORGED_COPIES))
         for node in dict.fromkeys(forgers) if some else ():
             to = (added[-1].id,)
             faults.append(
                 ByzantineFault(node=node, behaviour="wrong-field", changes=some, receivers=to)
             )
-    honest = tuple(id_ for id_ in draw.cast.ids if id_ not in forgers)
-    during: dict[str, Any] = {"at": 1, "for_": draw.cast.busy_us}
-    lights = tuple(node.id for node in added)
-    faults.append(Mangle(type=StateProof.TYPE, from_=honest, to=lights, drop=True, **during))
+    faults.append(_left_to(draw, forgers, tuple(node.id for node in added)))
     observers = (*scenario.observers, *added)
     return replace(scenario, observers=observers, faults=(*scenario.faults, *faults))
+
+
+def _left_to(draw: Draw, forgers: Collection[str], lights: tuple[str, ...]) -> Fault:
+    """Keep the honest validators' proofs of checkpoints from light observers for a while. An
+    observer goes on asking the validator that proved the checkpoint."""
+    cast = draw.cast
+    honest = tuple(id_ for id_ in cast.ids if id_ not in forgers)
+    # Business may go on for days, and no idle time is skipped while an observer lags.
+    for_us = min(cast.busy_us, MAX_LOAD_TIMEOUTS * cast.timeout_us)
+    return Mangle(type=StateProof.TYPE, from_=honest, to=lights, drop=True, at=1, for_=for_us)
 
 
 def watched(stream: Stream, scenario: Scenario) -> tuple[str, ...]:
@@ -205,11 +219,10 @@ def _forgeries(draw: Draw, drawn: Iterable[Fault], lights: tuple[str, ...]) -> l
     may_add = may_add and stream.chance(PPM // 2)
     if has_light and may_add and not byzantine and (forger := draw.forger(draw.cast.ids)):
         byzantine[forger] = None
+    if has_light and may_add and draw.budget > 0:  # an observer must remember both
+        byzantine[draw.make_byzantine()["node"]] = None
     if has_light and byzantine and "mangle" in drawn_kinds(draw.model) and stream.chance(PPM // 2):
-        # An observer keeps asking the validator that proved the checkpoint.
-        honest = tuple(id_ for id_ in draw.cast.ids if id_ not in byzantine)
-        during: dict[str, Any] = {"at": 1, "for_": draw.cast.busy_us}
-        faults.append(Mangle(type=StateProof.TYPE, from_=honest, to=lights, drop=True, **during))
+        faults.append(_left_to(draw, byzantine, lights))
     for node in byzantine if has_light or draw.changes else ():
         # A validator that is caught is not asked again, so each forges one type of message.
         kind = stream.pick(types)
@@ -221,6 +234,6 @@ def _forgeries(draw: Draw, drawn: Iterable[Fault], lights: tuple[str, ...]) -> l
         elif "wrong-field" in known:
             depth = stream.pick((1, 1, 2, 9))  # nested fields are many
             changes = [name for name in changes_of(kind) if name.count(".") <= depth]
-            some = tuple(sorted(stream.sample(changes, min(len(changes), FORGED_COPIES))))
+            some = tuple(stream.sample(changes, FORGED_COPIES))
             faults.append(ByzantineFault(node=node, behaviour="wrong-field", changes=some))
     return faults

@@ -58,8 +58,14 @@ def draw_transfer(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
         )
         faults += [fault for fault in troubles if stream.chance(PPM // 2)]
     may_forge = BYZANTINE in kinds and FORGER in behaviours_of(draw.model)
-    if may_forge and (forger := draw.forger(tuple(id_ for id_ in honest if id_ != victim))):
+    sources = tuple(id_ for id_ in honest if id_ != victim)
+    if may_forge and (forger := draw.forger(sources)):
         chance, changes = stream.pick((PPM // 4, PPM)), stream.pick(((), (), (SHAPE,)))
-        faults.append(ByzantineFault(node=forger, behaviour=FORGER, chance=chance, changes=changes))
+        forgers = [forger]
+        while draw.budget > 0:  # the victim must remember every source that it has refused
+            forgers.append(draw.make_byzantine(sources)["node"])
+        for node in forgers:
+            forgery = ByzantineFault(node=node, behaviour=FORGER, chance=chance, changes=changes)
+            faults.append(forgery)
     consensus = replace(scenario.consensus, checkpoint_interval=1, window=2)
     return with_small_pieces(replace(scenario, consensus=consensus), draw.model), faults

@@ -46,7 +46,7 @@ from chainsim.explore.generate.faults.recovery import draw_recovery
 from chainsim.explore.generate.faults.view_changes import draw_view_changes
 from chainsim.explore.generate.limits import slows_transfers
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, cast_of, drawn_as
-from chainsim.explore.generate.options import with_drawn_rules
+from chainsim.explore.generate.options import with_drawn_rules, with_real_signatures
 from chainsim.explore.generate.strategies.bare_quorum import draw_bare_quorum
 from nodes.byzantine.sampling import Drawn
 from scenarios.faults import Fault
@@ -60,6 +60,7 @@ ADDITIONS: Final[dict[str, Callable[[Draw, Scenario], Scenario]]] = {
     "large-requests": with_large_requests,
     "backlog": with_backlog,
     "damaged-links": with_damaged_links,
+    "real-signatures": with_real_signatures,
 }
 """The generators that may add to a drawn scenario, in their order, by the name of their stream.
 An addition that exceeds the fault budget is left out."""
