@@ -280,7 +280,8 @@ def step_of(submission: Submission, keys: Keys | None = None) -> Step:
     found = step(submission.at_us, submission.party, transaction, submission.cosigners)
     body = found.body
     if keys is not None:
-        owner = body.get(KEY_OWNERS.get(found.tx, ""))
+        # The default key of a KEY_RECOVER depends on the other steps, so its key always stays.
+        owner = body.get("id") if found.tx == "PARTY_REGISTER" else None
         usual = [("new_public_key", keys.successor(found.from_).public_key.hex())]
         usual += [("public_key", keys.party(owner).public_key.hex())] if owner else []
         body = dict(item for item in body.items() if item not in usual)

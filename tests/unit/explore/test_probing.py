@@ -69,7 +69,7 @@ def test_small_market_has_fewer_accounts_and_at_most_two_series(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", [0, 1, 110])  # seed 110 recovers the original key of a party
 def test_saved_script_reproduces_the_blocks_of_a_run_with_probe_transactions(seed):
     first = run_probed(BASE, seed)
     assert (first.found, first.scenario) == ((), "")
