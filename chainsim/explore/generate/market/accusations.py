@@ -19,7 +19,6 @@ from consensus.evidence import Rules, public_rules, verify
 from consensus.messages import Checkpoint, Message, PreparedCertificate, ViewChange, signed
 from consensus.misbehaviour import Misbehaviour
 from consensus.pbft.new_view import opened
-from consensus.qbft.messages import RoundChange
 from consensus.types import Committee, NodeId
 from nodes.ledger import transactions as tx
 from scenarios.support.rng import Stream
@@ -104,8 +103,9 @@ def _history(
         for vote in protocol.votes:
             messages += (vote(*head, 0, 1, first), vote(*head, 1, 2, second))
         if protocol.family == "qbft":
+            round_change: Any = protocol.changes[0]
             shown = (None, b"") if lies else (0, first)
-            messages.append(RoundChange(*head, 1, 1, *shown))
+            messages.append(round_change(*head, 1, 1, *shown))
         else:
             prepared = () if lies else (PreparedCertificate(proposal, ()),)
             messages += (ViewChange(*head, 1, 0, (), prepared), ViewChange(*head, 2, 2, (), ()))
