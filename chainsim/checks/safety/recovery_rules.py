@@ -204,8 +204,13 @@ class DurableRounds(DurableState):
         else:
             self._latest[record.node] = now, {record.type, *(types if now == latest else ())}
 
+    def _is_bound(self, node: NodeId) -> bool:
+        """Whether a validator has signed something that it must remember. It was honest then, but
+        may have lost its disk or turned Byzantine since."""
+        return node in self._latest and node in self._context.honest
+
     def _on_accepted(self, record: Reached) -> None:
-        if record.node not in self._latest or record.sequence <= self._decided[record.node]:
+        if not self._is_bound(record.node) or record.sequence <= self._decided[record.node]:
             return
         _, height, view = self._latest[record.node][0]
         now = (record.sequence, record.view, record.digest)
@@ -218,7 +223,7 @@ class DurableRounds(DurableState):
     def _on_status(self, record: Sent) -> None:
         """Report a STATUS message that omits a view or vote that its sender signed earlier."""
         status = cast("Status", record.message)
-        if record.node not in self._latest or status.executed < self._decided[record.node]:
+        if not self._is_bound(record.node) or status.executed < self._decided[record.node]:
             return
         if record.node in self._diverged:  # it never votes again, so it needs no earlier vote
             return
