@@ -145,6 +145,11 @@ class Bounds:
             _delivery_ppm(self._context.loss_ppm, loss_ppm),
         )
 
+    def understates_loss(self, since_us: int) -> bool:
+        """Whether links lost more messages since ``since_us`` than the bounds count."""
+        _, fault_ppm = self._worst_link(since_us)
+        return (PPM - self.loss_ppm(since_us)) * (PPM - fault_ppm) < PPM * (PPM - MAX_LOSS_PPM)
+
     def _worst_link(self, since_us: int, *, shared: bool = False) -> tuple[int, int]:
         """The highest link latency and fault-induced loss rate since ``since_us``."""
         faults = self._shared_faults if shared else self._link_faults

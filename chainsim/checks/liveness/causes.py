@@ -11,16 +11,17 @@ from textwrap import shorten
 from typing import Final, NamedTuple
 
 from chainsim.checks.context import NodeStatus
-from chainsim.checks.liveness.bounds import STEPS
+from chainsim.checks.liveness.bounds import MAX_LOSS_PPM, STEPS
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.support.text.names import names, shown_node
-from chainsim.support.text.quantities import long_duration, seconds
+from chainsim.support.text.quantities import long_duration, percent, seconds
 from chainsim.trace.inability import Inability
 from chainsim.trace.records import Queue
 from consensus.leader_timeout import LeaderTimeout, leader_timeout
 from consensus.protocol import declaration_of
 from consensus.types import NodeId
 from scenarios.faults import traits_of
+from scenarios.support.rng import PPM
 from scenarios.syntax.toml_writer import inline, to_document
 
 FAULTS_QUOTED: Final = 3
@@ -117,7 +118,7 @@ class Causes:
         # The progress bound allows for delays, so they can't explain a wait that exceeds it.
         if not wait.is_overdue:
             rules += [*delays, self._slow_pace]
-        causes = (rule(wait) for rule in rules)
+        causes = (rule(wait) for rule in (*rules, self._heavy_loss))
         return next(filter(None, causes), UNEXPLAINED if wait.is_overdue else UNKNOWN)
 
     def sentence(self, cause: Cause) -> str:
@@ -315,6 +316,13 @@ class Causes:
             return None
         return Cause("fault", "faults impaired every quorum", "", faults)
 
+    def _heavy_loss(self, wait: Wait) -> Cause | None:
+        """The cause of a wait if links lose more messages than the progress bound allows for."""
+        if not self._cluster.bounds.understates_loss(wait.since_us):
+            return None
+        clause = f"links lost over {percent(MAX_LOSS_PPM, PPM)} of all messages"
+        return Cause("loss", clause, "network.loss", self._impairments())
+
     def _restarts(self, wait: Wait) -> Cause | None:
         if not wait.restarts:
             return None
@@ -350,7 +358,7 @@ class OpaqueCauses(Causes):
         is_raft = self._context.protocol is declaration_of("raft")
         if is_raft and not wait.is_overdue:
             return super().find(wait)
-        unknown = NOT_A_FAULT if wait.is_overdue else UNKNOWN
+        unknown = self._heavy_loss(wait) or (NOT_A_FAULT if wait.is_overdue else UNKNOWN)
         if wait.node in self._context.honest:
             return unknown
         cause = self._no_quorum(wait)

@@ -94,6 +94,12 @@ CAUSES = [
         ["consensus.protocol=besu", "consensus.block_max_txs=1", "expect.within=2s"],
     ),
     ("fault", "faults[0]", [fault('kind="mangle", type="commit", drop=true, at="2s"')]),
+    ("loss", "network.loss", ["network.loss=0.97"]),
+    (
+        "loss",
+        "network.loss",
+        ["consensus.protocol=chainsim.examples.paxos:Paxos", "network.loss=1"],
+    ),
     ("block-interval", "consensus.block_interval", ["consensus.block_interval=1500ms", WITHIN]),
 ]
 
