@@ -55,10 +55,7 @@ def explore(
     Raises ``Refused`` before the first run if any of the sweeps is impossible.
     """
     with time_limit(plan.limit_s):
-        jobs = [
-            job_for(_explorable(base, observer), plan, fixed_size="validators" in row)
-            for row, base in bases
-        ]
+        jobs = [_job_of_row(row, base, plan, observer) for row, base in bases]
         scenarios = [job.base for job in jobs]
         drawn = [name for job in jobs for name in job.model.behaviours]
         if plan.jobs is not None:
@@ -86,6 +83,12 @@ def explore(
                     break
         _save_failures([(job, result) for job, result, _ in done], plan, observer)
         return [(job, _saved(job, result, found, plan, observer)) for job, result, found in done]
+
+
+def _job_of_row(row: dict[str, str], base: Scenario, plan: Plan, observer: Observer) -> Job:
+    """The job of one sweep. Seeds draw the size and the fsync, unless the row sets them."""
+    fixed_size, fixed_disk = "validators" in row, not {"disk", "disk.fsync"}.isdisjoint(row)
+    return job_for(_explorable(base, observer), plan, fixed_size=fixed_size, fixed_disk=fixed_disk)
 
 
 def _shrinking_time_s(so_far: Sweep, plan: Plan, limit_s: float) -> float:

@@ -68,12 +68,14 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
     no_evidence: bool = False
 
 
-def job_for(base: Scenario, plan: Plan, *, fixed_size: bool) -> Job:
+def job_for(base: Scenario, plan: Plan, *, fixed_size: bool, fixed_disk: bool = False) -> Job:
     """Builds the sweep job for the scenario ``base`` from the options. Raises ``Refused``."""
     if plan.strategy not in OFFERED:
         hint = did_you_mean(plan.strategy, OFFERED)
         raise Refused(f'--strategy: there is no "{plan.strategy}"{hint}')
     model, strategy = model_of(base), STRATEGIES[plan.strategy]
+    if fixed_disk:
+        model = msgspec.structs.replace(model, fsyncs=())
     job = Job(
         base=base,
         strategy=plan.strategy,

@@ -8,6 +8,7 @@ from typing import Final
 
 import msgspec
 from msgspec import inspect
+from msgspec.structs import asdict
 
 from chainsim.checks.base import Check, CheckResult
 from chainsim.checks.sometimes import Events
@@ -27,10 +28,10 @@ from chainsim.trace.records import (
     TimerExpired,
 )
 from consensus.external import Packet
-from nodes.byzantine import is_users
 from nodes.ledger.transactions import BODIES, Transaction, decode
 from scenarios.faults.byzantine import ALTER
 from scenarios.schema import Scenario
+from scenarios.tables.qbft_spec import Qbft
 
 WANTED: Final = (
     "view-change",
@@ -48,7 +49,9 @@ MUTABLE: Final = "mutable:"
 IMMUTABLE: Final = "immutable:"
 """Prefixes of the kinds of packet that did, or didn't, offer an attacker a field to alter."""
 ATTACK: Final = "attack:"
-"""Prefix of a user's attack that dropped, delayed, changed or added a message."""
+"""Prefix of a Byzantine behaviour that did what it is named for."""
+OPTION: Final = "option:"
+"""Prefix of an option of QBFT that differed from its default."""
 
 
 class Coverage:
@@ -58,7 +61,7 @@ class Coverage:
     def __init__(self, scenario: Scenario, recorder: Recorder) -> None:
         transactions = Transactions()
         self._seen: Final = transactions.seen
-        self._seen.update(node_kinds_hit(scenario))
+        self._seen.update(node_kinds_hit(scenario), changed_options(scenario))
         if has_market(scenario):
             recorder.subscribe(Executed, transactions.on_executed)
         self._events: Final = Events()
@@ -67,7 +70,7 @@ class Coverage:
         if any(getattr(fault, "behaviour", "") == ALTER for fault in scenario.faults):
             recorder.subscribe(Sent, self._on_packet, (Packet.TYPE,))
         behaviours = enumerate(getattr(fault, "behaviour", "") for fault in scenario.faults)
-        self._attacks: Final = {index: name for index, name in behaviours if is_users(name)}
+        self._attacks: Final = {index: name for index, name in behaviours if name}
         if self._attacks:
             recorder.subscribe(FaultTouched, self._on_effects)
 
@@ -94,6 +97,14 @@ class Coverage:
             self._seen.add(f"fault:{record.kind}")
         if name := self._events.name_of(record):
             self._seen.add(name)
+
+
+def changed_options(scenario: Scenario) -> Iterator[str]:
+    """The coverage names of the options in ``[consensus.qbft]`` that differ from their defaults."""
+    defaults = asdict(Qbft())
+    for name, value in asdict(scenario.consensus.qbft or Qbft()).items():
+        if value != defaults[name]:
+            yield OPTION + name
 
 
 def own_verdicts(scenario: Scenario, judged: Iterable[Check | CheckResult]) -> tuple[str, ...]:

@@ -11,7 +11,14 @@ from chainsim.explore.generate.fixed_set import has_fixed_set
 from chainsim.explore.generate.market.ledger import has_market
 from chainsim.explore.generate.model import BYZANTINE, behaviours_of, possible
 from chainsim.explore.generate.options import why_rules_stay
-from chainsim.explore.sweep.coverage import ATTACK, IMMUTABLE, MUTABLE, WANTED, optional_fields
+from chainsim.explore.sweep.coverage import (
+    ATTACK,
+    IMMUTABLE,
+    MUTABLE,
+    OPTION,
+    WANTED,
+    optional_fields,
+)
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.shares import suitable
@@ -21,9 +28,11 @@ from consensus.declaration import LEADER_ELECTED
 from consensus.external import Packet
 from consensus.protocol import PROTOCOLS
 from consensus.types import max_byzantine
+from nodes.byzantine import is_users
 from scenarios.faults.byzantine import ALTER
 from scenarios.plan.context import cheap_context
 from scenarios.schema import Scenario, declared
+from scenarios.tables.qbft_spec import Qbft
 from scenarios.user_code.users_code import users_code
 from scenarios.workload.market import drawn_kinds, excluded_features
 
@@ -102,19 +111,32 @@ def _lies_not_told(job: Job, found: Sweep) -> dict[str, str]:
 
 def not_drawn(job: Job) -> dict[str, str]:
     """Map the faults and options that the settings of this sweep rule out to the reason."""
-    if job.goal or not STRATEGIES[job.strategy].has_network:
+    strategy = STRATEGIES[job.strategy]
+    if job.goal or not strategy.has_network:
         return {}
     base, model, protocol = job.base, job.model, declared(job.base)
     missing = {}
-    if model.kinds:
-        missing["other kinds of faults"] = f"the sweep is limited to {', '.join(model.kinds)}"
+    if model.kinds or not strategy.hits_all_nodes:
+        kinds = ", ".join(_kinds(job) or model.kinds)
+        missing["other kinds of faults"] = f"the sweep is limited to {kinds}"
     if protocol.fault_model == "crash":
         missing["Byzantine validators"] = "the protocol tolerates only crashes"
-    elif model.behaviours:
+    elif model.behaviours and _draws_attackers(job):
         missing["other behaviours"] = f"the sweep is limited to {', '.join(model.behaviours)}"
     if protocol.qbft_rules and (reason := why_rules_stay(base)):
         missing["other options of QBFT"] = reason
     return missing
+
+
+def _kinds(job: Job) -> tuple[str, ...]:
+    """The fault kinds that the sweep may draw."""
+    excluded = excluded_in(job.base) | excluded_kinds(swept(job.base, job.model))
+    kinds = STRATEGIES[job.strategy].kinds(job.base, job.model)
+    return tuple(kind for kind in kinds if kind not in excluded)
+
+
+def _draws_attackers(job: Job) -> bool:
+    return BYZANTINE in _kinds(job) and job.model.byzantine > 0
 
 
 def features_ruled_out(base: Scenario) -> tuple[str, ...]:
@@ -123,11 +145,10 @@ def features_ruled_out(base: Scenario) -> tuple[str, ...]:
 
 
 def never_seen(job: Job, coverage: dict[str, int]) -> tuple[str, ...]:
-    """Return the expected events, faults, transactions and fields that occurred in no run."""
-    wanted = (
-        *(_wanted_faults(job) if STRATEGIES[job.strategy].has_network else ()),
-        *_wanted_steps(job, coverage),
-    )
+    """Return the expected events, faults, attacks, options and transactions that no run had."""
+    wanted = list(_wanted_steps(job, coverage))
+    if STRATEGIES[job.strategy].has_network:
+        wanted = [*_wanted_faults(job), *_wanted_attacks(job), *_wanted_options(job), *wanted]
     return tuple(name for name in wanted if not coverage.get(name))
 
 
@@ -139,11 +160,23 @@ def _wanted_steps(job: Job, coverage: dict[str, int]) -> Iterator[str]:
             yield from optional_fields(kind) if coverage.get(f"tx:{kind}") else (f"tx:{kind}",)
 
 
+def _wanted_attacks(job: Job) -> Iterator[str]:
+    """Yield the names of the shipped behaviours that fit; ``attacks_not_made`` has a user's own."""
+    behaviours = behaviours_of(job.model) if _draws_attackers(job) else ()
+    for name in possible(behaviours, declared(job.base)):
+        if not is_users(name):
+            yield ATTACK + name
+
+
+def _wanted_options(job: Job) -> Iterator[str]:
+    """Yield the names of QBFT's options, unless ``not_drawn`` says why they stay as they are."""
+    if declared(job.base).qbft_rules and not why_rules_stay(job.base):
+        yield from (OPTION + name for name in Qbft.__struct_fields__)
+
+
 def _wanted_faults(job: Job) -> tuple[str, ...]:
     protocol = declared(job.base)
-    excluded = excluded_in(job.base) | excluded_kinds(swept(job.base, job.model))
-    strategy = STRATEGIES[job.strategy]
-    kinds = tuple(kind for kind in strategy.kinds(job.base, job.model) if kind not in excluded)
+    strategy, kinds = STRATEGIES[job.strategy], _kinds(job)
     faults = [f"fault:{kind}" for kind in kinds]
     spared = {
         *(() if BYZANTINE in kinds else ("misbehaviour",)),

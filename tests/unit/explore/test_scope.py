@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shlex
 import sys
 
@@ -14,10 +15,12 @@ from chainsim.explore.generate.model import CRASH_SIZES, model_of
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal, as_begun, folder_of
+from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.shares import parts_of
 from chainsim.explore.sweep.terminal import caveats, render
+from chainsim.explore.sweep.untried import never_seen
 from chainsim.protocols.external import commands, setting
 from scenarios.loader import load
 
@@ -112,6 +115,48 @@ def test_a_sweep_names_what_its_settings_rule_out(overrides, line):
 @pytest.mark.parametrize("overrides", [(), (QBFT,)])
 def test_the_settings_of_a_default_sweep_rule_nothing_out(overrides):
     assert sweep_of_base(*overrides).not_drawn == {}
+
+
+def test_a_strategy_with_few_kinds_of_faults_names_them():
+    base = load("explore-base")
+    result = reported(Job(base=base, strategy="twins", model=model_of(base)))
+    assert result.not_drawn == {
+        "other kinds of faults": "the sweep is limited to mangle, byzantine"
+    }
+
+
+def test_behaviours_are_not_named_as_tested_in_a_sweep_without_attackers():
+    result = sweep_of_base("explore.kinds=['crash']", "explore.behaviours=['silent']")
+    assert list(result.not_drawn) == ["other kinds of faults"]
+
+
+@pytest.mark.slow
+def test_an_attack_counts_as_seen_only_if_it_did_what_it_is_named_for():
+    # Without a view change, no validator sends a NEW-VIEW.
+    faults = "faults=[{kind='byzantine', node='v1', behaviour='%s'}]"
+    for behaviour, is_seen in ("conflicting-votes", True), ("bogus-new-view", False):
+        base = load("explore-base", [faults % behaviour])
+        coverage = dict.fromkeys(run_scenario(base).coverage, 1)
+        unseen = never_seen(Job(base=base, strategy="swarm", model=model_of(base)), coverage)
+        assert (f"attack:{behaviour}" not in unseen) == is_seen
+        assert "attack:censor" in unseen
+
+
+@pytest.mark.slow
+def test_options_of_qbft_that_no_run_changed_count_as_never_seen():
+    base = load("explore-base", [QBFT])
+    run = run_scenario(load("explore-base", [QBFT, "consensus.qbft.gossip=true"]))
+    job = Job(base=base, strategy="swarm", model=model_of(base))
+    unseen = never_seen(job, dict.fromkeys(run.coverage, 1))
+    assert "option:remember_round" in unseen
+    assert "option:gossip" not in unseen
+
+
+@pytest.mark.slow
+def test_no_seed_replaces_an_fsync_that_is_varied(chainsim):
+    options = "--seeds", "1", "--kinds", "crash", "--vary", "disk.fsync=1ms,20ms", "--json"
+    first, second = json.loads(chainsim("explore", "explore-base", *options).stdout)["sweeps"]
+    assert first["digest"] != second["digest"]
 
 
 def test_rare_faults_count_as_never_seen_unless_the_protocol_gets_none():
