@@ -22,6 +22,7 @@ from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Observer, Scenario
 from scenarios.support.rng import Stream
 from scenarios.validation.rules import problems
+from scenarios.values.units import HOUR_US
 
 BASE = load("explore-base")
 OBSERVED = replace(
@@ -70,6 +71,10 @@ def test_several_observers_catch_the_same_forger() -> None:
         reached = records(scenario, Reached)
         catchers |= {record.node for record in reached if record.event == "liar-caught"}
     assert len(catchers) > 1
+
+
+def test_a_scenario_of_days_gets_no_further_observers() -> None:
+    assert not list(added("forged-answers", replace(ATTACKED, duration=48 * HOUR_US)))
 
 
 @pytest.mark.slow

@@ -28,7 +28,7 @@ from scenarios.faults.process import LateStart
 from scenarios.market.genesis import plain_clients
 from scenarios.market.genesis_merge import merged
 from scenarios.plan.attackers import client_parties, client_targets, hostile_parties
-from scenarios.schema import Observer, Scenario, followers, ledger_nodes, light_observers
+from scenarios.schema import Observer, Scenario, followers, is_long, ledger_nodes, light_observers
 from scenarios.support.rng import PPM, Stream
 from scenarios.values.client_ids import client_id
 
@@ -140,6 +140,8 @@ def with_forged_answers(draw: Draw, scenario: Scenario) -> Scenario:
     forgers = [fault.selectors()[0] for fault in scenario.faults if fault.kind == BYZANTINE]
     first = next((node for node in light_observers(scenario) if node.id == LIGHT), None)
     if first is None or not forgers or "wrong-field" not in known or is_slow(scenario):
+        return scenario
+    if is_long(scenario):  # each observer would add to the cost of every idle hour
         return scenario
     if "mangle" not in drawn_kinds(draw.model) or not stream.chance(FORGED_ANSWERS_CHANCE):
         return scenario
