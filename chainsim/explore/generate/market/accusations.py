@@ -13,12 +13,11 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from consensus.declaration import Declaration
+from consensus.declaration import Declaration, Opens
 from consensus.encoding import digest_of, encode
 from consensus.evidence import Rules, public_rules, verify
 from consensus.messages import Checkpoint, Message, PreparedCertificate, ViewChange, signed
 from consensus.misbehaviour import Misbehaviour
-from consensus.pbft.new_view import opened
 from consensus.types import Committee, NodeId
 from nodes.ledger import transactions as tx
 from scenarios.support.rng import Stream
@@ -81,8 +80,8 @@ def _candidates(protocol: Declaration, plan: Plan, culprit: NodeId) -> Iterator[
             yield Misbehaviour(kind, accused, first, second)
         yield Misbehaviour(UNKNOWN, accused, true[0], true[0])
         yield Misbehaviour("conflicting-checkpoint", accused, true[0], lies[0])
-        if protocol.family == "pbft" and protocol.shows_messages:
-            yield from _new_views(plan, accused, culprit)
+        if protocol.opens and protocol.shows_messages:
+            yield from _new_views(protocol.opens, plan, accused, culprit)
     yield Misbehaviour("conflicting-checkpoint", UNKNOWN, lies[0], lies[1])
 
 
@@ -112,7 +111,9 @@ def _history(
     return [sign(message) for message in messages]
 
 
-def _new_views(plan: Plan, accused: NodeId, culprit: NodeId) -> Iterator[Misbehaviour]:
+def _new_views(
+    opens: Opens, plan: Plan, accused: NodeId, culprit: NodeId
+) -> Iterator[Misbehaviour]:
     """Call a correct NEW-VIEW of PBFT bogus, with its own, too few, foreign or forged proofs. Only
     the first validator leads its view."""
     chain, committee = plan.genesis.hash, plan.genesis.committee
@@ -125,7 +126,7 @@ def _new_views(plan: Plan, accused: NodeId, culprit: NodeId) -> Iterator[Misbeha
     foreign = _signing(plan, last.sender)(replace(last, view=view + 1))
     forged = _signing(plan, committee.ids[0])(last)
     for signer in dict.fromkeys((accused, culprit)):
-        message = opened((chain, 0, accused), view, changes, _signing(plan, signer))
+        message = opens((chain, 0, accused), view, changes, _signing(plan, signer))
         for proofs in (changes, others, (*others, foreign), (*others, forged)):
             yield Misbehaviour("bogus-new-view", accused, message, message, tuple(proofs))
 
