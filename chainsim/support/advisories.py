@@ -27,8 +27,8 @@ class MissedExpectation(UserWarning):
 
 
 class Untested(UserWarning):
-    """A test checks less than it says: a call, an argument or a fault had no effect, or no
-    ``check()`` saw a violation of safety."""
+    """A test checks less than it says: a call, an argument or a fault had no effect, no
+    ``check()`` saw a violation of safety, or no new process could repeat the run of a ``Node``."""
 
 
 def advise(warning: Warning, stacklevel: int) -> None:

@@ -18,6 +18,7 @@ from chainsim.protocols.external.hash_seed import fixed
 from chainsim.protocols.external.host import EVENT, ObjectHost
 from chainsim.protocols.external.wire import without_notes
 from chainsim.support import stopping
+from chainsim.support.advisories import Untested, advise
 from chainsim.support.guard import timeout_s
 from scenarios.support import shell
 
@@ -25,6 +26,14 @@ Transcript = Sequence[tuple[bytes, bytes]]
 
 NESTED_VARIABLE: Final = "CHAINSIM_REPEATING"
 """Set in the new process, so that a module that runs a scenario on import starts no further one."""
+_NOT_IMPORTABLE: Final = "it can't be loaded there. Define the class in a module of its own"
+_ACTS_DIFFERENTLY: Final = (
+    "it acts differently there. Replace any patch by a subclass, and sort the sets in its loops"
+)
+
+
+class _NotRepeated(Exception):
+    """No new process repeated the whole run. The text is a clause that says why."""
 
 
 def check_in_process(first: ObjectHost, transcript: Transcript) -> None:
@@ -41,15 +50,23 @@ def check_in_process(first: ObjectHost, transcript: Transcript) -> None:
 
 
 def check_in_new_process(host: ObjectHost, transcript: Transcript) -> None:
-    """Repeat the events with the hashes of strings that a replay has. Raises ``ChildFailure``."""
-    if NESTED_VARIABLE in os.environ or host.protocol.startswith("__"):  # such as __main__
+    """Repeat the events with the hashes of strings that a replay has. Raises ``ChildFailure``, and
+    warns with ``Untested`` if no new process can repeat them all."""
+    if NESTED_VARIABLE in os.environ or not transcript:
         return
+    try:
+        _compare_new_processes(host, transcript)
+    except _NotRepeated as reason:
+        text = f"{host.protocol} was not tested for determinism in a new process, because {reason}"
+        advise(Untested(text), stacklevel=1)
+
+
+def _compare_new_processes(host: ObjectHost, transcript: Transcript) -> None:
     lines = [line for line, _ in transcript]
+    original = [answer for _, answer in transcript]
     own_seed = fixed()
     first = _answers_of_new_process(host.protocol, lines, 1 if own_seed is None else own_seed)
-    if not first:
-        return
-    if own_seed is not None and first == [answer for _, answer in transcript]:
+    if own_seed is not None and first == original:
         return
     # Only two new processes give a verdict that repeats: a test may have patched the class here,
     # and a random hash seed often orders a small set as the first process did.
@@ -69,17 +86,27 @@ def check_in_new_process(host: ObjectHost, transcript: Transcript) -> None:
     except ChildFailure as failure:
         failure.needs_hash_seed = own_seed is None
         raise
+    # Two processes that agree prove nothing about a run which neither of them repeated.
+    for answers in (first, second):
+        if len(answers) < len(lines) or not all(map(_is_same, answers, original)):
+            raise _NotRepeated(_ACTS_DIFFERENTLY)
+
+
+def _is_same(answer: bytes, again: bytes) -> bool:
+    return answer == again or without_notes(answer) == without_notes(again)
 
 
 def _compare(host: ObjectHost, line: bytes, answer: bytes, again: bytes, advice: str) -> None:
-    if answer != again and without_notes(answer) != without_notes(again):
+    if not _is_same(answer, again):
         host.line = line
         what = f"is not deterministic: a new node answered the same events differently. {advice}"
         host.fail("nondeterminism", what, *difference(answer, again))
 
 
 def _answers_of_new_process(protocol: str, lines: list[bytes], hash_seed: int) -> list[bytes]:
-    """The answers up to the process's first failure; none if it can't import the class in time."""
+    """The answers up to the process's first failure. Raises ``_NotRepeated`` if there are none."""
+    if protocol.startswith("__"):  # such as __main__, which is another module in each process
+        raise _NotRepeated(_NOT_IMPORTABLE)
     variables = {
         NESTED_VARIABLE: "1",
         "PYTHONHASHSEED": str(hash_seed),
@@ -94,11 +121,17 @@ def _answers_of_new_process(protocol: str, lines: list[bytes], hash_seed: int) -
             timeout=min(timeout_s(), stopping.left_s()),
             check=False,
         )
-    except (OSError, subprocess.TimeoutExpired):
-        return []
+    except subprocess.TimeoutExpired:
+        raise _NotRepeated("that took too long. Raise CHAINSIM_EXEC_TIMEOUT") from None
+    except OSError as error:
+        raise _NotRepeated(f"Python did not start: {error}") from None
     # The author's code may have written to the descriptor itself.
     prefix = NESTED_VARIABLE.encode()
-    return [line.partition(prefix)[2] for line in done.stdout.split(b"\n")[:-1] if prefix in line]
+    printed = done.stdout.split(b"\n")[:-1]
+    answers = [line.partition(prefix)[2] for line in printed if prefix in line]
+    if not answers:
+        raise _NotRepeated(_NOT_IMPORTABLE)
+    return answers
 
 
 @contextmanager

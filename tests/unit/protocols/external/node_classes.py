@@ -146,6 +146,14 @@ class OrdersBySet(Voting):
         super().cast(vote)
 
 
+class NeedsSetUp(Voting):
+    is_set_up = False
+
+    def cast(self, vote: Vote) -> None:
+        assert self.is_set_up
+        super().cast(vote)
+
+
 class Debugged(Voting):
     def cast(self, vote: Vote) -> None:
         if self.id == self.leader:

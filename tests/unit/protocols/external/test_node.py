@@ -6,6 +6,7 @@ import os
 import subprocess
 import sys
 from threading import Event
+from types import ModuleType
 from typing import Any
 
 import pytest
@@ -14,7 +15,7 @@ from chainsim import Refused
 from chainsim.protocols.external import ChildFailure
 from chainsim.protocols.external.commands import require_internal
 from chainsim.support.system.timers import GUARD_TIMER
-from chainsim.testing import CheckFailed, Cluster, WrongUse, cluster
+from chainsim.testing import CheckFailed, Cluster, Untested, WrongUse, cluster
 from tests.unit.protocols.external import node_classes
 from tests.unit.protocols.external.node_classes import Blank, CountsRepeats, Propose, Voting
 
@@ -116,6 +117,27 @@ after_one_request(node_classes.OrdersBySet).check()
         [sys.executable, "-c", program], env=variables, capture_output=True, text=True, check=False
     )
     assert "is not deterministic" in done.stderr
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("module_name", ["__notebook__", "module_without_a_file"])
+def test_a_class_that_no_new_process_can_load_is_reported_as_untested(
+    module_name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    module = ModuleType(module_name)
+    module.Hidden = type("Hidden", (node_classes.OrdersBySet,), {"__module__": module_name})
+    monkeypatch.setitem(sys.modules, module_name, module)
+    with pytest.warns(Untested, match="Hidden was not tested for determinism.*module of its own"):
+        after_one_request(module.Hidden).check()
+
+
+@pytest.mark.slow
+def test_a_patched_class_is_reported_as_untested(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(node_classes.NeedsSetUp, "is_set_up", True)
+    with pytest.warns(Untested, match="it acts differently there"):
+        after_one_request(node_classes.NeedsSetUp).check()
 
 
 def test_a_run_leaves_the_callers_cpu_timer_running() -> None:
