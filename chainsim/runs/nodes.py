@@ -173,8 +173,9 @@ class NodeFactories:
         for party, newcomer in self.newcomers.parties.items():
             if newcomer.role != "investor":
                 self._operators.add(party)
-        # Only a user's replica may copy its observers, and earlier releases listed none ahead.
-        lists_candidates = self._spec.protocol not in PROTOCOLS and scenario.as_release is None
+        # Only a user's replica may copy its observers, and releases up to 0.14.0 listed none ahead.
+        is_older = scenario.as_release in ("0.13.0", "0.14.0")
+        lists_candidates = self._spec.protocol not in PROTOCOLS and not is_older
         for verb in (step.verb.spec for step in steps if step.verb):
             if verb.admit:
                 self._council_keys[verb.admit] = self._keys.party(verb.admit)

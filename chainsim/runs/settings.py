@@ -71,7 +71,7 @@ def world_settings(scenario: Scenario) -> WorldSettings:
         # After an outage, a client has to retransmit before it can get its result.
         patience_us=patience_us or max_retry_us(shared) + shared.answer_us,
         client_queue=shared.limits.client_queue,
-        release_ignores_hold_until=scenario.as_release is not None,
+        release_ignores_hold_until=scenario.as_release in ("0.13.0", "0.14.0"),
     )
     # A saved test must skip as its original did, wherever it ends.
     is_long = (scenario.plan_until or scenario.duration) > schema.LONG_RUN_US

@@ -14,6 +14,7 @@ _KEPT_RELEASES: Final = {
     # Finds of 0.9.0 and later must still fail, and 0.13.0 repeated all of them.
     **dict.fromkeys(("0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0"), "0.13.0"),
     "0.14.0": "0.14.0",
+    "0.15.0": "0.15.0",
 }
 """By the release that saved a file: its ``as_release``."""
 _COMMENTS: Final = re.compile(r"(?:\s*+#.*+)*+")

@@ -34,7 +34,8 @@ def with_price_day(
     """
     series = _coupon_series(surroundings, proposal)
     # A saved find must send the same bytes as its release did.
-    if series is None or not surroundings.knows_date(at_us) or surroundings.as_release:
+    omits_date = surroundings.as_release in ("0.13.0", "0.14.0")
+    if series is None or not surroundings.knows_date(at_us) or omits_date:
         return proposal, None
     days, day = surroundings.days, surroundings.date_at(at_us)
     # An ordered trade waits until its day is open. Another may find the ledger on any earlier day.

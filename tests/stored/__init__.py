@@ -21,7 +21,7 @@ A new release writes these samples into its folder:
   ``export`` and ``verify`` on a stored run; ``command.txt`` has the commands.
 - ``saved-from-test.toml``: the scenario that the pytest plugin saved for the failing test in
   ``saving_test.py.txt``.
-- ``*.xlsx``: ``chainsim export`` of a stored run.
+- ``*.xlsx``, ``tables/``: ``chainsim export`` of a stored run.
 - ``failed-sweep/``: the journal of an ``explore`` with failures, whose outcomes it stores.
 - ``passed-sweep/``: ``explore`` without a failure, if ``sweep/`` has no passed seed for
   ``--resume`` to keep.

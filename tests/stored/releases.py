@@ -20,6 +20,7 @@ RULES_VERSIONS = {
     "54e9525": 8,  # 0.12.0
     "696ca9d": 9,  # 0.13.0
     "a97a702": 9,  # 0.14.0
+    "0bd4a0e": 9,  # 0.15.0
 }
 """The latest version of the ledger's rules in each release, which its deployments use. A key is
 the release's commit, and the name of its folder."""

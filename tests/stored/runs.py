@@ -59,6 +59,8 @@ TRADING = "trading-1-40aae68e"
 MOVED = "moved-1-b197614b"
 UNSEATED = "unseated-1-1ea80760"
 RETIRED = "retired-1-4a12c58e"
+ADVISED = "advised-1-f83f172c"
+HELD = "held-1-8be59e30"
 EXTERNALS = (EXTERNAL, PAXOS, TENDERMINT)
 """The runs that can be repeated only with ``--exec``."""
 

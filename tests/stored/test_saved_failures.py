@@ -94,7 +94,13 @@ def test_a_regression_that_an_older_release_saved_still_finds_its_bug():
 
 @pytest.mark.parametrize(
     ("version", "kept"),
-    [("0.9.0", "0.13.0"), ("0.13.0", "0.13.0"), ("0.14.0", "0.14.0"), ("0.15.0", None)],
+    [
+        ("0.9.0", "0.13.0"),
+        ("0.13.0", "0.13.0"),
+        ("0.14.0", "0.14.0"),
+        ("0.15.0", "0.15.0"),
+        ("0.16.0", None),
+    ],
 )
 def test_a_find_keeps_the_behaviour_of_its_release_when_it_is_saved_again(version, kept):
     assert load_text(brief_toml(load_text(saved_by(version)))).as_release == kept

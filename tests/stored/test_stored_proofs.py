@@ -5,6 +5,7 @@ Each release's ``command.txt`` has the commands that wrote them.
 
 from __future__ import annotations
 
+import csv
 import json
 import shutil
 from pathlib import Path
@@ -16,11 +17,11 @@ from python_calamine import CalamineWorkbook
 from nodes.ledger.execution import Ledger
 from tests.stored.outputs import json_keys
 from tests.stored.releases import STORED
-from tests.stored.runs import GOVERNED, MOVED, RUNS, VERBS, flat
+from tests.stored.runs import ADVISED, GOVERNED, MOVED, RUNS, VERBS, flat
 from tests.unit.chain.edits import execute
 from tests.unit.cli.conftest import Chainsim
 
-SOURCES = {"54e9525": VERBS, "696ca9d": GOVERNED, "a97a702": MOVED}
+SOURCES = {"54e9525": VERBS, "696ca9d": GOVERNED, "a97a702": MOVED, "0bd4a0e": ADVISED}
 """The run from which each release made its samples."""
 PROOFS = {
     ("54e9525", "payment"): "invoice-1",
@@ -28,6 +29,7 @@ PROOFS = {
     ("696ca9d", "payment"): "invoice-1",
     ("696ca9d", "asset"): "BILL",
     ("a97a702", "payment"): "reçu-1",
+    ("0bd4a0e", "payment"): "reçu-2",
 }
 """The argument of ``show`` for each stored proof."""
 PAGES = {
@@ -36,6 +38,7 @@ PAGES = {
     ("696ca9d", "programme"): "programme",
     ("a97a702", "programme"): "programme",
     ("a97a702", "custodian"): "exchange-a",
+    ("0bd4a0e", "programme"): "programme",
 }
 """The argument of ``show`` for each stored JSON output."""
 PROSE = frozenset({"sentence", "notes", "line", "text"})
@@ -131,7 +134,7 @@ def test_show_gives_the_released_json_for_a_stored_run(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", ["696ca9d", "a97a702"])
+@pytest.mark.parametrize("commit", ["696ca9d", "a97a702", "0bd4a0e"])
 def test_show_reads_a_released_final_state_without_executing_a_block(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch, run: str, commit: str
 ) -> None:
@@ -169,4 +172,27 @@ def test_a_stored_run_exports_every_column_of_its_released_workbook(
     released = workbook_columns(STORED / commit / "moved.xlsx")
     exported = workbook_columns(Path("new.xlsx"))
     assert ("units", "unit") in released
+    assert {name: exported.get(name) for name in released} == released
+
+
+def csv_columns(folder: Path) -> dict[tuple[str, str], list[str]]:
+    """The cells of each column, by its file and heading."""
+    columns = {}
+    for file in folder.glob("*.csv"):
+        rows = csv.reader(file.read_text("utf-8").splitlines())
+        for heading, *cells in zip(*rows, strict=True):
+            columns[file.name, heading] = cells
+    return columns
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("commit", ["0bd4a0e"])
+def test_a_stored_run_exports_every_column_of_its_released_tables(
+    chainsim: Chainsim, run: str, commit: str
+) -> None:
+    done = chainsim("export", run, "--format", "csv", "-o", "tables")
+    assert done.returncode == 0, done.stderr
+    released = csv_columns(STORED / commit / "tables")
+    exported = csv_columns(Path("tables"))
+    assert ("balances.csv", "freeze") in released
     assert {name: exported.get(name) for name in released} == released

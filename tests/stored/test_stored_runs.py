@@ -14,8 +14,9 @@ them, and the faults ``diverge`` and ``sites``. ``c971011/`` has the attacks of 
 user's checks. ``54e9525/`` has schema 5 with verbs, rules version 8, an outsider, and the tables
 that verification needs. ``696ca9d/`` has schema 6 with verbs of governance and ``trades``, rules
 version 9, the signed final state, and a fork under too small a quorum. ``a97a702/`` has a ``move``,
-candidates for a seat, travel data, former keys and root causes. Stored samples never change;
-each release adds a folder.
+candidates for a seat, travel data, former keys and root causes. ``0bd4a0e/`` has advisory limits, a
+lengthened run, a column of countries, held messages and ``change-view``. Stored samples never
+change; each release adds a folder.
 """
 
 from __future__ import annotations

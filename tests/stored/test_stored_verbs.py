@@ -10,8 +10,20 @@ import pytest
 import chainsim as api
 from chainsim.trace.recorder import read_trace
 from chainsim.trace.records import AccessChanged, LaneEnded
+from scenarios.loader import load
 from tests.stored.releases import STORED
-from tests.stored.runs import GOVERNED, MOVED, OUTSIDER, RETIRED, RUNS, TRADING, UNSEATED, VERBS
+from tests.stored.runs import (
+    ADVISED,
+    GOVERNED,
+    HELD,
+    MOVED,
+    OUTSIDER,
+    RETIRED,
+    RUNS,
+    TRADING,
+    UNSEATED,
+    VERBS,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -126,3 +138,13 @@ def test_released_faults_keep_their_nodes_their_rejected_votes_and_their_root_ca
         assert set(run.summary.rejected) == {"bad-signature"}
         cause = next(each.root_cause for each in run.summary.expectations if not each.ok)
         assert (cause.kind, cause.party) == ("absent", "bank-a")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "kept"), [(ADVISED, "0.15.0"), (HELD, "0.14.0")])
+def test_a_run_of_0_15_0_repeats_its_digest_under_the_release_that_it_ran_as(
+    name: str, kept: str
+) -> None:
+    file = RUNS[name] / "scenario.toml"
+    assert load(str(file)).as_release == kept
+    assert api.run(file).summary.digest == api.open_run(RUNS[name]).summary.digest

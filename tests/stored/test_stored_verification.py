@@ -30,6 +30,8 @@ COMPLETE = (
     runs.MOVED,
     runs.UNSEATED,
     runs.RETIRED,
+    runs.ADVISED,
+    runs.HELD,
 )
 """The runs since 0.12.0, which store their origin, signed requests and checkpoints."""
 INCOMPLETE = [name for name in runs.RUNS if name not in (*COMPLETE, runs.SMALL_QUORUM)]
