@@ -14,7 +14,7 @@ from chainsim.chain.browse.reader import Chain
 from chainsim.chain.browse.source import Source
 from chainsim.chain.verdict import Verification
 from chainsim.results.storage import run_folder
-from chainsim.results.summary import RunSummary
+from chainsim.results.values.summary import RunSummary
 from consensus.protocol import without_users_code
 from nodes.ledger.genesis import Genesis
 

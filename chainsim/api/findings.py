@@ -23,7 +23,7 @@ from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.explore.sweep.watchdog import watchdog
 from chainsim.protocols.external import hash_seed
 from chainsim.protocols.external.commands import flag
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.results.storage.run_folder import as_argument
 from chainsim.runs import regressions
 from chainsim.runs.build import Simulation

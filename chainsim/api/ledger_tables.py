@@ -20,7 +20,7 @@ from chainsim.chain import queries
 from chainsim.chain.database import Database, opened
 from chainsim.chain.freezes import balances_with_freezes
 from chainsim.chain.schema import Row
-from chainsim.results.transactions.log_table import LogLine
+from chainsim.results.tables.log_table import LogLine
 from chainsim.support.exit_codes import Refused
 from consensus.protocol import without_users_code
 from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PKR

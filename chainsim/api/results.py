@@ -14,16 +14,16 @@ from chainsim.api.varying import csv_lines, rank_cells
 from chainsim.chain.schema import NO_LEDGER
 from chainsim.explore.sweep.report import SweepReport
 from chainsim.explore.sweep.terminal import caveats, headline
+from chainsim.report.story.facts import story_of
 from chainsim.report.terminal.fork import fork_text
 from chainsim.report.terminal.layout import UNICODE
-from chainsim.results.judging.complaints import complaints
+from chainsim.report.wording.complaints import complaints
+from chainsim.report.wording.verdict import counted, full_verdict
+from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.judging.verdict import counted, full_verdict
-from chainsim.results.money.summary import wording
-from chainsim.results.run_result import RunResult
 from chainsim.results.storage import run_folder
-from chainsim.results.story.facts import story_of
-from chainsim.results.summary import RunSummary
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording import money as wording
 from chainsim.studies.planning.medians import by_point, median_figure, seeds_down
 from chainsim.studies.planning.money import PHRASES
 from chainsim.studies.planning.variation import Point, RunRow

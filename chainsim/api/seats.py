@@ -10,8 +10,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.api.table import Table
-from chainsim.results.downtime.wording import cause
-from chainsim.results.validators.coalitions import (
+from chainsim.results.figures.validators.coalitions import (
     cities_needed,
     require_correct_quorum,
     smallest,
@@ -20,6 +19,7 @@ from chainsim.results.validators.coalitions import (
     to_halt,
     to_hold_lead,
 )
+from chainsim.results.wording.downtime import cause
 from chainsim.runs.failover import yearly_downtime
 from chainsim.support.exit_codes import Refused
 from consensus.types import max_byzantine, max_faulty, quorum_size

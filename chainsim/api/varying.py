@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
-from chainsim.results.money.summary.values import COLUMNS
+from chainsim.results.values.money.totals import COLUMNS
 from chainsim.studies.planning.money import HARM
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.ranking import Ranking

@@ -12,11 +12,11 @@ from chainsim.cli import entry, options, output, own_protocol
 from chainsim.cli.run_output import next_steps, show
 from chainsim.cli.run_request import Request
 from chainsim.report.terminal.layout import ASCII, COLOURS, UNICODE
-from chainsim.results.judging.complaints import complaints
+from chainsim.report.wording.complaints import complaints
+from chainsim.report.wording.verdict import notes, verdict
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.judging.verdict import notes, verdict
 from chainsim.results.storage.run_folder import as_argument
-from chainsim.results.summary import RunSummary
+from chainsim.results.values.summary import RunSummary
 from chainsim.runs.recorded import RunFailed
 from chainsim.support.exit_codes import ExitCode, Refused, decisive
 from chainsim.support.text.quantities import plural

@@ -7,7 +7,7 @@ from typing import Final
 
 from chainsim.cli import output
 from chainsim.cli.scenario_argument import load_recorded
-from chainsim.results.misbehaviour.evidence import EvidenceFile, judge, read_evidence
+from chainsim.results.history.evidence import EvidenceFile, judge, read_evidence
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from consensus.crypto import SCHEMES, Scheme

@@ -15,7 +15,7 @@ from chainsim.support.exit_codes import ExitCode, Refused
 from scenarios.support import shell
 
 if TYPE_CHECKING:
-    from chainsim.results.misbehaviour.logs import Investigation
+    from chainsim.results.history.validator_logs import Investigation
     from consensus.declaration import Declaration
     from scenarios.schema import Scenario
 
@@ -44,7 +44,7 @@ def command(run: str, as_json: bool) -> int:
 
 def _investigate(folder: Path, scenario: Scenario, lost_code: str, *, as_json: bool) -> int:
     from chainsim.cli.progress import watching
-    from chainsim.results.misbehaviour.evidence import write_found
+    from chainsim.results.history.evidence import write_found
     from chainsim.runs.forensics import NotReproducible, investigate_run
     from consensus.protocol import known
 
@@ -75,7 +75,7 @@ def _investigate(folder: Path, scenario: Scenario, lost_code: str, *, as_json: b
 def _show_recorded(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCode:
     """Verifies and prints the run folder's evidence, for a run whose logs can't be reproduced."""
     from chainsim.cli.evidence import judged, source_of_keys
-    from chainsim.results.misbehaviour.evidence import Malformed, read_evidence
+    from chainsim.results.history.evidence import Malformed, read_evidence
     from consensus.protocol import DEFAULT, is_withheld
 
     protocol = scenario.consensus.protocol

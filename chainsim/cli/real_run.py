@@ -18,7 +18,7 @@ from chainsim.processes.local.child import ProcessFailed
 from chainsim.processes.local.feasibility import ignored_hardware, simulated_only
 from chainsim.processes.local.feasibility import possible as playable
 from chainsim.processes.local.run import started
-from chainsim.results.summary import RunSummary
+from chainsim.results.values.summary import RunSummary
 from chainsim.runs.build import Simulation
 from chainsim.runs.recorded import Played, RunFailed, run_recorded
 from chainsim.support.exit_codes import ExitCode, Refused, require_real_nodes

@@ -13,7 +13,7 @@ from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused, decisive
 
 if TYPE_CHECKING:
-    from chainsim.results.summary import RunSummary
+    from chainsim.results.values.summary import RunSummary
 
 
 @click.command("replay")

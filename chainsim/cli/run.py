@@ -18,8 +18,8 @@ from chainsim.runs.new_folder import removed_if_cut
 from chainsim.support.exit_codes import Refused
 
 if TYPE_CHECKING:
-    from chainsim.results.run_result import RunResult
-    from chainsim.results.summary import RunSummary
+    from chainsim.results.figures.run_result import RunResult
+    from chainsim.results.values.summary import RunSummary
     from chainsim.runs.build import Simulation
     from scenarios.schema import Scenario
 

@@ -10,7 +10,7 @@ from chainsim.support.exit_codes import ExitCode
 from scenarios.support import shell
 
 if TYPE_CHECKING:
-    from chainsim.results.summary import RunSummary
+    from chainsim.results.values.summary import RunSummary
     from scenarios.schema import Scenario
 
 MAX_COMMANDS: Final = 3
@@ -20,12 +20,12 @@ MAX_COMMANDS: Final = 3
 def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool) -> None:
     """Prints the summary to standard output, as JSON or as text."""
     if as_json:
-        from chainsim.results.summary import fork_first
+        from chainsim.results.values.summary import fork_first
 
         output.write_json(fork_first(summary))
         return
     from chainsim.report.terminal.summary import print_summary
-    from chainsim.results.validators.quorum_wording import has_only_short_certificates
+    from chainsim.report.wording.quorum import has_only_short_certificates
     from chainsim.trace.unsafe_quorum import FORKING_RUN
 
     brief = options.is_brief()

@@ -19,9 +19,9 @@ from chainsim.protocols.timeline.collector import Collector
 from chainsim.protocols.timeline.steps import Timeline, TimelineStep
 from chainsim.report.observed import read_summary
 from chainsim.report.terminal.account import account_lines
-from chainsim.results.measuring.spans import NEVER_US
 from chainsim.results.storage import run_folder
-from chainsim.results.summary import RunSummary, from_json
+from chainsim.results.values.spans import NEVER_US
+from chainsim.results.values.summary import RunSummary, from_json
 from chainsim.runs.replay import UNREADABLE, replay
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.text.foreign import harmless

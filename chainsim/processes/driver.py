@@ -18,7 +18,7 @@ from chainsim.processes.files import Files, Flush
 from chainsim.processes.frames import InvalidFrame
 from chainsim.processes.gate import Gate
 from chainsim.processes.journal import Journal, NodeReport, Snapshot, Traffic, add
-from chainsim.results.validators.final_state import ledger_status, node_status
+from chainsim.results.history.final_state import ledger_status, node_status
 from chainsim.simulation.devices.cpu import CLIENTS, CONSENSUS, OWN, SENDER_LIMIT, Ingress
 from chainsim.simulation.effect_records import RECORDS, SignedMessages
 from chainsim.simulation.processor import OF_CLIENTS

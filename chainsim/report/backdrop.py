@@ -7,7 +7,7 @@ from typing import Any, Final
 from chainsim.report import style
 from chainsim.report.observed import Observed
 from chainsim.report.style import seconds
-from chainsim.results.events.history import Lead
+from chainsim.results.history.run_history import Lead
 from chainsim.support.text.names import shown_node
 from consensus.declaration import Declaration
 

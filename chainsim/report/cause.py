@@ -13,18 +13,18 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.report.observed import Observed
+from chainsim.report.story.recovery import interruptions
+from chainsim.report.story.sites import cut_off_by
+from chainsim.report.wording.names import city_name
+from chainsim.report.wording.verdict import RESOURCES
 from chainsim.results.judging.outcome import Outcome, outcome_of
-from chainsim.results.judging.verdict import RESOURCES
-from chainsim.results.measuring.spans import NEVER_US
-from chainsim.results.money.summary.obligations import Obligation
-from chainsim.results.money.summary.row_wording import LIMITS
-from chainsim.results.service.periods import ClientDowntime, Outage, Period, spans_of
-from chainsim.results.service.voters import Exclusion, Voters
-from chainsim.results.story.names import city_name
-from chainsim.results.story.recovery import interruptions
-from chainsim.results.story.sites import cut_off_by
-from chainsim.results.summary import FaultLine, NodeLine
-from chainsim.results.validators.tolerance import shielding, voters_of, worst_coalition
+from chainsim.results.judging.tolerance import shielding, voters_of, worst_coalition
+from chainsim.results.values.money.obligations import Obligation
+from chainsim.results.values.service.periods import ClientDowntime, Outage, Period, spans_of
+from chainsim.results.values.service.voters import Exclusion, Voters
+from chainsim.results.values.spans import NEVER_US
+from chainsim.results.values.summary import FaultLine, NodeLine
+from chainsim.results.wording.obligations import LIMITS
 from chainsim.runs.settings import parameters
 from chainsim.support.text.prose import first_few, listed, sentences, spelled
 from chainsim.support.text.quantities import long_duration

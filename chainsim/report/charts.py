@@ -14,7 +14,7 @@ from bokeh.models import Range1d, Span
 from chainsim.report import backdrop, style
 from chainsim.report.observed import Observed
 from chainsim.report.style import seconds
-from chainsim.results.service.periods import OUTAGE_STATES, State
+from chainsim.results.values.service.periods import OUTAGE_STATES, State
 
 MAX_CURVES: Final = 12
 """More validators than this are drawn as a band between the lowest and the highest."""

@@ -12,7 +12,7 @@ from contextlib import suppress
 from itertools import product
 from typing import Final, NamedTuple
 
-from chainsim.results.story.settings import Settings, targets_of
+from chainsim.report.wording.settings import Settings, targets_of
 from chainsim.support.text.prose import first_few, listed
 from scenarios.syntax.raw import Raw
 from scenarios.values.units import UnitError, parse_duration

@@ -15,14 +15,14 @@ from chainsim.report.compared_money import (
 )
 from chainsim.report.compared_settings import MAX_SETTINGS, Edits, Setting, describe, edits_of
 from chainsim.report.plain_words import plain
-from chainsim.results.fork.wording import headline, scope
+from chainsim.report.story.alarms import holdings
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
+from chainsim.report.wording.settings import Settings
+from chainsim.report.wording.verdict import verdict
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.judging.verdict import verdict
-from chainsim.results.story.alarms import holdings
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.settings import Settings
-from chainsim.results.story.wording import sentences_of
-from chainsim.results.summary import RunSummary
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.fork import headline, scope
 from chainsim.support.text.prose import sentences
 from scenarios.syntax.overrides import parse_path
 from scenarios.tables.metrics import METRICS

@@ -22,7 +22,7 @@ from chainsim.chain.browse.reader import Chain
 from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.wording import entry_link, link
 from chainsim.results.storage import run_folder
-from chainsim.results.summary import RunSummary
+from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.json_input import decode_json
 from chainsim.support.text.prose import listed
 from nodes.ledger.genesis import Genesis

@@ -21,14 +21,14 @@ from chainsim.protocols.external.commands import flag, may_run
 from chainsim.report.messages import MessageLog
 from chainsim.report.recording import Recording, recording_of
 from chainsim.report.timeline import Timeline
+from chainsim.report.wording.names import Names, party_names
 from chainsim.report.workload import Workload
-from chainsim.results.events.history import History
-from chainsim.results.service.voters import Voters
+from chainsim.results.history.request_log import RequestLog
+from chainsim.results.history.run_history import History
 from chainsim.results.storage import run_folder
-from chainsim.results.story.names import Names, party_names
-from chainsim.results.summary import RunSummary, from_json
-from chainsim.results.transactions.request_log import RequestLog
-from chainsim.results.transactions.requests import Requests, read_requests
+from chainsim.results.tables.requests.table import Requests, read_requests
+from chainsim.results.values.service.voters import Voters
+from chainsim.results.values.summary import RunSummary, from_json
 from chainsim.runs.replay import REAL, UNREADABLE, replay
 from chainsim.runs.settings import parameters, world_settings
 from chainsim.simulation.status import Progress

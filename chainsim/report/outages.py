@@ -7,10 +7,10 @@ from collections.abc import Iterator
 from itertools import groupby, pairwise
 from typing import NamedTuple
 
-from chainsim.results.service.periods import OUTAGE_STATES, Absence, Service, spans_of
-from chainsim.results.story.names import Names
-from chainsim.results.story.recovery import interruptions
-from chainsim.results.summary import RunSummary
+from chainsim.report.story.recovery import interruptions
+from chainsim.report.wording.names import Names
+from chainsim.results.values.service.periods import OUTAGE_STATES, Absence, Service, spans_of
+from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.prose import MAX_NAMED
 from chainsim.support.text.quantities import long_duration
 from scenarios.support.rng import PPM

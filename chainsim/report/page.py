@@ -33,24 +33,24 @@ from chainsim.report.money import money_table
 from chainsim.report.narrative import narrative, seats
 from chainsim.report.observed import Observed
 from chainsim.report.outages import absences
+from chainsim.report.story.events import event_rows
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.steps import failed_steps
+from chainsim.report.story.wording import sentences_of
 from chainsim.report.style import DASHES, STATES, Strokes
 from chainsim.report.templates import asset, environment
-from chainsim.results.changes import wording as changes_wording
-from chainsim.results.fork.wording import scope, side
+from chainsim.report.wording.verdict import counted, missed_aside, notes, verdict
+from chainsim.results.figures.measures import REASONS
 from chainsim.results.judging.outcome import Tone
-from chainsim.results.judging.verdict import counted, missed_aside, notes, verdict
-from chainsim.results.measuring.measures import REASONS
-from chainsim.results.money.summary import row_wording as wording
-from chainsim.results.money.summary import wording as money_wording
-from chainsim.results.money.summary.market_values import auction_overview
-from chainsim.results.money.summary.obligations import BREACHES
-from chainsim.results.service.periods import LABELS, Service, State
 from chainsim.results.storage.run_folder import SCENARIO
-from chainsim.results.story.events import event_rows
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.steps import failed_steps
-from chainsim.results.story.wording import sentences_of
-from chainsim.results.summary import RunSummary
+from chainsim.results.values.money.market import auction_overview
+from chainsim.results.values.money.obligations import BREACHES
+from chainsim.results.values.service.periods import LABELS, Service, State
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording import changes as changes_wording
+from chainsim.results.wording import money as money_wording
+from chainsim.results.wording import obligations as wording
+from chainsim.results.wording.fork import scope, side
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.foreign import harmless_json
 from chainsim.support.text.names import shown_node

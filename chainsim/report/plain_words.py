@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.results.measuring.window import stated_window
-from chainsim.results.story import alarms
-from chainsim.results.summary import RunSummary
+from chainsim.report.story import alarms
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.values.window import stated_window
 from scenarios.faults import FAULTS
 from scenarios.tables.metrics import METRICS
 

@@ -19,9 +19,9 @@ from chainsim.report.figure_files import literal, own_settings
 from chainsim.report.narrative import longest_wait
 from chainsim.report.observed import read_summary, recorded_requests
 from chainsim.report.style import SERIES, time_unit
-from chainsim.results.story.names import Names
-from chainsim.results.summary import RunSummary
-from chainsim.results.transactions.requests import Requests
+from chainsim.report.wording.names import Names
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.moments import Clock
 from scenarios.values.units import SECOND_US
 

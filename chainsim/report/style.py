@@ -19,8 +19,8 @@ from bokeh.models import (
 )
 from bokeh.plotting import figure
 
-from chainsim.results.service.periods import State
-from chainsim.results.summary import RunSummary
+from chainsim.results.values.service.periods import State
+from chainsim.results.values.summary import RunSummary
 from consensus.declaration import Declaration
 from scenarios.values.units import HOUR_US, MINUTE_US, SECOND_US
 

@@ -13,14 +13,14 @@ import msgspec
 from chainsim.report.observed import Observed
 from chainsim.report.outages import Day, days_with_outages
 from chainsim.report.plain_words import plain
+from chainsim.report.story.recovery import interruptions
 from chainsim.report.style import Strokes
 from chainsim.report.terminal.log_delays import delay_lines
 from chainsim.report.terminal.queues import queue_rows
-from chainsim.results.measuring.measured import Measured
-from chainsim.results.money.summary.market_values import Auction
-from chainsim.results.money.summary.wording import urgent
-from chainsim.results.story.recovery import interruptions
-from chainsim.results.summary import RunSummary
+from chainsim.results.values.measured import Measured
+from chainsim.results.values.money.market import Auction
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.money import urgent
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.parties import with_labels
 from chainsim.support.text.quantities import per_second, percent, ppm_percent, seconds

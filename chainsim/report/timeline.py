@@ -7,7 +7,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.results.events.history import History
+from chainsim.results.history.run_history import History
 from chainsim.support.text.names import shown_node
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (

@@ -7,7 +7,7 @@ from typing import Final, Literal
 
 from msgspec.structs import replace
 
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import Expect
 from scenarios.tables.metrics import METRICS

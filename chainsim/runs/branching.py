@@ -17,8 +17,8 @@ from multiprocessing.connection import Pipe
 from types import MappingProxyType
 from typing import Any, Final
 
-from chainsim.results.measuring.reference import Reference, reference_of
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.reference import Reference, reference_of
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation
 from chainsim.runs.child_processes import dump

@@ -10,13 +10,13 @@ from msgspec.structs import replace
 
 from chainsim.checks.suite import CheckResult, CheckSuite, checks_of
 from chainsim.protocols.external.session import SEEMS_DISKLESS
-from chainsim.results.downtime.yearly import Downtime
+from chainsim.results.figures.downtime.yearly import Downtime
+from chainsim.results.figures.reference import Reference, reference_of
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.history import final_state
 from chainsim.results.measurement import Measurement, Reading
-from chainsim.results.measuring.reference import Reference, reference_of
-from chainsim.results.measuring.spans import NEVER_US
-from chainsim.results.run_result import RunResult
-from chainsim.results.summary import Ending
-from chainsim.results.validators import final_state
+from chainsim.results.values.spans import NEVER_US
+from chainsim.results.values.summary import Ending
 from chainsim.runs.baseline import SHARED, BaselineUse, undisturbed
 from chainsim.runs.check_context import check_context
 from chainsim.runs.digest_guard import DigestGuard

@@ -13,11 +13,11 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.checks.safety.agreement import Agreement
-from chainsim.results.fork.values import Fork
-from chainsim.results.misbehaviour.evidence import Origin, evidence_file, write_found
-from chainsim.results.misbehaviour.logs import Investigation, Logs
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.history.evidence import Origin, evidence_file, write_found
+from chainsim.results.history.validator_logs import Investigation, Logs
 from chainsim.results.storage.run_folder import FORENSICS
+from chainsim.results.values.fork import Fork
 from chainsim.support.output_files import write_file
 from consensus import forensics
 from consensus.messages import Message

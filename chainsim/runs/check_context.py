@@ -7,8 +7,8 @@ from functools import partial
 from typing import Final
 
 from chainsim.checks.context import CheckContext, Watching
-from chainsim.results.measuring.spans import NEVER_US
-from chainsim.results.validators.final_state import standings
+from chainsim.results.history.final_state import standings
+from chainsim.results.values.spans import NEVER_US
 from chainsim.runs.setup import Setup
 from chainsim.runs.vote_times import quorum_round_trip_us
 from chainsim.support.text.moments import Clock, clock_of

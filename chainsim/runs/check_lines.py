@@ -8,7 +8,7 @@ import msgspec
 
 from chainsim.checks.base import CheckResult
 from chainsim.protocols.timeline.steps import claimed_value
-from chainsim.results.summary import CheckLine, ClaimLine, FindingLine, FirstViolation
+from chainsim.results.values.summary import CheckLine, ClaimLine, FindingLine, FirstViolation
 
 
 def check_line(check: CheckResult) -> CheckLine:

@@ -13,9 +13,9 @@ from typing import Final, NamedTuple
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.results.downtime.leaders import LeaderFailure, leader_failures
-from chainsim.results.downtime.model import units_of
-from chainsim.results.downtime.yearly import (
+from chainsim.results.figures.downtime.leaders import LeaderFailure, leader_failures
+from chainsim.results.figures.downtime.model import units_of
+from chainsim.results.figures.downtime.yearly import (
     Downtime,
     EntryDowntime,
     Failover,
@@ -25,7 +25,7 @@ from chainsim.results.downtime.yearly import (
     standbys_of,
     within_hours,
 )
-from chainsim.results.validators.coalitions import to_halt
+from chainsim.results.figures.validators.coalitions import to_halt
 from chainsim.runs.setup import Setup
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Final as Result

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import msgspec
 
-from chainsim.results.misbehaviour.logs import Investigation
+from chainsim.results.history.validator_logs import Investigation
 from chainsim.results.storage import run_folder
-from chainsim.results.summary import from_json
+from chainsim.results.values.summary import from_json
 from chainsim.runs.build import build
 from chainsim.runs.chain_forks import stored_forks
 from chainsim.runs.recorded import play

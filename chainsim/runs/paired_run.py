@@ -24,8 +24,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.measuring.reference import Reference
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.reference import Reference
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.branching import (
     BaselineFile,

@@ -19,9 +19,9 @@ from chainsim import __version__
 from chainsim.chain.comparison import database_difference
 from chainsim.chain.database import Unreadable
 from chainsim.checks.suite import ON_REQUEST, RANKS
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.results.storage import run_folder
-from chainsim.results.summary import RunSummary
+from chainsim.results.values.summary import RunSummary
 from chainsim.runs.baseline import BaselineUse
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.legacy import CURRENT, RELEASES, Legacy

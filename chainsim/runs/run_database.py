@@ -10,8 +10,9 @@ import msgspec
 from chainsim import __version__
 from chainsim.chain.origin import describe_chain
 from chainsim.chain.writer import write_chain, write_empty_chain, write_table
-from chainsim.results.run_result import RunResult
-from chainsim.results.storage.stored_tables import (
+from chainsim.results.figures.run_result import RunResult
+from chainsim.runs.build import Simulation
+from chainsim.runs.stored_tables import (
     credit_rows,
     liquidity_rows,
     obligation_rows,
@@ -19,7 +20,6 @@ from chainsim.results.storage.stored_tables import (
     service_rows,
     settlement_rows,
 )
-from chainsim.runs.build import Simulation
 from nodes.ledger.execution import Ledger
 from nodes.validator import Validator
 from scenarios.market.genesis_merge import merged

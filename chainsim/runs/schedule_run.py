@@ -13,16 +13,16 @@ from chainsim.protocols.protocol_run.account import Teller
 from chainsim.protocols.protocol_run.notation import Notation
 from chainsim.protocols.protocol_run.run import run_steps
 from chainsim.protocols.protocol_run.tracing import trace
-from chainsim.results.events.history import History
-from chainsim.results.events.schedule_wording import warning, with_blocks
-from chainsim.results.expectations import Facts, exit_code, properties
-from chainsim.results.measuring.measured import Measured
-from chainsim.results.measuring.measures import Measures
-from chainsim.results.measuring.tables import Tables
-from chainsim.results.money.summary.obligations import ValueDate
-from chainsim.results.run_result import RunResult
-from chainsim.results.summary_parts.schedule_values import ScheduleRun
-from chainsim.results.transactions.requests import Requests
+from chainsim.results.figures.measures import Measures
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.history.run_history import History
+from chainsim.results.judging.expectations import Facts, exit_code, properties
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.run_tables import Tables
+from chainsim.results.values.measured import Measured
+from chainsim.results.values.money.obligations import ValueDate
+from chainsim.results.values.schedule import ScheduleRun
+from chainsim.results.wording.schedule import warning, with_blocks
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder

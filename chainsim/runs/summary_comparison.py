@@ -7,7 +7,7 @@ from pathlib import Path
 import msgspec
 
 from chainsim.results.storage.run_folder import SUMMARY
-from chainsim.results.summary import RunSummary, from_json
+from chainsim.results.values.summary import RunSummary, from_json
 
 
 def summary_difference(folder: Path, replayed: RunSummary, *, is_same_release: bool) -> str:

@@ -17,7 +17,9 @@ from msgspec.structs import replace
 from chainsim.api.attributes import refuse_unknown
 from chainsim.checks.base import moment
 from chainsim.protocols.external.replica import ExternalReplica
-from chainsim.results.judging.complaints import complaints
+from chainsim.report.wording.complaints import complaints
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.history.request_log import Ticket
 from chainsim.results.judging.named import (
     named_complaints,
     unmet_limits,
@@ -25,9 +27,7 @@ from chainsim.results.judging.named import (
     warn_if_unjudged,
 )
 from chainsim.results.judging.outcome import is_named
-from chainsim.results.run_result import RunResult
-from chainsim.results.summary import ExpectationLine
-from chainsim.results.transactions.request_log import Ticket
+from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.recording import Recording
 from chainsim.runs.settings import world_settings
 from chainsim.support.advisories import Untested, advise_at

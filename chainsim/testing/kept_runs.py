@@ -20,7 +20,7 @@ from scenarios.schema import Scenario
 from scenarios.support import shell
 
 if TYPE_CHECKING:
-    from chainsim.results.summary import ExpectationLine, RunSummary
+    from chainsim.results.values.summary import ExpectationLine, RunSummary
     from chainsim.simulation.status import Progress
     from scenarios.tables.expect_spec import ExpectMetric
 

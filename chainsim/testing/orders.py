@@ -11,7 +11,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.results.transactions.request_log import Ticket
+from chainsim.results.history.request_log import Ticket
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.stepper import Stepper
 from chainsim.testing.untested import warn_untested

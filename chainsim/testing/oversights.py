@@ -6,9 +6,9 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from chainsim.checks.base import CheckResult
-from chainsim.results.expectations import tolerated
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.judging.expectations import tolerated
 from chainsim.results.judging.outcome import SAFETY_KINDS
-from chainsim.results.run_result import RunResult
 from chainsim.runs.build import Simulation
 from chainsim.testing.untested import Caller, caller
 

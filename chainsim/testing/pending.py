@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from chainsim.checks.results import Outcome, outcome_of
 from chainsim.processes.deployed import outcomes
 from chainsim.processes.deployed.intents import Intent, Result, is_conflict
-from chainsim.results.transactions.request_log import Ticket
+from chainsim.results.history.request_log import Ticket
 from chainsim.runs.live_verbs import SentVerb
 from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.receipts import Refusals

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Final
 
-from chainsim.results.transactions.request_log import RequestRow, Ticket
+from chainsim.results.history.request_log import RequestRow, Ticket
 from chainsim.runs.build import build
 from chainsim.runs.recording import Recording
 from chainsim.simulation.mangling import Chooser

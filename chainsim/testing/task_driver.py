@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 import trio
 
-from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.history.request_log import RequestRow
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.party import READ_US, Controls
 from chainsim.testing.pending import Pending

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Self
 
-from chainsim.results.run_result import RunResult
-from chainsim.results.summary import ExpectationLine
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.recording import Recording
 from chainsim.testing import black_box
 from chainsim.testing.durations import Duration, duration_us

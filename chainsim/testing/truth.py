@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec.structs import asdict
 
 from chainsim.processes.deployed import intents
-from chainsim.results import run_result
+from chainsim.results.figures import run_result
 from chainsim.testing.untested import warn_untested
 
 

@@ -1,7 +1,7 @@
 """Follows the trace to tell which validators can vote now, and why the others can't.
 
 This is the one rule for all outputs. The dashboard reads it directly, and
-``chainsim.results.service.voters`` records it for the others. The checks have their own rule.
+``chainsim.results.values.service.voters`` records it for the rest. The checks have their own rule.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Declares the figures of a run, once for expectations and for every output.
 
-``chainsim.results.measuring.figures`` has the formula of each.
+``chainsim.results.figures.formulas`` has the formula of each.
 """
 
 from __future__ import annotations

@@ -12,7 +12,7 @@ import rich_click as click
 
 from chainsim.chain.schema import RUN_TABLES, SCHEMA, SIGNED_SCHEMA
 from chainsim.cli.group import COMMANDS, cli
-from chainsim.results import summary as run_summary
+from chainsim.results.values import summary as run_summary
 from chainsim.support.exit_codes import ExitCode
 from chainsim.trace import records
 from scenarios import loader

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from chainsim.results.money.summary.market_values import Auction, AuctionRow, Figure, Settlement
-from chainsim.results.summary import (
+from chainsim.results.values.money.market import Auction, AuctionRow, Figure, Settlement
+from chainsim.results.values.summary import (
     Baseline,
     CheckLine,
     ExpectationLine,

@@ -10,8 +10,8 @@ import pytest
 from rich.console import Console
 
 from chainsim.report.terminal.summary import print_summary
-from chainsim.results.money.summary.market_values import Settlement
-from chainsim.results.summary import (
+from chainsim.results.values.money.market import Settlement
+from chainsim.results.values.summary import (
     Baseline,
     CheckLine,
     ExpectationLine,

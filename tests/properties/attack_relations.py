@@ -11,8 +11,8 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.names import Names, party_names
+from chainsim.report.story.facts import story_of
+from chainsim.report.wording.names import Names, party_names
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from consensus.effects import Broadcast, Send

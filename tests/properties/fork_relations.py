@@ -10,9 +10,9 @@ from collections import Counter
 from collections.abc import Iterator
 from itertools import combinations
 
-from chainsim.results.fork.values import Fork
-from chainsim.results.misbehaviour.logs import Investigation
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.history.validator_logs import Investigation
+from chainsim.results.values.fork import Fork
 from chainsim.runs.build import build
 from chainsim.runs.recorded import play
 from chainsim.trace.recorder import Recorder

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from chainsim.checks import SPECIFICATION, CheckResult
-from chainsim.results.money.summary.values import Settlements
+from chainsim.results.values.money.totals import Settlements
 from chainsim.runs.build import build
 from chainsim.simulation.swaps import code_is_unpatched
 from chainsim.support.exit_codes import ExitCode

@@ -22,14 +22,14 @@ from chainsim.dashboard.app import App
 from chainsim.dashboard.model.market.wording import LABELS
 from chainsim.report.observed import observe
 from chainsim.report.outages import days_with_outages
+from chainsim.report.story.recovery import interruptions, recovery_of
+from chainsim.results.figures.formulas import measure
+from chainsim.results.figures.money.loss_attribution import portions
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.measuring.figures import measure
-from chainsim.results.measuring.spans import NEVER_US, Spans
-from chainsim.results.measuring.tables import Tables
-from chainsim.results.money.summary.obligations import BREACHES
-from chainsim.results.money.summary.setbacks import portions
-from chainsim.results.service.periods import OUTAGE_STATES
-from chainsim.results.story.recovery import interruptions, recovery_of
+from chainsim.results.tables.run_tables import Tables
+from chainsim.results.values.money.obligations import BREACHES
+from chainsim.results.values.service.periods import OUTAGE_STATES
+from chainsim.results.values.spans import NEVER_US, Spans
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from chainsim.trace import records

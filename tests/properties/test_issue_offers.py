@@ -5,7 +5,7 @@ from collections import Counter
 import pytest
 
 import chainsim
-from chainsim.results.story.facts import story_of
+from chainsim.report.story.facts import story_of
 from chainsim.testing import cluster
 from scenarios.support.rng import Stream
 from tests.cases import sized

@@ -5,9 +5,9 @@ import re
 import pytest
 
 import chainsim
-from chainsim.results.money.summary import wording
-from chainsim.results.service.periods import LONG_OUTAGE_US
-from chainsim.results.story.recovery import interruptions
+from chainsim.report.story.recovery import interruptions
+from chainsim.results.values.service.periods import LONG_OUTAGE_US
+from chainsim.results.wording import money as wording
 from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import spoken
 from tests.cases import sized

@@ -9,8 +9,8 @@ from msgspec.structs import replace
 from chainsim.dashboard.app import App
 from chainsim.report.cause import cause
 from chainsim.report.observed import observe
+from chainsim.report.story.network import aftermath, defences
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.story.network import aftermath, defences
 from chainsim.runs.build import build
 from chainsim.trace.inability import Inability
 from consensus.common.membership import Membership

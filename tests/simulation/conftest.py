@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from chainsim.results.summary import RunSummary
+from chainsim.results.values.summary import RunSummary
 from chainsim.runs.build import Simulation
 from chainsim.runs.recorded import Played, run_recorded
 from chainsim.simulation.swaps import code_is_unpatched

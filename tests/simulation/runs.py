@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping
 
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import Simulation, build
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Accused, Executed, NodeChanged, Reached, Record, Signed

@@ -50,7 +50,7 @@ def test_no_old_path_hides_a_present_module(package: str) -> None:
 def test_a_module_that_left_a_moved_package_can_be_imported_from_it() -> None:
     from chainsim.results.obligations import register
 
-    assert register.__name__ == "chainsim.results.money.rows.register"
+    assert register.__name__ == "chainsim.results.tables.settlements.rows.register"
 
 
 def test_a_missing_module_of_a_moved_package_is_reported_as_missing() -> None:
@@ -61,7 +61,7 @@ def test_a_missing_module_of_a_moved_package_is_reported_as_missing() -> None:
 @pytest.mark.slow
 def test_old_paths_hold_if_a_program_uses_chainsim_before_it_starts_pytest(tmp_path: Path) -> None:
     (tmp_path / "test_paths.py").write_text(
-        "import chainsim.results.money.table as new\n"
+        "import chainsim.results.tables.settlements.table as new\n"
         "import chainsim.results.obligations.table as old\n"
         "def test_same(): assert old is new\n"
     )

@@ -26,9 +26,9 @@ PARSERS = {
     "studies/planning/cost_figures.py:is_between_cities": "a key of lines in the JSON of costs",
     "chain/proofs/file.py:_calls_itself_a_proof": "the field format in the JSON of a proof",
     "studies/stress/page/heat_map.py:_label_starts": "a time in the notation of scenarios",
-    "results/money/ending.py:stored_failure": "the reason of a failed settlement in a summary",
-    "results/service/reasons.py:recorded_reason": "the cause of a period in a stored run",
-    "results/story/steps.py:_short": "a step's place in the loader's notation: FILE, line N",
-    "results/summary.py:_with_subject": "the name of an expectation in a stored run",
+    "results/values/money/ending.py:stored_failure": "a settlement's reason in a summary",
+    "results/values/service/reasons.py:recorded_reason": "the cause of a period in a stored run",
+    "report/story/steps.py:_short": "a step's place in the loader's notation: FILE, line N",
+    "results/values/summary.py:_with_subject": "the name of an expectation in a stored run",
 }
 """The only functions that may read text, each with the fixed text that it parses."""

@@ -3,7 +3,7 @@
 import pytest
 
 import chainsim
-from chainsim.results.validators.coalitions import Goal, Prospect, thresholds
+from chainsim.results.figures.validators.coalitions import Goal, Prospect, thresholds
 
 SIZES = (4, 5, 6, 7, 10)
 NEVER = (None,) * len(SIZES)

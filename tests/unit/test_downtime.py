@@ -11,10 +11,10 @@ from statistics import mean, stdev
 
 import pytest
 
-from chainsim.results.downtime import exact
-from chainsim.results.downtime.leaders import leader_failures
-from chainsim.results.downtime.model import Unit, units_of
-from chainsim.results.downtime.yearly import NoQuorum, no_quorum
+from chainsim.results.figures.downtime import exact
+from chainsim.results.figures.downtime.leaders import leader_failures
+from chainsim.results.figures.downtime.model import Unit, units_of
+from chainsim.results.figures.downtime.yearly import NoQuorum, no_quorum
 from scenarios.schema import Validator
 from scenarios.tables.reliability_spec import FailureTimes, Reliability
 

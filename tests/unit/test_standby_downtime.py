@@ -5,8 +5,8 @@ from math import exp
 
 import pytest
 
-from chainsim.results.downtime.model import YEAR_HOURS, units_of
-from chainsim.results.downtime.yearly import entry_downtime, no_quorum, standbys_of
+from chainsim.results.figures.downtime.model import YEAR_HOURS, units_of
+from chainsim.results.figures.downtime.yearly import entry_downtime, no_quorum, standbys_of
 from scenarios.places.standby_spec import Standby
 from scenarios.schema import Validator
 from scenarios.tables.reliability_spec import FailureTimes, Reliability

@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
-from chainsim.results.validators.coalitions import ANALYSED
+from chainsim.results.figures.validators.coalitions import ANALYSED
 from scenarios.loader import load
 from scenarios.market.genesis import has_assets
 from scenarios.schema import Scenario

@@ -15,7 +15,7 @@ import msgspec
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import draw_faults
 from chainsim.explore.generate.model import FaultModel, cast_of, resized
-from chainsim.results.misbehaviour.evidence import evidence_file, judge
+from chainsim.results.history.evidence import evidence_file, judge
 from consensus.types import max_faulty, quorum_size
 from scenarios.faults import FAULTS, Fault
 from scenarios.loader import load_text

@@ -14,7 +14,7 @@ from itertools import pairwise
 from typing import Any, Final
 
 import chainsim
-from chainsim.results.money.figures import money_figure
+from chainsim.results.values.money.figures import money_figure
 from scenarios.support.rng import Stream
 from tools.acceptance import money_recount
 from tools.acceptance.command import Scale, Verdict

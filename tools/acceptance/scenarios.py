@@ -24,8 +24,8 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.explore.sweep.pools import executor_for
-from chainsim.results.measuring.figures import percentile
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.formulas import percentile
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build
 from chainsim.support import wall_clock

@@ -22,7 +22,7 @@ from chainsim.chain.browse.holds import holds
 from chainsim.chain.browse.outcomes import Stage
 from chainsim.chain.browse.values import Event, Posting, ShownEntry, Transaction
 from chainsim.chain.lookup import ReceiptRow, RequestRow
-from chainsim.results.service.periods import OUTAGE_STATES
+from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.support.text.names import names, shown_node
 from chainsim.support.text.quantities import seconds
 from chainsim.trace.records import Reached, Record, Signed

@@ -13,8 +13,8 @@ from typing import Final
 import msgspec
 
 from chainsim.dashboard.playback.live_run import LiveRun
-from chainsim.results.events.fault_lines import revived_crashes
-from chainsim.results.story.names import city_name
+from chainsim.report.wording.names import city_name
+from chainsim.results.figures.highlights.fault_lines import revived_crashes
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.names import shown_node
 from consensus.declaration import Declaration

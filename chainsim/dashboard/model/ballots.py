@@ -11,7 +11,7 @@ from typing import Final
 import msgspec
 
 from chainsim.checks.context import CheckContext
-from chainsim.results.events.history import History
+from chainsim.results.history.run_history import History
 from chainsim.trace.records import Executed, Reached, Sent, Signed
 from consensus.messages import Vote
 from consensus.types import Committee, Digest, NodeId, Sequence, View

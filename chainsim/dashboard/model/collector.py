@@ -10,7 +10,7 @@ from chainsim.dashboard.model.money import LedgerStatus, ledger_status
 from chainsim.dashboard.model.probe import Probe
 from chainsim.dashboard.model.readings import Reading
 from chainsim.dashboard.playback.live_run import LiveRun
-from chainsim.results.fork.values import Fork
+from chainsim.results.values.fork import Fork
 
 
 class Collector:

@@ -8,7 +8,7 @@ from typing import Final, Literal
 import msgspec
 from rich.cells import cell_len
 
-from chainsim.results.story.names import unique_roles
+from chainsim.report.wording.names import unique_roles
 from chainsim.runs.build import Simulation
 from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.moments import Clock, clock_of

@@ -14,7 +14,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.results.validators.coalitions import Coalition, smallest
+from chainsim.results.figures.validators.coalitions import Coalition, smallest
 from chainsim.trace.inability import Inability
 from chainsim.trace.quorums import disconnected, sides_of, taking_part, votes
 from consensus.types import Bound, FaultBound, NodeId, quorum_size

@@ -14,8 +14,8 @@ from typing import Final
 import msgspec
 
 from chainsim.checks.results import all_receipts
-from chainsim.results.money.summary.market import DVP_STEPS, cancelled_by
-from chainsim.results.transactions.request_log import Position, refusals_in
+from chainsim.results.figures.money.market import DVP_STEPS, cancelled_by
+from chainsim.results.history.request_log import Position, refusals_in
 from chainsim.support.text.amounts import unit_of
 from chainsim.support.text.scales import scale_of, spoken
 from nodes.block import Block

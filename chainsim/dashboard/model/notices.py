@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from chainsim.dashboard.model.facts import RunInfo
-from chainsim.results.story.permissions import licence_template, seats_clause
-from chainsim.results.summary_parts.highlight_values import LicenceChange, Reconfiguration
+from chainsim.report.story.permissions import licence_template, seats_clause
+from chainsim.results.values.highlights import LicenceChange, Reconfiguration
 from chainsim.support.text.prose import listed
 from chainsim.trace.records import Record
 from nodes.ledger.values.receipts import Receipt

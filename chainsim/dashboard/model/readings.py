@@ -8,11 +8,11 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.dashboard.playback.live_run import LiveRun
-from chainsim.results.measuring.figures import measure
-from chainsim.results.measuring.measured import Measured, worth_showing
-from chainsim.results.measuring.tables import Tables
-from chainsim.results.money.summary.totals import condense
-from chainsim.results.service.periods import Service
+from chainsim.results.figures.formulas import measure
+from chainsim.results.figures.money.totals import condense
+from chainsim.results.tables.run_tables import Tables
+from chainsim.results.values.measured import Measured, worth_showing
+from chainsim.results.values.service.periods import Service
 from chainsim.support import wall_clock
 from scenarios.tables.metrics import METRICS
 

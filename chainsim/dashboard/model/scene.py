@@ -22,14 +22,14 @@ from chainsim.dashboard.model.readings import Reading
 from chainsim.dashboard.model.view_model import ViewModel
 from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.dashboard.sentences.wording import stamp
-from chainsim.results.fork.values import Fork
-from chainsim.results.fork.wording import ForkAccount, Name, account_of
-from chainsim.results.judging import verdict
+from chainsim.report.wording import verdict
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.history.service.censors import KeptOut
 from chainsim.results.judging.outcome import Tone, outcome_of
-from chainsim.results.measuring.measured import Measured
-from chainsim.results.run_result import RunResult
-from chainsim.results.service.censors import KeptOut
-from chainsim.results.service.periods import Service
+from chainsim.results.values.fork import Fork
+from chainsim.results.values.measured import Measured
+from chainsim.results.values.service.periods import Service
+from chainsim.results.wording.fork import ForkAccount, Name, account_of
 from chainsim.trace.inability import Inability
 from consensus.lazy import lazy
 from consensus.types import Committee, NodeId, Sequence, View

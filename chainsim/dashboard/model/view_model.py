@@ -16,9 +16,13 @@ from chainsim.dashboard.model import highlights, notices
 from chainsim.dashboard.model.ballots import ACCEPTED, BLOCKS_KEPT, COMMITTED, Ballots
 from chainsim.dashboard.model.facts import BlockRow, RunInfo
 from chainsim.dashboard.model.money import Money
-from chainsim.results.events.history import ViewChange
-from chainsim.results.events.permissions import LicenceChanges, licence_steps, reconfigurations
-from chainsim.results.transactions.request_log import RequestLog, refusals_in
+from chainsim.results.figures.highlights.permissions import (
+    LicenceChanges,
+    licence_steps,
+    reconfigurations,
+)
+from chainsim.results.history.request_log import RequestLog, refusals_in
+from chainsim.results.history.run_history import ViewChange
 from chainsim.support.text.amounts import Units
 from chainsim.support.text.subjects import Subjects
 from chainsim.trace import records as trace

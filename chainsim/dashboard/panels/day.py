@@ -9,7 +9,8 @@ from chainsim.dashboard.model.market.day import INTERVALS
 from chainsim.dashboard.model.market.wording import sales, totals
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.sentences.wording import bar
-from chainsim.results.money.summary import credit_wording, wording
+from chainsim.report.wording import credit as credit_wording
+from chainsim.results.wording import money as wording
 
 MIN_CHART_ROWS: Final = 3
 

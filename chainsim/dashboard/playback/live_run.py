@@ -15,8 +15,8 @@ import msgspec
 
 from chainsim.dashboard.model.facts import BlockRow, planned, run_info
 from chainsim.dashboard.model.view_model import ViewModel
-from chainsim.results.run_result import RunResult
-from chainsim.results.service.periods import Service
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.values.service.periods import Service
 from chainsim.runs.build import Simulation
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.live_plan import extend_plan

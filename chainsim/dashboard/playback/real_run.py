@@ -6,7 +6,7 @@ from collections.abc import Collection
 from typing import Final, Protocol
 
 from chainsim.dashboard.playback.live_run import LiveRun
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import Simulation
 from chainsim.support.exit_codes import Refused
 from chainsim.trace.records import Executed

@@ -12,8 +12,8 @@ from chainsim.dashboard.model.ballots import COMMITTED, Ballot
 from chainsim.dashboard.model.scene import Scene, most_common_view
 from chainsim.dashboard.sentences.conditions import LABELS, deeds_of, faults_of
 from chainsim.dashboard.sentences.view_causes import why
-from chainsim.results.service.periods import OUTAGE_STATES
-from chainsim.results.validators.coalitions import Coalition
+from chainsim.results.figures.validators.coalitions import Coalition
+from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.support.text.names import NODES_NAMED, fit_names
 from chainsim.support.text.prose import listed, spelled
 from chainsim.support.text.quantities import plural, seconds

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.results.events.history import History, ViewChange
+from chainsim.results.history.run_history import History, ViewChange
 from chainsim.support.text.moments import Clock
 from scenarios.faults import traits_of
 

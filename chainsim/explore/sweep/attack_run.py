@@ -15,7 +15,7 @@ from chainsim.explore.generate.strategies.business import business_of
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
-from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.history.request_log import RequestRow
 from chainsim.runs.build import Simulation
 from chainsim.runs.patience import NoProgress
 from chainsim.simulation.scheduler import Scheduler

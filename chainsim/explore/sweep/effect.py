@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import msgspec
 
-from chainsim.results.money.figures import money_figure
-from chainsim.results.money.summary import wording
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.values.money.figures import money_figure
+from chainsim.results.wording import money as wording
 from scenarios.tables.metrics import METRICS, MONEY_FIGURES
 
 

@@ -30,8 +30,8 @@ from chainsim.explore.generate.market.small_market import few_deals, small_marke
 from chainsim.explore.sweep.coverage import Transactions, own_verdicts
 from chainsim.explore.sweep.outcome import DETAIL, Found, Outcome, broken, unexpected
 from chainsim.explore.sweep.watchdog import watchdog
-from chainsim.results.money.rows.register import Register
-from chainsim.results.validators.final_state import balances_of
+from chainsim.results.history.final_state import balances_of
+from chainsim.results.tables.settlements.rows.register import Register
 from chainsim.runs.bare_chain import BareChain
 from consensus.encoding import encode
 from consensus.messages import Batch, CoSignature, Request

@@ -27,7 +27,7 @@ from chainsim.protocols.external import ChildFailure
 from chainsim.protocols.external.session import Session
 from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.run import Finished, run_steps
-from chainsim.results.expectations import tolerated
+from chainsim.results.judging.expectations import tolerated
 from chainsim.results.judging.outcome import is_named, is_undecided
 from chainsim.runs.baseline import BaselineUse, is_comparison
 from chainsim.runs.build import Simulation, build

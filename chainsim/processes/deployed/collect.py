@@ -31,8 +31,8 @@ from chainsim.processes.deployed.survey import Survey
 from chainsim.processes.deployed.waits import Waits
 from chainsim.processes.journal import Traffic
 from chainsim.results.measurement import Reading
-from chainsim.results.money.clock import RealCalendar
-from chainsim.results.summary import Ending
+from chainsim.results.values.money.clock import RealCalendar
+from chainsim.results.values.summary import Ending
 from chainsim.runs.build import Simulation
 from chainsim.runs.recorded import Played
 from chainsim.simulation.world import World

@@ -16,17 +16,17 @@ from collections.abc import Container, Iterable, Iterator, Mapping
 from typing import Final
 
 from chainsim.checks.context import CheckContext
-from chainsim.results.events.history import History
-from chainsim.results.measuring.spans import Spans
-from chainsim.results.service.periods import (
+from chainsim.results.history.run_history import History
+from chainsim.results.history.service.tracker import ServiceTracker
+from chainsim.results.values.service.periods import (
     OUTAGE_STATES,
     Period,
     append_uncovered,
     overlay,
     uncovered,
 )
-from chainsim.results.service.reasons import Reason
-from chainsim.results.service.tracker import ServiceTracker
+from chainsim.results.values.service.reasons import Reason
+from chainsim.results.values.spans import Spans
 from chainsim.trace import records
 from chainsim.trace.records import Executed, NodeChanged, Record, Refused, Submitted
 from consensus.messages import Batch

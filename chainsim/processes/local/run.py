@@ -20,10 +20,10 @@ from chainsim.processes.local.child import ProcessFailed
 from chainsim.processes.local.commands import Read
 from chainsim.processes.local.supervisor import SILENT_US
 from chainsim.processes.local.world import RealWorld
+from chainsim.results.figures.reference import reference_of
+from chainsim.results.figures.run_result import RunResult
 from chainsim.results.measurement import Reading
-from chainsim.results.measuring.reference import reference_of
-from chainsim.results.run_result import RunResult
-from chainsim.results.summary import Ending
+from chainsim.results.values.summary import Ending
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation
 from chainsim.simulation.status import BaselineProgress, Progress

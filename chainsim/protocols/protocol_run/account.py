@@ -22,7 +22,7 @@ from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.messages import Message
 from chainsim.protocols.protocol_run.notation import Notation
 from chainsim.protocols.protocol_run.process import Process
-from chainsim.results.summary_parts.schedule_values import Arrival, FalseField, Line
+from chainsim.results.values.schedule import Arrival, FalseField, Line
 from nodes.byzantine.forging.signed_parts import Layout, parts
 
 MAX_ENTRIES: Final = 20_000

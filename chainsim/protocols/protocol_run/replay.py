@@ -13,7 +13,7 @@ from chainsim.protocols.protocol_run.lies import Change, Lies
 from chainsim.protocols.protocol_run.messages import Message
 from chainsim.protocols.protocol_run.network import Network
 from chainsim.protocols.protocol_run.process import Process
-from chainsim.results.summary_parts.schedule_values import UnknownName
+from chainsim.results.values.schedule import UnknownName
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 from scenarios.tables import schedule_spec as spec

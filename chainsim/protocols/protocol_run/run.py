@@ -9,7 +9,7 @@ from chainsim.protocols.external import ChildFailure
 from chainsim.protocols.protocol_run.kernel import Kernel
 from chainsim.protocols.protocol_run.replay import Recovery, Replay
 from chainsim.protocols.protocol_run.turns import TimedJournal
-from chainsim.results.summary_parts.schedule_values import UnknownName
+from chainsim.results.values.schedule import UnknownName
 from consensus.errors import IncomparableClaims
 from scenarios.schema import Scenario
 

@@ -17,7 +17,7 @@ from chainsim.protocols.timeline.steps import (
     Timeline,
     TimelineStep,
 )
-from chainsim.results.summary import ClaimLine, FaultLine, FirstViolation, RunSummary
+from chainsim.results.values.summary import ClaimLine, FaultLine, FirstViolation, RunSummary
 from consensus.claims import QUORUM_RULES
 
 MAX_SHOWN: Final = 400

@@ -14,7 +14,7 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.report.terminal.layout import grid, section
-from chainsim.results.money.summary.market_values import (
+from chainsim.results.values.money.market import (
     MAX_DETAILED_AUCTIONS,
     Auction,
     AuctionRow,

@@ -10,9 +10,9 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.report.terminal.layout import grid
-from chainsim.results.changes import wording
-from chainsim.results.changes.values import Changes
-from chainsim.results.summary import Baseline
+from chainsim.results.values.changes import Changes
+from chainsim.results.values.summary import Baseline
+from chainsim.results.wording import changes as wording
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.quantities import per_second, percent
 from consensus.declaration import Declaration

@@ -14,28 +14,29 @@ from rich.console import Console, RenderableType
 from rich.padding import Padding
 from rich.text import Text
 
+from chainsim.report.story.cost import MIN_DELAY_US
+from chainsim.report.story.faults import moment
+from chainsim.report.story.opening import warnings
+from chainsim.report.story.sites import failed_by_entry
+from chainsim.report.story.steps import failed_steps
 from chainsim.report.terminal.layout import ASCII, MISSED, UNICODE, figure_rows, grid, shown_rows
-from chainsim.results.changes.wording import entry_failure
-from chainsim.results.fork.wording import scope, side
-from chainsim.results.judging.outcome import idle_faults, outcome_of
-from chainsim.results.judging.verdict import (
+from chainsim.report.wording import credit as credit_wording
+from chainsim.report.wording.names import Names
+from chainsim.report.wording.verdict import (
     business_wait,
     on_branch,
     remarks,
     still_waiting,
     uncounted_wait,
 )
-from chainsim.results.money.summary import credit_wording, wording
-from chainsim.results.money.summary.values import Breach
-from chainsim.results.service.periods import OUTAGE_STATES, spans_of
-from chainsim.results.story.cost import MIN_DELAY_US
-from chainsim.results.story.faults import moment
-from chainsim.results.story.names import Names
-from chainsim.results.story.opening import warnings
-from chainsim.results.story.sites import failed_by_entry
-from chainsim.results.story.steps import failed_steps
-from chainsim.results.summary import OF_WORKLOAD, NodeLine, RunSummary
-from chainsim.results.summary_parts.highlight_values import Highlights
+from chainsim.results.judging.outcome import idle_faults, outcome_of
+from chainsim.results.values.highlights import Highlights
+from chainsim.results.values.money.totals import Breach
+from chainsim.results.values.service.periods import OUTAGE_STATES, spans_of
+from chainsim.results.values.summary import OF_WORKLOAD, NodeLine, RunSummary
+from chainsim.results.wording import money as wording
+from chainsim.results.wording.changes import entry_failure
+from chainsim.results.wording.fork import scope, side
 from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural, seconds

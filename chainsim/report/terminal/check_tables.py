@@ -13,7 +13,7 @@ from chainsim.report.terminal.layout import (
     Marks,
     grid,
 )
-from chainsim.results.summary import (
+from chainsim.results.values.summary import (
     CheckLine,
     ExpectationLine,
 )

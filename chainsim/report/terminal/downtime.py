@@ -11,9 +11,9 @@ from rich.padding import Padding
 from rich.text import Text
 
 from chainsim.report.terminal.layout import grid, section
-from chainsim.results.downtime.model import YEAR_HOURS
-from chainsim.results.downtime.wording import cause, length, number
-from chainsim.results.downtime.yearly import Downtime, EntryDowntime, NoQuorum
+from chainsim.results.figures.downtime.model import YEAR_HOURS
+from chainsim.results.figures.downtime.yearly import Downtime, EntryDowntime, NoQuorum
+from chainsim.results.wording.downtime import cause, length, number
 from chainsim.support.text.names import names
 from chainsim.support.text.quantities import seconds
 from scenarios.support.short_lists import capped, listed

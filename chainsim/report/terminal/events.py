@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from rich.console import RenderableType
 from rich.text import Text
 
+from chainsim.report.story.events import event_rows
 from chainsim.report.terminal.layout import grid, section
-from chainsim.results.fork.wording import scope
-from chainsim.results.story.events import event_rows
-from chainsim.results.story.names import Names, party_names
-from chainsim.results.summary import RunSummary
+from chainsim.report.wording.names import Names, party_names
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.fork import scope
 from scenarios.schema import Scenario
 
 

@@ -15,14 +15,14 @@ from rich.text import Text
 
 from chainsim.checks.base import Stall
 from chainsim.checks.suite import RANKS
+from chainsim.report.story.alarms import BROKEN
 from chainsim.report.terminal.layout import ASCII, UNICODE, grid
 from chainsim.report.terminal.stall import observations
-from chainsim.results.fork.values import Fork
-from chainsim.results.fork.wording import contrast, guilt
-from chainsim.results.judging.verdict import counted
-from chainsim.results.story.alarms import BROKEN
-from chainsim.results.story.names import Names
-from chainsim.results.summary import CheckLine, RunSummary
+from chainsim.report.wording.names import Names
+from chainsim.report.wording.verdict import counted
+from chainsim.results.values.fork import Fork
+from chainsim.results.values.summary import CheckLine, RunSummary
+from chainsim.results.wording.fork import contrast, guilt
 from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural

@@ -15,14 +15,14 @@ from rich.cells import cell_len
 from rich.console import Console
 from rich.text import Text
 
+from chainsim.report.story.faults import EVENTS, by_deed
+from chainsim.report.story.opening import outage_length
+from chainsim.report.story.recovery import Recovery, interruptions
+from chainsim.report.story.targets import Targets
 from chainsim.report.terminal.layout import shown_rows
-from chainsim.results.service.periods import LONG_OUTAGE_US, OUTAGE_STATES
-from chainsim.results.story.faults import EVENTS, by_deed
-from chainsim.results.story.opening import outage_length
-from chainsim.results.story.recovery import Recovery, interruptions
-from chainsim.results.story.targets import Targets
-from chainsim.results.summary import FaultLine, RunSummary
-from chainsim.results.summary_parts.highlight_values import Move
+from chainsim.results.values.highlights import Move
+from chainsim.results.values.service.periods import LONG_OUTAGE_US, OUTAGE_STATES
+from chainsim.results.values.summary import FaultLine, RunSummary
 from chainsim.support.text.names import fit_names
 from chainsim.support.text.prose import first_few, times
 from chainsim.support.text.quantities import long_duration, plural

@@ -13,8 +13,8 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.results.judging.outcome import Tone, outcome_of
-from chainsim.results.measuring.window import labelled
-from chainsim.results.summary import RunSummary
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.values.window import labelled
 from chainsim.support.text.quantities import seconds
 
 

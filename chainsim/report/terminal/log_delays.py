@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from chainsim.results.money.summary.market_values import LogDelays
+from chainsim.results.values.money.market import LogDelays
 from chainsim.support.text.quantities import long_duration, plural
 
 

@@ -15,15 +15,15 @@ from chainsim.report.terminal.layout import (
     grid,
 )
 from chainsim.report.terminal.queues import queue_rows
-from chainsim.results.fork.wording import side
-from chainsim.results.judging.verdict import RESOURCES
-from chainsim.results.measuring.measures import REASONS
-from chainsim.results.summary import (
+from chainsim.report.wording.verdict import RESOURCES
+from chainsim.results.figures.measures import REASONS
+from chainsim.results.values.summary import (
     FaultLine,
     NodeLine,
     RunSummary,
     WatcherLine,
 )
+from chainsim.results.wording.fork import side
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.quantities import plural, ppm_percent, seconds

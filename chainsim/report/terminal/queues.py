@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from chainsim.results.money.summary.market_values import Queues
+from chainsim.results.values.money.market import Queues
 from chainsim.support.text.amounts import amount
 from chainsim.support.text.quantities import ppm_percent, seconds
 from scenarios.values.money import Decimals

@@ -12,9 +12,9 @@ from rich.text import Text
 from chainsim.report.terminal.layout import grid, section
 from chainsim.report.terminal.seats import committee_view
 from chainsim.report.terminal.timeline_chart import timeline
-from chainsim.results.expectations import metric_wanted, receipts_wanted
-from chainsim.results.summary import IGNORED
-from chainsim.results.validators.coalitions import sittings
+from chainsim.results.figures.validators.coalitions import sittings
+from chainsim.results.judging.expectations import metric_wanted, receipts_wanted
+from chainsim.results.values.summary import IGNORED
 from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.foreign import harmless
 from chainsim.support.text.parties import labelled

@@ -11,7 +11,7 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.results.validators.coalitions import (
+from chainsim.results.figures.validators.coalitions import (
     Coalition,
     cities_needed,
     smallest,

@@ -8,8 +8,8 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.report.terminal.layout import grid
-from chainsim.results.service.periods import LABELS, Service
-from chainsim.results.summary import MAX_CLIENTS
+from chainsim.results.values.service.periods import LABELS, Service
+from chainsim.results.values.summary import MAX_CLIENTS
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.quantities import plural, seconds
 

@@ -8,6 +8,8 @@ from typing import Final
 from rich.console import Console, Group, RenderableType
 from rich.text import Text
 
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.opening import opening
 from chainsim.report.terminal.brief import tables
 from chainsim.report.terminal.findings import findings
 from chainsim.report.terminal.fork import fork_view
@@ -17,14 +19,12 @@ from chainsim.report.terminal.layout import (
     UNICODE,
     verdict_line,
 )
-from chainsim.results.judging.verdict import result_line
-from chainsim.results.measuring.window import lengthening
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.names import Names, party_names
-from chainsim.results.story.opening import opening
-from chainsim.results.summary import (
+from chainsim.report.wording.names import Names, party_names
+from chainsim.report.wording.verdict import result_line
+from chainsim.results.values.summary import (
     RunSummary,
 )
+from chainsim.results.values.window import lengthening
 from chainsim.support.text.parties import with_labels
 from chainsim.support.text.prose import sentences
 from chainsim.support.text.quantities import long_duration, plural

@@ -10,6 +10,8 @@ from rich.padding import Padding
 from rich.rule import Rule
 from rich.text import Text
 
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
 from chainsim.report.terminal.account import account_lines, is_brief
 from chainsim.report.terminal.auction import auction_sections
 from chainsim.report.terminal.baseline import baseline_table, change_lists
@@ -35,17 +37,15 @@ from chainsim.report.terminal.service import service_table
 from chainsim.report.terminal.settlements import credit_table, liquidity_table, settlements_view
 from chainsim.report.terminal.short_summary import short_summary
 from chainsim.report.terminal.stall import observations
-from chainsim.results.events.schedule_wording import ending
-from chainsim.results.fork.wording import scope
+from chainsim.report.wording.verdict import counted, notes, verdict
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.judging.verdict import counted, notes, verdict
-from chainsim.results.measuring.window import lengthening
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
-from chainsim.results.summary import (
+from chainsim.results.values.schedule import ScheduleRun
+from chainsim.results.values.summary import (
     RunSummary,
 )
-from chainsim.results.summary_parts.schedule_values import ScheduleRun
+from chainsim.results.values.window import lengthening
+from chainsim.results.wording.fork import scope
+from chainsim.results.wording.schedule import ending
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.parties import with_labels
 from chainsim.support.text.quantities import seconds

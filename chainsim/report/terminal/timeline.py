@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim.results.money.summary.market_values import MAX_DETAILED_AUCTIONS
+from chainsim.results.values.money.market import MAX_DETAILED_AUCTIONS
 from chainsim.support.text.moments import Clock, clock_of
 from chainsim.support.text.quantities import plural
 from scenarios.faults import Fault, NodeFault, When

@@ -1,1 +1,1 @@
-"""Decides whether a run has passed, and words its verdict."""
+"""Decides whether a run has passed."""

@@ -6,10 +6,10 @@ from collections.abc import Iterable, Sequence
 
 from chainsim.checks.base import CheckResult
 from chainsim.checks.suite import RANKS
-from chainsim.results.expectations.bounds import limit_line
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.judging.expectations.bounds import limit_line
 from chainsim.results.judging.outcome import CHECK_GROUPS, is_named
-from chainsim.results.run_result import RunResult
-from chainsim.results.summary import CheckLine, ExpectationLine, RunSummary
+from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSummary
 from chainsim.support.advisories import MissedExpectation, NoVerdict, advise
 from chainsim.support.exit_codes import Refused
 from scenarios.converting.limits import EXAMPLE, read_limit

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, get_args
 
-from chainsim.results.service.periods import LONG_OUTAGE_US, OUTAGE_STATES
-from chainsim.results.summary_parts.node_values import Censored
-from chainsim.results.summary_parts.outcome_values import Concern, Failure, Outcome, Tone
+from chainsim.results.values.nodes import Censored
+from chainsim.results.values.outcome import Concern, Failure, Outcome, Tone
+from chainsim.results.values.service.periods import LONG_OUTAGE_US, OUTAGE_STATES
 from chainsim.support.exit_codes import ExitCode
 
 if TYPE_CHECKING:
     from chainsim.checks.base import CheckResult
-    from chainsim.results.run_result import RunResult
-    from chainsim.results.summary import CheckLine, FaultLine, RunSummary
+    from chainsim.results.figures.run_result import RunResult
+    from chainsim.results.values.summary import CheckLine, FaultLine, RunSummary
 
 __all__ = [
     "LONG_OUTAGE_US",

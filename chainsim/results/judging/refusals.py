@@ -13,8 +13,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from chainsim.results.summary import IGNORED, ExpectationLine
-from chainsim.results.transactions.requests import Requests
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.values.summary import IGNORED, ExpectationLine
 from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.refusals import refusal
 from nodes.ledger.values.codes import E_DUP, E_UNVERIFIED, OK

@@ -1,1 +1,1 @@
-"""The stored parts of a run: its folder, its chain, its checkpoints and its tables."""
+"""Where the parts of a run are kept: its folder, its chain and its checkpoints."""

@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.results.validators.coalitions import Prospect
+from chainsim.results.figures.validators.coalitions import Prospect
 from chainsim.studies.attack.excerpt import ExcerptRun
 from chainsim.studies.attack.members import Members
 from chainsim.studies.attack.plans import AttackPlan

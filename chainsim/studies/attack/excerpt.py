@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.history.request_log import RequestRow
 from chainsim.runs.build import build
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from chainsim.results.validators.coalitions import ANALYSED, Prospect, sittings
+from chainsim.results.figures.validators.coalitions import ANALYSED, Prospect, sittings
 from chainsim.studies.attack.market import AttackedMarket
 from chainsim.studies.attack.plans import serves_operator
 from chainsim.studies.attack.values import Aim, AttackFindings, GoalResult, Means, Power, SeatRemedy

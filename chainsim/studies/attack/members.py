@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from chainsim.results.validators.coalitions import require_correct_quorum
+from chainsim.results.figures.validators.coalitions import require_correct_quorum
 from chainsim.support.exit_codes import Refused
 from consensus.types import max_byzantine, quorum_size
 from scenarios.errors import did_you_mean

@@ -8,7 +8,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.validators.coalitions import ANALYSED, Goal, Prospect, thresholds
+from chainsim.results.figures.validators.coalitions import ANALYSED, Goal, Prospect, thresholds
 from chainsim.studies.attack.excerpt import Excerpt
 from chainsim.studies.attack.market import PAYING_ROLES, AttackedMarket
 from chainsim.studies.attack.values import Aim, Answer, GoalResult, Means, Power, Subject, Untried

@@ -6,7 +6,7 @@ from enum import StrEnum
 
 import msgspec
 
-from chainsim.results.validators.coalitions import Prospect
+from chainsim.results.figures.validators.coalitions import Prospect
 
 
 class Aim(StrEnum):

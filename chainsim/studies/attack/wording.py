@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from chainsim.results.validators.coalitions import Prospect
+from chainsim.results.figures.validators.coalitions import Prospect
 from chainsim.studies.attack.powers import SAME_EFFECT
 from chainsim.studies.attack.values import (
     Aim,

@@ -14,7 +14,7 @@ from typing import Final, Literal
 
 import msgspec
 
-from chainsim.results.measuring.spans import NEVER_US
+from chainsim.results.values.spans import NEVER_US
 from chainsim.studies.planning.utilisation import Use, Utilisation
 from chainsim.support.text.quantities import per_second, percent, seconds
 from consensus.limits import BATCH_BYTES

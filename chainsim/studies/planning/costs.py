@@ -16,9 +16,9 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.measuring.window import has_real_days
-from chainsim.results.transactions.request_log import refusals_in
-from chainsim.results.transactions.requests import Requests
+from chainsim.results.history.request_log import refusals_in
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.values.window import has_real_days
 from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build
 from chainsim.runs.forecast import Watch

@@ -7,16 +7,19 @@ from typing import Final, Literal
 
 import msgspec
 
-from chainsim.results.judging import verdict
+from chainsim.report.story.facts import Story, story_of
+from chainsim.report.wording import verdict
+from chainsim.results.figures.harm.overrun import Overrun, overruns
+from chainsim.results.figures.harm.queued import Queued, queued
+from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import Concern, outcome_of
-from chainsim.results.measuring.measured import Measured
-from chainsim.results.money.figures import money_figure, valued_assets
-from chainsim.results.money.overrun import Overrun, overruns
-from chainsim.results.money.queued import Queued, queued
-from chainsim.results.money.rows.attempts import QUEUEING
-from chainsim.results.money.summary import wording
-from chainsim.results.money.summary.obligations import Obligations
-from chainsim.results.money.summary.values import (
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.settlements.rows.attempts import QUEUEING
+from chainsim.results.tables.settlements.valuation import Valuation
+from chainsim.results.values.measured import Measured
+from chainsim.results.values.money.figures import money_figure, valued_assets
+from chainsim.results.values.money.obligations import Obligations
+from chainsim.results.values.money.totals import (
     Column,
     HoldUp,
     Impact,
@@ -26,10 +29,7 @@ from chainsim.results.money.summary.values import (
     TotalHarm,
     Valued,
 )
-from chainsim.results.money.valuation import Valuation
-from chainsim.results.run_result import RunResult
-from chainsim.results.story.facts import Story, story_of
-from chainsim.results.transactions.requests import Requests
+from chainsim.results.wording import money as wording
 from chainsim.runs.recorded import summarise
 from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import Scale, scale_of, spoken

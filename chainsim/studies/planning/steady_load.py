@@ -13,9 +13,9 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.measuring.figures import measure
-from chainsim.results.measuring.tables import Tables
-from chainsim.results.transactions.requests import Requests
+from chainsim.results.figures.formulas import measure
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.run_tables import Tables
 from nodes.client import QUEUE_FULL
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks

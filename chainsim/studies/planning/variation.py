@@ -17,13 +17,13 @@ from typing import Final, Literal
 
 import msgspec
 
-from chainsim.results.judging.complaints import complaints
+from chainsim.report.wording.complaints import complaints
+from chainsim.report.wording.verdict import missed_aside
+from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import Outcome, outcome_of
-from chainsim.results.judging.verdict import missed_aside
-from chainsim.results.measuring.measured import Measured
-from chainsim.results.money.valuation import Valuation
-from chainsim.results.run_result import RunResult
-from chainsim.results.summary import FaultLine
+from chainsim.results.tables.settlements.valuation import Valuation
+from chainsim.results.values.measured import Measured
+from chainsim.results.values.summary import FaultLine
 from chainsim.runs.build import build
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.runs.users_errors import keeping_origin

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from chainsim.results.money.summary.obligations import business_minutes
+from chainsim.results.values.money.obligations import business_minutes
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.outages.planned import Target
 from chainsim.studies.stress.outages.variants import market_settings

@@ -23,7 +23,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.measuring.reference import Reference
+from chainsim.results.figures.reference import Reference
 from chainsim.runs.branching import (
     BaselineFile,
     end_as_baseline,

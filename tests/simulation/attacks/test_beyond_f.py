@@ -3,10 +3,10 @@
 import pytest
 
 from chainsim.dashboard.app import App
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
+from chainsim.report.wording.verdict import full_verdict
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.judging.verdict import full_verdict
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
 from chainsim.runs.build import build
 from tests.simulation.faults.two_sites import SECOND, run, scenario
 from tests.unit.dashboard.support import label, live, screen, until

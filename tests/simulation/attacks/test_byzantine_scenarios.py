@@ -10,10 +10,10 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.chain.entries import ChainEntry, read_chain
-from chainsim.results.misbehaviour.evidence import evidence_file, judge
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.history.evidence import evidence_file, judge
 from chainsim.results.storage import run_folder
-from chainsim.results.summary import RunSummary
+from chainsim.results.values.summary import RunSummary
 from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build
 from scenarios.loader import load

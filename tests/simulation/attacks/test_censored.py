@@ -2,7 +2,7 @@
 
 import pytest
 
-from chainsim.results.summary_parts.node_values import Censored
+from chainsim.results.values.nodes import Censored
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text

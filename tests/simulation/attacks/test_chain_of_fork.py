@@ -7,8 +7,8 @@ import pytest
 import chainsim
 from chainsim.checks import CheckResult
 from chainsim.dashboard.app import App
-from chainsim.results.money.summary.totals import condense
-from chainsim.results.run_result import RunResult, receipts_of
+from chainsim.results.figures.money.totals import condense
+from chainsim.results.figures.run_result import RunResult, receipts_of
 from chainsim.runs.build import Simulation, build
 from nodes.ledger.context import TxContext
 from tests.simulation.attacks.forks import forgetting, forked

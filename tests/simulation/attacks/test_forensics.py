@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.results.misbehaviour.evidence import evidence_file, judge
-from chainsim.results.misbehaviour.logs import Investigation
+from chainsim.results.history.evidence import evidence_file, judge
+from chainsim.results.history.validator_logs import Investigation
 from chainsim.runs.forensics import investigate_run
 from chainsim.runs.recorded import run_recorded
 from chainsim.support.exit_codes import ExitCode

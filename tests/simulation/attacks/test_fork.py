@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from chainsim.results.fork.values import DisputedTransaction, Fork
-from chainsim.results.run_result import RunResult
-from chainsim.results.validators.final_state import balances_of
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.history.final_state import balances_of
+from chainsim.results.values.fork import DisputedTransaction, Fork
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed

@@ -10,8 +10,8 @@ from msgspec.structs import replace
 
 from chainsim import open_run
 from chainsim.processes.local.feasibility import Impossible, possible
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from chainsim.simulation.swaps import swapped

@@ -4,7 +4,7 @@ import pytest
 
 import chainsim
 import consensus.types
-from chainsim.results.validators.coalitions import Goal, thresholds
+from chainsim.results.figures.validators.coalitions import Goal, thresholds
 from nodes.chain_spec import Clients
 from tests.simulation.attacks.thresholds import (
     Attempt,

@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from chainsim.checks import NodeStatus
-from chainsim.results.validators.final_state import standings
+from chainsim.results.history.final_state import standings
 from consensus.pbft.replica import Replica
 from tests.simulation.runs import Run
 

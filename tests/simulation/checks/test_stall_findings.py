@@ -10,7 +10,7 @@ from rich.console import Console
 
 from chainsim.checks.base import Stall
 from chainsim.report.terminal.summary import print_summary
-from chainsim.results.summary import RunSummary, to_json
+from chainsim.results.values.summary import RunSummary, to_json
 from chainsim.runs import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from chainsim.checks import CheckResult
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 

@@ -8,7 +8,7 @@ from contextlib import AbstractContextManager
 import pytest
 
 from chainsim.explore.mutants import Planted, planted
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.simulation.swaps import swapped
 from chainsim.trace.recorder import Recorder

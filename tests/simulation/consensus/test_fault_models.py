@@ -12,7 +12,7 @@ from chainsim.explore.generate.model import model_of
 from chainsim.explore.shrink.passes import fewer_validators
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
-from chainsim.results.validators.coalitions import to_halt
+from chainsim.results.figures.validators.coalitions import to_halt
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
 from chainsim.trace.quorums import taking_part

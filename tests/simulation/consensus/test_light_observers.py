@@ -9,9 +9,9 @@ import msgspec
 import pytest
 
 import chainsim
-from chainsim.results.run_result import RunResult
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs import recorded
 from chainsim.runs.build import Simulation, build
 from chainsim.support.exit_codes import ExitCode

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.results.judging.verdict import full_windows, lag
-from chainsim.results.summary import FaultLine, NodeLine, Term
+from chainsim.report.wording.verdict import full_windows, lag
+from chainsim.results.values.summary import FaultLine, NodeLine, Term
 from chainsim.runs.build import build
 from chainsim.studies.planning.bottleneck import identify
 from chainsim.studies.planning.utilisation import Utilisation

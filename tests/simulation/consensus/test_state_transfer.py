@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from chainsim.explore.mutants import Planted, planted
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, Reached, Record

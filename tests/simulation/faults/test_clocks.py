@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import chainsim
-from chainsim.results.story.facts import story_of
+from chainsim.report.story.facts import story_of
 from chainsim.simulation.swaps import swapped
 from chainsim.support.exit_codes import ExitCode
 from consensus.elapsed import Elapsed

@@ -9,9 +9,9 @@ import pytest
 import chainsim
 from chainsim.api.loading import load
 from chainsim.dashboard.app import App
-from chainsim.results.judging.verdict import headline
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
+from chainsim.report.wording.verdict import headline
 from chainsim.runs.build import build
 from nodes.ledger.values.records import Balance
 from tests.mutants.recovery import MUTANTS

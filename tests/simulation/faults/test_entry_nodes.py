@@ -2,8 +2,8 @@
 
 import pytest
 
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MessageMoved, Routed

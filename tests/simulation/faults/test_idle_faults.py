@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
+from chainsim.report.wording.verdict import verdict, without_effect
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.judging.verdict import verdict, without_effect
-from chainsim.results.summary import FaultLine, RunSummary
+from chainsim.results.values.summary import FaultLine, RunSummary
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from chainsim.simulation.faults.idle import ONE_AT_A_TIME

@@ -2,8 +2,8 @@
 
 import pytest
 
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
 from chainsim.runs.build import build
 from tests.simulation.faults.two_sites import SECOND, failed_checks, fault, run, scenario
 from tests.unit.cli.printed import brief_words

@@ -15,10 +15,10 @@ from msgspec.structs import replace
 
 from chainsim.checks import CheckResult, Finding
 from chainsim.checks.money.dvp import HALF, STRANDED
-from chainsim.results.expectations import Facts, evaluate
-from chainsim.results.measuring.figures import measure_all
-from chainsim.results.run_result import RunResult
-from chainsim.results.summary import ExpectationLine
+from chainsim.results.figures.formulas import measure_all
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.judging.expectations import Facts, evaluate
+from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.build import build
 from scenarios.loader import load_text
 from scenarios.tables.expect_spec import Expect

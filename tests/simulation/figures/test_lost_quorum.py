@@ -3,9 +3,9 @@
 import pytest
 
 from chainsim.report.observed import observe
-from chainsim.results.fork.wording import account_of
+from chainsim.report.story.alarms import alarms
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.story.alarms import alarms
+from chainsim.results.wording.fork import account_of
 from scenarios.loader import load_text
 from tests.properties.voter_relations import PBFT, QBFT, RAFT, text_of
 from tests.unit.report.conftest import recorded

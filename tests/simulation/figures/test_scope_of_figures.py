@@ -7,9 +7,9 @@ from msgspec.structs import replace
 
 import chainsim
 from chainsim.dashboard.app import App
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
 from chainsim.report.terminal.layout import figure_rows
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import finish, label, live, screen, until
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from chainsim.results.judging.verdict import verdict
-from chainsim.results.service.periods import Period, Service, overlay
-from chainsim.results.service.reasons import Reason
-from chainsim.results.service.triggers import Trigger
+from chainsim.report.wording.verdict import verdict
+from chainsim.results.values.service.periods import Period, Service, overlay
+from chainsim.results.values.service.reasons import Reason
+from chainsim.results.values.service.triggers import Trigger
 from chainsim.support.text.quantities import seconds
 from tests.simulation.figures.service_runs import SECOND, impaired, run
 

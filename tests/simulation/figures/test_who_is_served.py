@@ -6,11 +6,11 @@ import chainsim
 from chainsim.dashboard.app import App
 from chainsim.report.cause import cause
 from chainsim.report.observed import observe
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.service.periods import Absence
-from chainsim.results.service.triggers import Trigger
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.results.values.service.periods import Absence
+from chainsim.results.values.service.triggers import Trigger
 from tests.simulation.faults.two_sites import SECOND, failed_checks, fault, run, scenario
 from tests.unit.dashboard.support import live, until
 

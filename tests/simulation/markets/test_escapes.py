@@ -5,10 +5,10 @@ from rich.console import Console
 
 import chainsim as api
 from chainsim.explore.sweep.worst import worst_lines
-from chainsim.results.judging.verdict import verdict
-from chainsim.results.money import remedy
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
+from chainsim.report.wording.verdict import verdict
+from chainsim.results.judging import remedy
 from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.ranking import Ranking
 from tests.unit.cli.printed import brief_words

@@ -8,8 +8,8 @@ import msgspec
 import pytest
 
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.money.extension import describe
-from chainsim.results.money.summary.values import Settlements
+from chainsim.results.values.money.extension import describe
+from chainsim.results.values.money.totals import Settlements
 from chainsim.runs.build import build
 from scenarios.loader import ScenarioErrors
 from tests.simulation.markets.opening_hours_market import market

@@ -12,8 +12,8 @@ from msgspec.structs import replace
 
 from chainsim.chain.export.tables import write_tables
 from chainsim.dashboard.app import App
-from chainsim.results.judging.verdict import verdict
-from chainsim.results.summary import RunSummary
+from chainsim.report.wording.verdict import verdict
+from chainsim.results.values.summary import RunSummary
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
 from chainsim.runs.recorded import run_recorded, summarise

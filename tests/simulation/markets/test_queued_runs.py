@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from chainsim.chain.entries import read_chain
-from chainsim.results.money.summary.market_values import Liquidity
 from chainsim.results.storage import run_folder
-from chainsim.results.summary import from_json, to_json
+from chainsim.results.values.money.market import Liquidity
+from chainsim.results.values.summary import from_json, to_json
 from chainsim.runs.build import build
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load

@@ -3,7 +3,7 @@
 import pytest
 
 import chainsim
-from chainsim.results.story.facts import story_of
+from chainsim.report.story.facts import story_of
 from scenarios.plan.submissions import plan_of
 from tests.simulation.stories.event_table import events
 

@@ -9,7 +9,7 @@ import pytest
 
 import chainsim
 from chainsim.explore.generate.budget import Usage
-from chainsim.results.validators.coalitions import sittings
+from chainsim.results.figures.validators.coalitions import sittings
 from chainsim.testing import Untested, WrongUse, cluster
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text

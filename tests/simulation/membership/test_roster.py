@@ -10,8 +10,8 @@ import chainsim
 from chainsim.dashboard.actions.commands import execute
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.notices import Notice
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.hostility import hostile_validators
 from chainsim.runs.recorded import summarise

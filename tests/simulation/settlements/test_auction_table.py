@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.results.judging.verdict import full_verdict
-from chainsim.results.money.summary.market_values import Auction
+from chainsim.report.wording.verdict import full_verdict
+from chainsim.results.values.money.market import Auction
 from chainsim.runs.recorded import run_recorded
 from tests.simulation.stories.money_stories import auction, bid, story
 

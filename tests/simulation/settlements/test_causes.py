@@ -2,9 +2,9 @@
 
 import pytest
 
-from chainsim.results.changes import wording
-from chainsim.results.changes.causes import Causes
-from chainsim.results.changes.outcomes import Outcomes
+from chainsim.results.comparison.causes import Causes
+from chainsim.results.comparison.outcomes import Outcomes
+from chainsim.results.wording import changes as wording
 from chainsim.runs.build import build
 from tests.properties.sales import censor
 from tests.simulation.markets.market_day import (

@@ -2,9 +2,9 @@
 
 import pytest
 
-from chainsim.results.changes.values import Cause
-from chainsim.results.service.periods import Period
-from chainsim.results.service.reasons import Reason
+from chainsim.results.values.changes import Cause
+from chainsim.results.values.service.periods import Period
+from chainsim.results.values.service.reasons import Reason
 from tests.simulation.markets.market_day import (
     HOUR,
     down,

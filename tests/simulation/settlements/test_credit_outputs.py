@@ -13,12 +13,12 @@ import pytest
 
 import chainsim
 from chainsim.cli import main
-from chainsim.results.money import remedy
-from chainsim.results.money.figures import money_figure
-from chainsim.results.money.summary import credit_wording
-from chainsim.results.money.summary.credit import CreditDay, credit_totals
-from chainsim.results.money.summary.values import Settlements
-from chainsim.results.story.facts import story_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.wording import credit as credit_wording
+from chainsim.results.judging import remedy
+from chainsim.results.values.money.credit import CreditDay, credit_totals
+from chainsim.results.values.money.figures import money_figure
+from chainsim.results.values.money.totals import Settlements
 from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.ranking import Ranking
 

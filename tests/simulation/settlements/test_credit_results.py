@@ -9,10 +9,10 @@ import pytest
 
 import chainsim
 from chainsim.dashboard.app import App
-from chainsim.results.judging import verdict as closing
-from chainsim.results.money import remedy
-from chainsim.results.money.summary.values import TotalHarm
-from chainsim.results.story.facts import story_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.wording import verdict as closing
+from chainsim.results.judging import remedy
+from chainsim.results.values.money.totals import TotalHarm
 from scenarios.loader import load
 from tests.unit.dashboard.support import HOUR_US, in_view, live, screen, until
 

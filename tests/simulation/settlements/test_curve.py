@@ -7,7 +7,7 @@ import pytest
 
 import chainsim
 from chainsim.report.curve import curve_figure
-from chainsim.results.money.summary.values import Settlements
+from chainsim.results.values.money.totals import Settlements
 from chainsim.runs.baseline import BESIDE
 from tests.unit.cli.stress_market import MARKET, RATE
 
@@ -58,7 +58,7 @@ def test_the_curve_of_a_run_that_ends_early_does_not_reach_the_close():
 
 
 def test_the_number_of_points_is_bounded(monkeypatch):
-    monkeypatch.setattr("chainsim.results.money.curve.MAX_POINTS", 6)
+    monkeypatch.setattr("chainsim.results.figures.money.curve.MAX_POINTS", 6)
     assert len(summary_of().money.curve().points) == 6
 
 

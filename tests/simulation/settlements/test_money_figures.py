@@ -3,8 +3,8 @@
 import pytest
 
 import chainsim
-from chainsim.results.money.figures import money_figure
-from chainsim.results.money.summary.values import Impact, Settlements
+from chainsim.results.values.money.figures import money_figure
+from chainsim.results.values.money.totals import Impact, Settlements
 from chainsim.runs.baseline import BESIDE
 from chainsim.support.exit_codes import Refused
 from scenarios.tables.metrics import MONEY_FIGURES

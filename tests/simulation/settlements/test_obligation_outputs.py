@@ -18,7 +18,7 @@ from chainsim.report.observed import observe
 from chainsim.report.page import page
 from chainsim.report.terminal.summary import print_summary
 from chainsim.results.storage import run_folder
-from chainsim.results.summary import RunSummary, from_json, to_json
+from chainsim.results.values.summary import RunSummary, from_json, to_json
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load_text
 from scenarios.schema import Scenario

@@ -11,9 +11,9 @@ import pytest
 from chainsim.checks import CheckResult
 from chainsim.checks.money import auctions
 from chainsim.explore.sweep.ledger_run import run_on_ledger
-from chainsim.results.money.movement import Movement
-from chainsim.results.money.rows import issuer, offers
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.rows import issuer, offers
 from chainsim.runs.build import build
 from nodes.ledger.issuance import auction_book
 from scenarios.schema import Scenario

@@ -5,9 +5,9 @@ from datetime import date
 import pytest
 
 import chainsim
-from chainsim.results.changes import wording
-from chainsim.results.judging.verdict import MAX_PHRASES, full_verdict, headline, verdict
-from chainsim.results.money.rows import requested
+from chainsim.report.wording.verdict import MAX_PHRASES, full_verdict, headline, verdict
+from chainsim.results.tables.settlements.rows import requested
+from chainsim.results.wording import changes as wording
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text

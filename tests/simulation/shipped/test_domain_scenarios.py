@@ -9,7 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks import CHECKS
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from scenarios.loader import load
 from tests.cases import sized

@@ -5,8 +5,8 @@ from datetime import date
 
 import pytest
 
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
 from chainsim.studies.stress.screening.rows import Screening, screened
 from tests.properties.attacks import load
 from tests.properties.order_days import (

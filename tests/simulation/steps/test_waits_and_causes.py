@@ -8,10 +8,10 @@ import pytest
 
 import chainsim
 from chainsim.report.observed import recorded_requests
-from chainsim.results.money.running import RunningTable
-from chainsim.results.money.summary.totals import condense
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
+from chainsim.results.figures.money.running import RunningTable
+from chainsim.results.figures.money.totals import condense
 from chainsim.runs.build import build
 from chainsim.runs.legacy import RELEASES
 from chainsim.testing import CheckFailed, cluster

@@ -1,7 +1,7 @@
 """Reads the table of business events."""
 
-from chainsim.results.story.events import event_rows
-from chainsim.results.story.names import Names, party_names
+from chainsim.report.story.events import event_rows
+from chainsim.report.wording.names import Names, party_names
 
 
 def rows(summary, scenario=None):

@@ -93,7 +93,7 @@ def numbers(value: Any, path: str = "") -> Iterator[tuple[str, int]]:
 def facts_of(text: str) -> dict[str, Any]:
     """Run a scenario; return its closing line as ``words``, and all that words must not decide."""
     from chainsim.report.tables import key_figures
-    from chainsim.results.judging.verdict import verdict
+    from chainsim.report.wording.verdict import verdict
     from chainsim.runs.build import build
     from chainsim.runs.recorded import summarise
     from scenarios.loader import load_text

@@ -5,12 +5,12 @@ import pytest
 import chainsim as api
 from chainsim.report.narrative import seats
 from chainsim.report.outages import absences
-from chainsim.results.judging import verdict as verdicts
-from chainsim.results.judging.verdict import full_verdict, result_line, verdict
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.names import Names
-from chainsim.results.story.steps import failed_steps
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.steps import failed_steps
+from chainsim.report.story.wording import sentences_of
+from chainsim.report.wording import verdict as verdicts
+from chainsim.report.wording.names import Names
+from chainsim.report.wording.verdict import full_verdict, result_line, verdict
 from scenarios.loader import load_text
 from tests.simulation.studies.estimated import estimate
 from tests.unit.cli.printed import brief_words

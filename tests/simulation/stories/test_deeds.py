@@ -9,10 +9,10 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.dashboard.app import App
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
-from chainsim.results.summary import RunSummary, from_json, to_json
+from chainsim.results.values.summary import RunSummary, from_json, to_json
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load, load_text

@@ -9,11 +9,11 @@ from msgspec.structs import replace
 from rich.console import Console
 
 import chainsim
+from chainsim.report.story.events import MAX_ROWS
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
 from chainsim.report.terminal.summary import print_summary
-from chainsim.results.events.acts import MAX_ALIKE
-from chainsim.results.story.events import MAX_ROWS
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.results.figures.highlights.acts import MAX_ALIKE
 from tests.simulation.stories.event_table import events, rows
 from tests.unit.chain.browse.market import market
 from tests.unit.cli.printed import brief, invoke

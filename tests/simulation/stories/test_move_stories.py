@@ -6,8 +6,8 @@ import chainsim
 from chainsim.chain.entries import read_chain
 from chainsim.chain.export.beancount import journal
 from chainsim.dashboard.app import App
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
 from nodes.ledger import transactions as tx
 from nodes.ledger.outcomes.custody import MOVE_ORDER, is_move, move_hash
 from tests.simulation.stories.event_table import events

@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim
-from chainsim.results.summary import FaultLine
+from chainsim.results.values.summary import FaultLine
 from nodes.touched import Deeds
 from scenarios import loader
 from tests.simulation.stories.event_table import events

@@ -4,9 +4,9 @@ import pytest
 
 import chainsim as api
 from chainsim.report.compared_money import effect_of
-from chainsim.results.judging.verdict import verdict
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
+from chainsim.report.wording.verdict import verdict
 from tests.unit.cli.printed import brief_words
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]

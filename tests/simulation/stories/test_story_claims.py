@@ -5,9 +5,9 @@ import re
 import pytest
 
 import chainsim
-from chainsim.results.judging.verdict import full_verdict, result_line
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import paragraphs_of, sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import paragraphs_of, sentences_of
+from chainsim.report.wording.verdict import full_verdict, result_line
 from chainsim.runs.baseline import BESIDE
 from chainsim.support.text.prose import sentences
 from tests.simulation.stories.event_table import events

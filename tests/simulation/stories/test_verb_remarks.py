@@ -4,7 +4,7 @@ import msgspec
 import pytest
 
 import chainsim
-from chainsim.results.summary import ExpectationLine
+from chainsim.results.values.summary import ExpectationLine
 from tests.unit.cli.printed import brief
 
 pytestmark = pytest.mark.slow

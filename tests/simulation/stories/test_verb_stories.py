@@ -6,8 +6,8 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
 from chainsim.runs.baseline import BESIDE
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise

@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from chainsim.dashboard.model.facts import run_info
-from chainsim.results.summary import to_json
+from chainsim.results.values.summary import to_json
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text

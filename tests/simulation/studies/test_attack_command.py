@@ -3,7 +3,7 @@
 import pytest
 
 import chainsim
-from chainsim.results.validators.coalitions import Prospect
+from chainsim.results.figures.validators.coalitions import Prospect
 from chainsim.studies.attack.demonstration import Conditions, demonstrate
 from chainsim.studies.attack.findings import findings_of
 from chainsim.studies.attack.market import AttackedMarket

@@ -11,7 +11,7 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.api.loading import load
-from chainsim.results.events.history import History
+from chainsim.results.history.run_history import History
 from chainsim.results.storage.agreed_chain import AgreedChain
 from chainsim.runs.baseline import BESIDE, SHARED
 from chainsim.runs.child_processes import Children, Forks, await_readable
@@ -69,7 +69,9 @@ def test_a_branch_has_the_digests_and_figures_of_a_run_from_the_start(monkeypatc
     tasks = tasks_of(faults, f"consensus.protocol={protocol}")
     monkeypatch.setattr(shared_run, "MAX_SNAPSHOTS", 3)
     monkeypatch.setattr(shared_run, "measure", None)
-    monkeypatch.setattr("chainsim.results.fork.tree.AgreedChain", partial(AgreedChain, kept=1))
+    monkeypatch.setattr(
+        "chainsim.results.history.fork.tree.AgreedChain", partial(AgreedChain, kept=1)
+    )
     expected = from_the_start(tasks)
     monkeypatch.setattr("chainsim.runs.build.run_undisturbed", None)
     assert branched(tasks) == expected

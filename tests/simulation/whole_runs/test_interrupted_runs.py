@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.support.exit_codes import ExitCode
 from scenarios import loader

@@ -10,7 +10,7 @@ from rich.console import Console
 
 from chainsim.api.loading import load_recorded
 from chainsim.report.terminal.auction import AuctionView
-from chainsim.results.money.summary.market_values import Auction, AuctionRow, Figure
+from chainsim.results.values.money.market import Auction, AuctionRow, Figure
 from chainsim.runs.build import build
 from chainsim.simulation.scheduler import INSTANCES, gc_disabled
 from chainsim.testing.control import Cluster

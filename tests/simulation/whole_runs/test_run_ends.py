@@ -6,7 +6,7 @@ import gc
 
 import pytest
 
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.support.exit_codes import ExitCode

@@ -8,7 +8,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.testing import Cluster
 from consensus.common.ballot import Ballot

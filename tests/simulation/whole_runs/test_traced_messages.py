@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import Arrived, MessageMoved, Sent, Worked

@@ -9,7 +9,7 @@ import pytest
 
 from chainsim.checks import CheckResult
 from chainsim.checks.safety.light_observers import LightObservers
-from chainsim.results.validators.observers import Watchers
+from chainsim.results.history.observers import Watchers
 from chainsim.trace.records import Executed, Proven, Record
 from nodes.ledger.values.receipts import Posting
 from tests.unit.checks.story import Act, Story

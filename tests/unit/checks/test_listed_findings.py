@@ -11,7 +11,7 @@ from rich.console import Console
 
 from chainsim.checks.base import Check, Text, Words
 from chainsim.report.terminal.summary import print_summary
-from chainsim.results.summary import RunSummary, to_json
+from chainsim.results.values.summary import RunSummary, to_json
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from consensus.protocol import known

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from chainsim.checks import CheckResult
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from scenarios.loader import load_text
 

@@ -9,7 +9,7 @@ from rich.console import Console
 
 from chainsim.cli.group import cli
 from chainsim.report.terminal.summary import print_summary
-from chainsim.results.summary import RunSummary
+from chainsim.results.values.summary import RunSummary
 from scenarios.schema import Scenario
 
 

@@ -6,8 +6,8 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.cli import output
-from chainsim.results.money.summary.obligations import Obligations, Total
-from chainsim.results.summary import CheckLine, ExpectationLine, FaultLine
+from chainsim.results.values.money.obligations import Obligations, Total
+from chainsim.results.values.summary import CheckLine, ExpectationLine, FaultLine
 from tests.golden.sample_summary import GOOD
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.cli.printed import brief

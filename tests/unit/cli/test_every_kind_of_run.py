@@ -16,7 +16,7 @@ import chainsim as api
 from chainsim.cli.group import COMMANDS
 from chainsim.protocols.external import ChildFailure, commands
 from chainsim.report.observed import read_summary
-from chainsim.results.summary import Ending
+from chainsim.results.values.summary import Ending
 from chainsim.simulation.status import WorldKind
 from chainsim.testing import cluster
 from chainsim.testing.errors import WrongUse

@@ -16,7 +16,7 @@ from chainsim import run, testing
 from chainsim.api.results import Run
 from chainsim.examples.two_phase import TwoPhase
 from chainsim.report.terminal.summary import print_summary
-from chainsim.results.summary import RunSummary, from_json
+from chainsim.results.values.summary import RunSummary, from_json
 from tests.simulation.attacks.forks import forgetting, forked
 from tests.unit.cli.conftest import Chainsim
 

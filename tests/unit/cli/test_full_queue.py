@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from chainsim.checks.money import queues as queue_check
-from chainsim.results.judging.verdict import verdict
-from chainsim.results.story.facts import story_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.wording.verdict import verdict
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from nodes.ledger.queues import queue_rules

@@ -13,7 +13,7 @@ from rich.cells import chop_cells
 
 from chainsim import run
 from chainsim.cli import options, output, run_output
-from chainsim.results.summary import CheckLine, ExpectationLine, RunSummary
+from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSummary
 from tests.unit.cli.conftest import Chainsim
 
 pytestmark = pytest.mark.slow

@@ -10,8 +10,8 @@ from rich.console import Console
 
 from chainsim.report.differences import compare
 from chainsim.report.terminal.summary import print_summary
-from chainsim.results.summary import RunSummary, Term
-from chainsim.results.validators.seats import terms
+from chainsim.results.figures.validators.seats import terms
+from chainsim.results.values.summary import RunSummary, Term
 from chainsim.runs.recorded import run_recorded
 from consensus.types import Committee, Member
 from scenarios.loader import load, load_text

@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 
 from chainsim.results.storage import run_folder
-from chainsim.results.summary import from_json
+from chainsim.results.values.summary import from_json
 from chainsim.runs.build import Simulation
 from chainsim.trace.recorder import Recorder
 from scenarios import loader

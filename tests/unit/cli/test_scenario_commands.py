@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from chainsim.cli.group import cli
-from chainsim.results.validators.coalitions import Coalition, smallest, to_fork, to_halt
+from chainsim.results.figures.validators.coalitions import Coalition, smallest, to_fork, to_halt
 from scenarios import loader
 from tests.unit.cli.printed import invoke
 

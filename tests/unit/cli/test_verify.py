@@ -9,7 +9,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from chainsim.results.misbehaviour.evidence import EvidenceFile, Malformed, judge, read_evidence
+from chainsim.results.history.evidence import EvidenceFile, Malformed, judge, read_evidence
 from chainsim.runs.recorded import run_recorded
 from consensus.crypto import SCHEMES, Ed25519Scheme
 from consensus.evidence import Verdict

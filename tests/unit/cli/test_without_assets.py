@@ -17,7 +17,7 @@ from chainsim.explore.shrink.shrinker import Shrinker
 from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.report.terminal.summary import print_summary
-from chainsim.results.summary import from_json
+from chainsim.results.values.summary import from_json
 from chainsim.runs.build import build
 from scenarios import loader
 from scenarios.errors import ScenarioErrors

@@ -9,7 +9,7 @@ from chainsim.dashboard.app import App
 from chainsim.dashboard.drawing.rows import cells
 from chainsim.dashboard.model.facts import Tab
 from chainsim.dashboard.playback.live_run import LiveRun
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.support import wall_clock
 from chainsim.trace.recorder import Recorder

@@ -8,7 +8,7 @@ import pytest
 
 from chainsim.dashboard.app import App
 from chainsim.dashboard.sentences.situation import summarise_roles
-from chainsim.results.validators.coalitions import smallest
+from chainsim.results.figures.validators.coalitions import smallest
 from consensus.types import quorum_size, weak_quorum_size
 from scenarios.loader import load
 from tests.unit.dashboard.support import in_view, label, live, screen, table_row, until

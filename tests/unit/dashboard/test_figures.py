@@ -11,7 +11,7 @@ from chainsim.dashboard.app import App
 from chainsim.dashboard.model import readings
 from chainsim.dashboard.model.scene import Statement
 from chainsim.report.terminal.layout import figure_rows
-from chainsim.results.measuring.figures import FORMULAS
+from chainsim.results.figures.formulas import FORMULAS
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario

@@ -11,8 +11,8 @@ from chainsim.dashboard.actions import scenario_file
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model import readings
 from chainsim.dashboard.panels.market import due
-from chainsim.results.money.running import LOOK_AHEAD
-from chainsim.results.money.summary.totals import condense
+from chainsim.results.figures.money.running import LOOK_AHEAD
+from chainsim.results.figures.money.totals import condense
 from chainsim.runs.build import build
 from scenarios.loader import load, load_text
 from tests.simulation.studies.screened_day import DAY

@@ -13,7 +13,7 @@ from chainsim.dashboard.app import App
 from chainsim.dashboard.model.scene import statements
 from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.dashboard.playback.replay_check import ReplayCheck
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.recorded import Played, run_recorded
 from chainsim.runs.replay import replay

@@ -6,9 +6,9 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks import CheckContext
-from chainsim.results.events.history import History
-from chainsim.results.misbehaviour.equivocation import Equivocations
-from chainsim.results.misbehaviour.evidence import evidence_file
+from chainsim.results.history.equivocation import Equivocations
+from chainsim.results.history.evidence import evidence_file
+from chainsim.results.history.run_history import History
 from chainsim.runs.build import build
 from chainsim.trace.records import Proposed
 from consensus.messages import PrePrepare

@@ -8,7 +8,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.results.misbehaviour.evidence import EvidenceFile, Origin, evidence_file, judge
+from chainsim.results.history.evidence import EvidenceFile, Origin, evidence_file, judge
 from consensus.crypto import FastScheme, Scheme, Verifier
 from consensus.evidence import public_rules, verify
 from consensus.messages import (

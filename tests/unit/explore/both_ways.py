@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.strategies import STRATEGIES
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import Simulation, build
 from chainsim.simulation import world
 from scenarios.schema import Scenario

@@ -21,7 +21,7 @@ from chainsim.processes.recovery.definition import recover
 from chainsim.processes.recovery.move import apply
 from chainsim.processes.recovery.rehearsal import rehearse
 from chainsim.processes.recovery.salvage import Salvage
-from chainsim.results.money.rows.register import Register
+from chainsim.results.tables.settlements.rows.register import Register
 from chainsim.runs.build import build
 from chainsim.runs.recorded import record
 from chainsim.trace.recorder import Recorder

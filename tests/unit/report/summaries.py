@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from chainsim.results.money.summary.market_values import Settlement
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
-from chainsim.results.summary import (
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
+from chainsim.results.values.money.market import Settlement
+from chainsim.results.values.summary import (
     CheckLine,
     ClientLine,
     ExpectationLine,

@@ -7,8 +7,8 @@ from msgspec.structs import replace
 import chainsim as api
 from chainsim.report.compared_halts import changed_halts, halt_sentences
 from chainsim.report.comparison_words import change_between, in_words
-from chainsim.results.money.summary.values import Line, Sum
-from chainsim.results.service.periods import Outage, Period
+from chainsim.results.values.money.totals import Line, Sum
+from chainsim.results.values.service.periods import Outage, Period
 from chainsim.support.text.moments import Clock
 from tests.unit.cli.stress_market import MARKET
 

@@ -14,11 +14,11 @@ from chainsim.report.narrative import narrative
 from chainsim.report.observed import Observed, observe
 from chainsim.report.tables import figures, key_figures
 from chainsim.report.terminal.service import service_table
-from chainsim.results.changes.values import Cause, Changes, Cost
-from chainsim.results.money.summary.values import Line, Settlements, Sum, Usage
-from chainsim.results.service.periods import ClientDowntime, Period
-from chainsim.results.story.names import city_name
-from chainsim.results.summary import Baseline, Pace
+from chainsim.report.wording.names import city_name
+from chainsim.results.values.changes import Cause, Changes, Cost
+from chainsim.results.values.money.totals import Line, Settlements, Sum, Usage
+from chainsim.results.values.service.periods import ClientDowntime, Period
+from chainsim.results.values.summary import Baseline, Pace
 from chainsim.support.text.moments import Clock
 from scenarios.loader import load_text
 from tests.unit.report.conftest import recorded

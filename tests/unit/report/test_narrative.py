@@ -9,8 +9,8 @@ from msgspec.structs import replace
 
 from chainsim.report.narrative import longest_wait, narrative
 from chainsim.report.plain_words import LASTING, SUDDEN
-from chainsim.results.story.alarms import BROKEN, MISSED, STALLS
-from chainsim.results.summary import (
+from chainsim.report.story.alarms import BROKEN, MISSED, STALLS
+from chainsim.results.values.summary import (
     CheckLine,
     ExpectationLine,
     FaultLine,

@@ -6,8 +6,8 @@ from msgspec.structs import replace
 
 from chainsim.report.comparison_words import in_words
 from chainsim.report.narrative import narrative
-from chainsim.results.money.summary.market_values import Auction, AuctionRow, LateBid, Settlement
-from chainsim.results.story.names import Names
+from chainsim.report.wording.names import Names
+from chainsim.results.values.money.market import Auction, AuctionRow, LateBid, Settlement
 from tests.unit.report.summaries import FORKED, PASSED, QUIET, STUCK, banner
 
 

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.report import slides
 from chainsim.report.slides import Run, read_run
-from chainsim.results.summary import Finality
+from chainsim.results.values.summary import Finality
 from chainsim.support.text.quantities import seconds
 
 pytestmark = pytest.mark.slow

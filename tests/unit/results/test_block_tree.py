@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from chainsim.results.fork.tree import BlockTree, fitting
+from chainsim.results.history.fork.tree import BlockTree, fitting
 from chainsim.trace.records import Executed, Installed
 from nodes.block import Block, Header
 

@@ -4,7 +4,7 @@ from typing import get_args
 
 import pytest
 
-from chainsim.results.money.ending import Ending, Excuse, Failure, refusal, stored_failure
+from chainsim.results.values.money.ending import Ending, Excuse, Failure, refusal, stored_failure
 
 
 @pytest.mark.parametrize(

@@ -6,8 +6,8 @@ import msgspec
 import pytest
 
 from chainsim.checks import CheckResult, Kind
-from chainsim.results.expectations import Facts, evaluate, exit_code
-from chainsim.results.measuring.measured import Measured
+from chainsim.results.judging.expectations import Facts, evaluate, exit_code
+from chainsim.results.values.measured import Measured
 from scenarios import loader
 from scenarios.tables.expect_spec import Expect, ExpectMetric
 from tests.unit.checks.story import Act, Story, executed, judge

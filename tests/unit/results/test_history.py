@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from chainsim.results.events.history import Stop
-from chainsim.results.summary import FaultLine
+from chainsim.results.history.run_history import Stop
+from chainsim.results.values.summary import FaultLine
 from chainsim.trace.records import Accused, Executed, FaultChanged, NodeChanged, Reached
 from nodes.ledger.values.receipts import EPOCH_END, Receipt
 from tests.unit.results.blocks import block

@@ -9,14 +9,14 @@ from msgspec.structs import replace
 
 from chainsim.checks import CheckResult, Finding
 from chainsim.checks.money.dvp import STRANDED
-from chainsim.results.measuring.measures import Measures
-from chainsim.results.money.clock import BusinessClock, starts_of
-from chainsim.results.money.deadlines import Deadlines
-from chainsim.results.money.ending import Ending
-from chainsim.results.money.movement import Due, Lateness, Movement
-from chainsim.results.money.summary.obligations import ValueDate
-from chainsim.results.money.summary.subjects import late_coupon_days, summarise
-from chainsim.results.money.summary.value_date import value_date
+from chainsim.results.figures.measures import Measures
+from chainsim.results.figures.money.subjects import late_coupon_days, summarise
+from chainsim.results.figures.money.value_date import value_date
+from chainsim.results.tables.settlements.deadlines import Deadlines
+from chainsim.results.tables.settlements.movement import Due, Lateness, Movement
+from chainsim.results.values.money.clock import BusinessClock, starts_of
+from chainsim.results.values.money.ending import Ending
+from chainsim.results.values.money.obligations import ValueDate
 from chainsim.support.text.quantities import ppm_percent
 from tests.unit.results.traces import measured
 

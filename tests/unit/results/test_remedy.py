@@ -2,8 +2,8 @@
 
 import pytest
 
-from chainsim.results.money.remedy import average, clauses, judge, losses
-from chainsim.results.money.summary.values import TotalHarm
+from chainsim.results.judging.remedy import average, clauses, judge, losses
+from chainsim.results.values.money.totals import TotalHarm
 from chainsim.support.text.scales import spoken
 
 

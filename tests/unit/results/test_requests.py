@@ -6,10 +6,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from chainsim.results.measuring.figures import FORMULAS, percentile
-from chainsim.results.measuring.spans import Spans
-from chainsim.results.money.figures import MONEY_FORMULAS
-from chainsim.results.summary import ClientLine, Finality, Wait
+from chainsim.results.figures.formulas import FORMULAS, percentile
+from chainsim.results.values.money.figures import MONEY_FORMULAS
+from chainsim.results.values.spans import Spans
+from chainsim.results.values.summary import ClientLine, Finality, Wait
 from chainsim.trace.records import (
     Executed,
     Final,

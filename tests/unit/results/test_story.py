@@ -9,14 +9,14 @@ from rich.console import Console
 
 import chainsim
 from chainsim.report.money import money_table
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
 from chainsim.report.terminal.obligations import obligations_view
-from chainsim.results.money.summary import wording
-from chainsim.results.money.summary.totals import MAX_PARTIES
-from chainsim.results.money.summary.values import Line, Settlements, Sum, Usage
-from chainsim.results.service.periods import Period
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.names import Names
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.wording.names import Names
+from chainsim.results.figures.money.totals import MAX_PARTIES
+from chainsim.results.values.money.totals import Line, Settlements, Sum, Usage
+from chainsim.results.values.service.periods import Period
+from chainsim.results.wording import money as wording
 from chainsim.runs.baseline import BESIDE
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import brief

@@ -4,9 +4,9 @@ import pytest
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.results.judging.verdict import full_verdict
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
+from chainsim.report.wording.verdict import full_verdict
 from chainsim.runs.baseline import BESIDE
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise

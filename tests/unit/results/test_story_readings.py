@@ -5,8 +5,8 @@ import re
 import pytest
 from msgspec.structs import replace
 
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load

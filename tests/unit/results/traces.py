@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from chainsim.results.events.history import History
-from chainsim.results.measuring.measures import Measures
-from chainsim.results.measuring.tables import Tables
-from chainsim.results.service.periods import Period, Service, overlay
-from chainsim.results.transactions.request_log import RequestLog
-from chainsim.results.transactions.requests import read_requests
+from chainsim.results.figures.measures import Measures
+from chainsim.results.history.request_log import RequestLog
+from chainsim.results.history.run_history import History
+from chainsim.results.tables.requests.table import read_requests
+from chainsim.results.tables.run_tables import Tables
+from chainsim.results.values.service.periods import Period, Service, overlay
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Final, NodeChanged, Offered, Submitted
 from consensus.protocol import declaration_of

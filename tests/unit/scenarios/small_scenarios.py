@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from scenarios.loader import load_text
 

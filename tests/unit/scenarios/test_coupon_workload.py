@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.support.exit_codes import ExitCode
 from nodes.ledger.transactions import CouponDeclare, CouponPay, Redeem, decode

@@ -15,8 +15,8 @@ from msgspec.structs import replace
 import chainsim
 from chainsim.explore.shrink.passes import drop_workload
 from chainsim.report.terminal.log_delays import delay_lines
-from chainsim.results.transactions.log_table import log_lines
-from chainsim.results.validators import final_state
+from chainsim.results.history import final_state
+from chainsim.results.tables.log_table import log_lines
 from chainsim.runs.build import build
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from scenarios.schema import Scenario

@@ -6,8 +6,8 @@ import msgspec
 import pytest
 
 from chainsim.report.terminal.queues import queue_rows
-from chainsim.results.money.summary.market_values import Liquidity, QueueLine, Queues
-from chainsim.results.money.summary.queues import QueueMeter
+from chainsim.results.figures.money.queues import QueueMeter
+from chainsim.results.values.money.market import Liquidity, QueueLine, Queues
 from nodes.ledger.succession import opening_balances
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text, resolved_toml

@@ -6,8 +6,8 @@ import pytest
 from rich.console import Console
 
 from chainsim.report.terminal.auction import AuctionView
-from chainsim.results.money.summary.market import settlement
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.money.market import settlement
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.support.exit_codes import ExitCode
 from scenarios.loader import load_text

@@ -15,9 +15,9 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks import CheckResult, Kind
-from chainsim.results.expectations import Facts, evaluate
-from chainsim.results.measuring.measured import Measured
-from chainsim.results.money.summary.obligations import Obligations
+from chainsim.results.judging.expectations import Facts, evaluate
+from chainsim.results.values.measured import Measured
+from chainsim.results.values.money.obligations import Obligations
 from chainsim.runs.build import build
 from chainsim.support.exit_codes import ExitCode
 from nodes.ledger.issuance.auction_report import auction_reports

@@ -6,11 +6,11 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from chainsim.results.money.movement import Movement
-from chainsim.results.money.summary.obligations import FAILURES
-from chainsim.results.money.summary.values import COLUMN_OF, Sum
-from chainsim.results.money.valuation import Valuation
-from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.valuation import Valuation
+from chainsim.results.values.money.obligations import FAILURES
+from chainsim.results.values.money.totals import COLUMN_OF, Sum
 from scenarios.plan.censoring import ROUTINE
 
 COLLECTIVE: Final = ("allotment", "buy-back", "refund", "coupon", "redemption")

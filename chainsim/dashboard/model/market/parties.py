@@ -9,8 +9,8 @@ from typing import Final, NamedTuple
 from chainsim.checks.money.books import Books
 from chainsim.dashboard.model.market.items import Item
 from chainsim.dashboard.playback.live_run import LiveRun
-from chainsim.results.money.summary.values import Sum
-from chainsim.results.money.table import SettlementTable
+from chainsim.results.tables.settlements.table import SettlementTable
+from chainsim.results.values.money.totals import Sum
 from consensus.types import NodeId
 
 ABSENCES: Final = {"down": "down", "paused": "frozen", "cut-off": "cut off", "entry": "no entry"}

@@ -14,14 +14,14 @@ from chainsim.dashboard.model.market.items import Item, of_rows, of_steps
 from chainsim.dashboard.model.market.parties import Party, read_parties
 from chainsim.dashboard.model.market.standing import Standing, standing_of
 from chainsim.dashboard.playback.live_run import LiveRun
-from chainsim.results.measuring.tables import Tables
-from chainsim.results.money.movement import Movement
-from chainsim.results.money.running import RunningTable, Update
-from chainsim.results.money.summary.value_date import value_date
-from chainsim.results.money.summary.values import Settlements
-from chainsim.results.money.table import SettlementTable
-from chainsim.results.money.valuation import Valuation
-from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.figures.money.running import RunningTable, Update
+from chainsim.results.figures.money.value_date import value_date
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.run_tables import Tables
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.table import SettlementTable
+from chainsim.results.tables.settlements.valuation import Valuation
+from chainsim.results.values.money.totals import Settlements
 from chainsim.support.text.subjects import DEFINING, Subjects
 from consensus.types import NodeId
 from scenarios.plan.order import body_of

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Literal
 
 from chainsim.dashboard.model.market.items import Item, by_asset
-from chainsim.results.money.summary.values import Settlements, Sum
+from chainsim.results.values.money.totals import Settlements, Sum
 
 State = Literal["on_time", "late", "failed", "overdue", "held", "open"]
 """The summary's columns. Until the run ends, what can still settle is told apart: ``overdue`` is

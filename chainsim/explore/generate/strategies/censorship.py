@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.results.money.summary.orders import ORDER_NOUNS
+from chainsim.results.values.money.orders import ORDER_NOUNS
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario

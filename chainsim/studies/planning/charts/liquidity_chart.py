@@ -9,7 +9,7 @@ from typing import Any, Final
 from matplotlib.figure import Figure
 
 from chainsim.report.figure_files import literal
-from chainsim.results.measuring.measured import Measured
+from chainsim.results.values.measured import Measured
 from chainsim.studies.planning.medians import by_point, median_figure
 from chainsim.studies.planning.setting_labels import headings, labels
 from chainsim.studies.planning.variation import RunRow

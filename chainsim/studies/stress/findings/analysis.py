@@ -8,9 +8,9 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.money.queued import mean_queued
-from chainsim.results.money.summary.obligations import FAILURES
-from chainsim.results.money.summary.setback_values import Setback
+from chainsim.results.figures.harm.queued import mean_queued
+from chainsim.results.values.money.obligations import FAILURES
+from chainsim.results.values.money.setbacks import Setback
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.findings.labels import cases
 from chainsim.studies.stress.findings.remedies import (

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from chainsim.results.judging.outcome import Tone
-from chainsim.results.money.summary import wording
+from chainsim.results.wording import money as wording
 from chainsim.studies.planning.money import Money
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.labels import cases

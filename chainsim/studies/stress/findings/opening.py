@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from chainsim.results.money.remedy import Harm
+from chainsim.results.judging.remedy import Harm
 from chainsim.studies.planning.money import Money
 from chainsim.studies.stress.findings.remedies import Setting
 from chainsim.studies.stress.findings.values import Findings

@@ -8,11 +8,11 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.changes.wording import entry_failure
-from chainsim.results.money.summary.obligations import Kind
-from chainsim.results.money.summary.setback_values import Parties, Setback
-from chainsim.results.story.business import NOUNS, counted
-from chainsim.results.story.grounds import ledger_reason
+from chainsim.report.story.business import NOUNS, counted
+from chainsim.report.story.grounds import ledger_reason
+from chainsim.results.values.money.obligations import Kind
+from chainsim.results.values.money.setbacks import Parties, Setback
+from chainsim.results.wording.changes import entry_failure
 from chainsim.studies.planning.money import Money
 from chainsim.studies.stress.findings.remedies import HALT_US
 from chainsim.studies.stress.findings.values import LargestHoldUp, Outage

@@ -14,10 +14,10 @@ from typing import Final, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.money import remedy
-from chainsim.results.money.remedy import Harm, Judgement
-from chainsim.results.money.summary.values import TotalHarm
-from chainsim.results.story.settings import Value
+from chainsim.report.wording.settings import Value
+from chainsim.results.judging import remedy
+from chainsim.results.judging.remedy import Harm, Judgement
+from chainsim.results.values.money.totals import TotalHarm
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.findings.labels import Case, cases
 from chainsim.studies.stress.findings.labels import labels as value_labels

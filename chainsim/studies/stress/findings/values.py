@@ -9,10 +9,10 @@ from datetime import datetime
 
 import msgspec
 
-from chainsim.results.money.queued import Queued
-from chainsim.results.money.remedy import Harm
-from chainsim.results.money.summary.setback_values import Setback
-from chainsim.results.money.summary.values import HoldUp
+from chainsim.results.figures.harm.queued import Queued
+from chainsim.results.judging.remedy import Harm
+from chainsim.results.values.money.setbacks import Setback
+from chainsim.results.values.money.totals import HoldUp
 from chainsim.studies.planning.variation import Point
 from chainsim.studies.stress.findings.remedies import Setting
 

@@ -7,8 +7,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.money import remedy
-from chainsim.results.money.remedy import Harm, Judgement, Shift
+from chainsim.results.judging import remedy
+from chainsim.results.judging.remedy import Harm, Judgement, Shift
 from chainsim.studies.planning.money import Money
 from chainsim.studies.stress.findings.remedies import HALT_US, Setting
 from chainsim.support.text.prose import first_few, listed, sentences

@@ -8,8 +8,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.measuring.measured import FORMATS
-from chainsim.results.money.summary.values import HoldUp
+from chainsim.results.values.measured import FORMATS
+from chainsim.results.values.money.totals import HoldUp
 from chainsim.studies.planning.money import Money
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.values import Findings, Outage, Remedy, Section

@@ -9,7 +9,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.measuring.window import has_real_days
+from chainsim.results.values.window import has_real_days
 from chainsim.runs.baseline import BESIDE
 from chainsim.studies.planning.variation import MAX_GRID, Point, grid
 from chainsim.studies.stress.outages.key_times import (

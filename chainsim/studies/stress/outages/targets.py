@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from chainsim.results.story.names import city_name
+from chainsim.report.wording.names import city_name
 from chainsim.studies.stress.outages.planned import CITY
 from chainsim.studies.stress.outages.ranges import EVERY, TARGETS
 from chainsim.support.exit_codes import Refused

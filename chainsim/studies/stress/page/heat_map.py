@@ -17,7 +17,7 @@ from matplotlib.patches import Rectangle
 from matplotlib.ticker import FuncFormatter, NullFormatter
 
 from chainsim.report.figure_files import literal, own_settings, write
-from chainsim.results.measuring.measured import FORMATS
+from chainsim.results.values.measured import FORMATS
 from chainsim.studies.planning.money import HARM
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.labels import DATED, Axes

@@ -8,7 +8,7 @@ from itertools import chain
 from typing import Final
 
 from chainsim.report.narrative import ASSUMED
-from chainsim.results.story.names import city_name
+from chainsim.report.wording.names import city_name
 from chainsim.studies.planning.variation import Point
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.labels import Axes, cases, labels, other_settings

@@ -10,11 +10,11 @@ from msgspec.structs import replace
 
 from chainsim import __version__
 from chainsim.report.curve import curve_figure
+from chainsim.report.story.facts import Story
+from chainsim.report.story.recovery import Recovery
+from chainsim.report.story.wording import sentences_of
 from chainsim.report.templates import environment
-from chainsim.results.money import remedy
-from chainsim.results.story.facts import Story
-from chainsim.results.story.recovery import Recovery
-from chainsim.results.story.wording import sentences_of
+from chainsim.results.judging import remedy
 from chainsim.studies.planning.money import Money
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings import opening

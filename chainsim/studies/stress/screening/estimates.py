@@ -14,21 +14,21 @@ from typing import Final, Literal, NamedTuple, get_args
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.results.measuring.spans import NEVER_US, Spans
-from chainsim.results.money.baseline import Join
-from chainsim.results.money.credit import spliced
-from chainsim.results.money.held_up import DayValues, hold_ups
-from chainsim.results.money.impact import impacts
-from chainsim.results.money.liquidity import Peaks
-from chainsim.results.money.movement import Movement
-from chainsim.results.money.overrun import overruns
-from chainsim.results.money.queued import queued
-from chainsim.results.money.summary.totals import condense
-from chainsim.results.money.table import SettlementTable
-from chainsim.results.money.total_harm import total_harm
-from chainsim.results.money.turns import Turns
-from chainsim.results.money.valuation import Valuation
-from chainsim.results.transactions.requests import Requests
+from chainsim.results.comparison.baseline import Join
+from chainsim.results.figures.harm.held_up import DayValues, hold_ups
+from chainsim.results.figures.harm.impact import impacts
+from chainsim.results.figures.harm.overrun import overruns
+from chainsim.results.figures.harm.queued import queued
+from chainsim.results.figures.harm.total_harm import total_harm
+from chainsim.results.figures.harm.turns import Turns
+from chainsim.results.figures.money.totals import condense
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.settlements.credit import spliced
+from chainsim.results.tables.settlements.liquidity import Peaks
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.table import SettlementTable
+from chainsim.results.tables.settlements.valuation import Valuation
+from chainsim.results.values.spans import NEVER_US, Spans
 from chainsim.runs.build import Simulation
 from chainsim.studies.planning.money import Harm, Money, has_queue
 from chainsim.studies.stress.screening.market import Market

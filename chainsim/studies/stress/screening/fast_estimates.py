@@ -11,12 +11,12 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.measuring.spans import NEVER_US
-from chainsim.results.money.ending import Ending
-from chainsim.results.money.movement import Movement
-from chainsim.results.money.rows import deals
-from chainsim.results.money.turns import Turns
-from chainsim.results.transactions.request_log import Agreement, RequestRow
+from chainsim.results.figures.harm.turns import Turns
+from chainsim.results.history.request_log import Agreement, RequestRow
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.rows import deals
+from chainsim.results.values.money.ending import Ending
+from chainsim.results.values.spans import NEVER_US
 from chainsim.studies.planning.money import Money
 from chainsim.studies.stress.screening.estimates import Undisturbed, Window, highest, state_of
 from chainsim.studies.stress.screening.fast_market import EXPIRED, QUEUED, FastMarket, Fate

@@ -14,7 +14,7 @@ from typing import Final, cast
 
 import msgspec
 
-from chainsim.results.measuring.spans import NEVER_US
+from chainsim.results.values.spans import NEVER_US
 from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.driver import drive
 from chainsim.simulation.dispatch.interface import Netted, Note, Submit

@@ -14,15 +14,15 @@ from msgspec.structs import replace
 
 from chainsim.checks.money.audit import Audit
 from chainsim.checks.suite import CheckSuite
-from chainsim.results.events.history import History
-from chainsim.results.measuring.spans import NEVER_US, Spans
-from chainsim.results.money.liquidity import Peaks
-from chainsim.results.money.movement import Movement
-from chainsim.results.money.table import SettlementLog, SettlementTable
-from chainsim.results.money.turns import Hold, Turns
-from chainsim.results.service.periods import Period, Service
-from chainsim.results.transactions.request_log import RequestLog, RequestRow
-from chainsim.results.transactions.requests import Requests, read_requests
+from chainsim.results.figures.harm.turns import Hold, Turns
+from chainsim.results.history.request_log import RequestLog, RequestRow
+from chainsim.results.history.run_history import History
+from chainsim.results.tables.requests.table import Requests, read_requests
+from chainsim.results.tables.settlements.liquidity import Peaks
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.table import SettlementLog, SettlementTable
+from chainsim.results.values.service.periods import Period, Service
+from chainsim.results.values.spans import NEVER_US, Spans
 from chainsim.runs.bare_chain import BareChain
 from chainsim.runs.build import Simulation
 from chainsim.runs.dispatching import new_dispatcher, new_steps

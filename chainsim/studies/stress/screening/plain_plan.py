@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.results.transactions.requests import Requests
+from chainsim.results.tables.requests.table import Requests
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.plain_payments import PlainPayment
 from nodes.ledger.queues.payment_lines import Holding

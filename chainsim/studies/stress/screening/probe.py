@@ -21,10 +21,10 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.results.measuring.spans import NEVER_US, Membership, Spans
-from chainsim.results.service.periods import OUTAGE_STATES, Outage
-from chainsim.results.transactions.request_log import RequestRow
-from chainsim.results.transactions.requests import Requests
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.values.service.periods import OUTAGE_STATES, Outage
+from chainsim.results.values.spans import NEVER_US, Membership, Spans
 from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.driver import conditions_of
 from chainsim.simulation.dispatch.interface import Conditions

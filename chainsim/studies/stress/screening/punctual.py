@@ -10,10 +10,10 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.money.ending import Ending
-from chainsim.results.money.held_up import Wait
-from chainsim.results.money.movement import Movement, Plan
-from chainsim.results.money.summary.values import Line, Sum
+from chainsim.results.figures.harm.held_up import Wait
+from chainsim.results.tables.settlements.movement import Movement, Plan
+from chainsim.results.values.money.ending import Ending
+from chainsim.results.values.money.totals import Line, Sum
 from chainsim.studies.stress.screening.plain_plan import PlannedPayment
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from chainsim.results.measuring.window import has_real_days
+from chainsim.results.values.window import has_real_days
 from chainsim.runs.build import Simulation
 from chainsim.studies.stress.screening.probe import Health
 from chainsim.studies.stress.screening.schedule import Pace

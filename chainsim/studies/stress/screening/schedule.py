@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.measuring.spans import Spans
+from chainsim.results.values.spans import Spans
 from chainsim.simulation.dispatch.interface import Conditions
 from consensus.types import NodeId
 

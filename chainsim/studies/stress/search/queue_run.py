@@ -7,7 +7,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.results.measuring.spans import NEVER_US
+from chainsim.results.values.spans import NEVER_US
 from nodes.ledger.plain_payments import PlainPayment, PlainPayments
 from nodes.ledger.queues.payment_lines import Holding
 from nodes.ledger.store.state import State

@@ -9,9 +9,9 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from chainsim.results.measuring.spans import Spans
-from chainsim.results.money.held_up import HoldUpRule
-from chainsim.results.money.valuation import Valuation
+from chainsim.results.figures.harm.held_up import HoldUpRule
+from chainsim.results.tables.settlements.valuation import Valuation
+from chainsim.results.values.spans import Spans
 from chainsim.runs.child_processes import Forks
 from chainsim.studies.stress.outages.planned import PlannedOutage, Target
 from chainsim.studies.stress.screening.rows import Screening

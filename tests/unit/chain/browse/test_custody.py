@@ -5,8 +5,8 @@ import pytest
 
 import chainsim
 from chainsim.report import ledger
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
+from chainsim.report.story.facts import story_of
+from chainsim.report.story.wording import sentences_of
 from tests.simulation.stories.event_table import events
 from tests.unit.chain.browse.market import market, sent
 

@@ -10,7 +10,7 @@ from chainsim.checks.conformance.specification import FollowsSpecification
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutants import MODULE, Planted, planted
 from chainsim.explore.sweep.strategies import STRATEGIES, WITH_NETWORK
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.testing import cluster
 from chainsim.trace.recorder import Recorder

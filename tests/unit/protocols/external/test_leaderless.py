@@ -3,7 +3,7 @@
 import pytest
 
 import chainsim
-from chainsim.results.story.facts import story_of
+from chainsim.report.story.facts import story_of
 from chainsim.runs.vote_times import timeout_warning
 from scenarios.loader import load_text
 from tests.unit.protocols.external.leaderless_nodes import Leaderless, LedOnce

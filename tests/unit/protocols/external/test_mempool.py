@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from chainsim.protocols.external import commands, setting
-from chainsim.results.run_result import RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from scenarios.loader import load_text
 

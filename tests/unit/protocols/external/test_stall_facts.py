@@ -16,7 +16,7 @@ from chainsim.checks.base import Stall
 from chainsim.checks.stall_facts import Conflict, StallFacts
 from chainsim.protocols.external import commands, setting
 from chainsim.report.terminal.summary import print_summary
-from chainsim.results.summary import RunSummary, from_json, to_json
+from chainsim.results.values.summary import RunSummary, from_json, to_json
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from chainsim.trace import activity

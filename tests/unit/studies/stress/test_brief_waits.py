@@ -3,7 +3,7 @@
 import pytest
 
 import chainsim
-from chainsim.results.money.held_up import HoldUpRule
+from chainsim.results.figures.harm.held_up import HoldUpRule
 from scenarios.schema import Calendar
 from tests.unit.cli.stress_market import MARKET, log
 

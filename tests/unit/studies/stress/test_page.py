@@ -8,8 +8,8 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 import chainsim as api
-from chainsim.results.money.summary.values import Impact
-from chainsim.results.story.settings import Settings
+from chainsim.report.wording.settings import Settings
+from chainsim.results.values.money.totals import Impact
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.findings.tables import StressTables

@@ -4,7 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim
-from chainsim.results.money.summary.values import Line, TotalHarm
+from chainsim.results.values.money.totals import Line, TotalHarm
 from chainsim.studies.planning.money import Money
 from chainsim.studies.planning.variation import screened_row
 from chainsim.studies.stress.findings.opening import best_remedy

@@ -3,8 +3,8 @@
 import pytest
 
 import chainsim
-from chainsim.results.measuring.spans import Spans
-from chainsim.results.money.turns import Hold, Turns
+from chainsim.results.figures.harm.turns import Hold, Turns
+from chainsim.results.values.spans import Spans
 from chainsim.studies.stress.findings.tables import StressTables
 from chainsim.studies.stress.ranking import Ranking
 from chainsim.studies.stress.search.own_starts import (

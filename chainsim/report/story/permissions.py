@@ -1,0 +1,62 @@
+"""Words a change of a licence or of the validator set, and what a lost licence left stranded."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Final
+
+from chainsim.report.wording.names import Names
+from chainsim.results.values.acts import AssetTotal
+from chainsim.results.values.highlights import (
+    Highlights,
+    LicenceChange,
+    Reconfiguration,
+)
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.fork import scope
+from chainsim.support.text.prose import MAX_NAMED, first_few, listed
+from chainsim.support.text.quantities import plural
+from chainsim.support.text.scales import spoken
+
+_DECISIONS: Final = {
+    "NOC_GRANTED": "the regulator gave {} a no-objection certificate",
+    "APPLIED": "the regulator recorded the licence application of {}",
+    "LICENSED": "the regulator licensed {}",
+    "SUSPENDED": "the regulator suspended the licence of {}",
+    "REVOKED": "the regulator revoked the licence of {}",
+    "LAPSED": "the regulator let the no-objection certificate of {} lapse",
+}
+
+
+def licence_template(change: LicenceChange) -> str:
+    """A clause on a change of licence, with a placeholder for the firms."""
+    if (change.before, change.state) == ("SUSPENDED", "LICENSED"):
+        return "the regulator reinstated the licence of {}"
+    return _DECISIONS[change.state]
+
+
+def seats_clause(change: Reconfiguration, name: Callable[[Iterable[str]], str]) -> str:
+    """A clause on who joined or left the validators; ``name`` lists nodes."""
+    sides = {"joined": change.joined, "left": change.left}
+    what = listed([f"{name(ids)} {verb}" for verb, ids in sides.items() if ids])
+    return f"{what} the validators"
+
+
+def holdings(amounts: Iterable[AssetTotal], summary: RunSummary) -> str:
+    """Lists amounts of several assets."""
+    decimals = summary.money.details.decimals
+    return listed(first_few(spoken(it.amount, it.asset, it.unit, decimals) for it in amounts))
+
+
+def stranded(summary: RunSummary, names: Names) -> list[str]:
+    """The clauses on what lost licences have left stranded."""
+    branch = f" {scope(summary.fork)}" if summary.fork else ""
+    clauses = []
+    for firm in (summary.highlights or Highlights()).custody or ():
+        if firm.is_stranded:
+            owners = f"{plural(firm.customers, 'customer')} had {holdings(firm.holdings, summary)}"
+            place = f"stranded at {names.party(firm.custodian)}, whose licence was not in force"
+            clauses.append(f"at the end{branch}, {owners} {place}")
+    if clauses[MAX_NAMED:]:
+        clauses[MAX_NAMED:] = ["the table of business events has the other firms"]
+    return clauses

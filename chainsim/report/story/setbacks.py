@@ -1,0 +1,36 @@
+"""Prepares a run's setbacks for its story, also from the summaries of older releases."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.report.wording.names import Names
+from chainsim.results.figures.legacy import recorded_setbacks
+from chainsim.results.values.changes import Cause
+from chainsim.results.values.money.setbacks import Parties, Setback
+from chainsim.results.values.summary import RunSummary
+
+
+def named_setbacks(summary: RunSummary, names: Names) -> Iterator[Setback]:
+    """Yield the setbacks of a fresh or stored run, with names in place of the parties' ids."""
+
+    def named(parties: Parties) -> Parties:
+        return replace(parties, largest=tuple(map(names.party, parties.largest)))
+
+    stored, outages = summary.money.setbacks, summary.service.outages()
+    for setback in recorded_setbacks(summary) if stored is UNSET else stored:
+        cause = setback.cause and names.in_cause(setback.cause)
+        # No comparison is needed if the network was out whenever the rows could have been on time.
+        window = setback.window_us
+        if window and any(it.from_us <= window[0] and window[1] <= it.until_us for it in outages):
+            cause = Cause("outage")
+        yield replace(
+            setback,
+            order=setback.order and names.in_order(setback.order),
+            payers=named(setback.payers),
+            payees=named(setback.payees),
+            cause=cause,
+        )

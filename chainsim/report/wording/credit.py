@@ -1,0 +1,99 @@
+"""Describes intraday credit, in the words that all outputs share."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+from chainsim.results.values.money.totals import Settlements
+from chainsim.results.wording.money import MAX_ASSETS, rounded
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import plural
+
+
+def overnight(money: Settlements) -> str:
+    """A phrase on the credit that was not repaid on its day; empty if there is none."""
+    owed = [credit for credit in money.credit or () if credit.overnight]
+    if not owed:
+        return ""
+    amounts = listed([rounded(money, credit.overnight, credit.currency) for credit in owed])
+    most = "up to " if any(credit.nights > 1 for credit in owed) else ""
+    return f"{most}{amounts} of credit stayed overnight"
+
+
+def overnight_explained(money: Settlements) -> str:
+    """The phrase on overnight credit with its own reason, which need not be a fault."""
+    text = overnight(money)
+    if not text:
+        return ""
+    lacked_cash = any(credit.lacked_cash for credit in money.credit or ())
+    had_cash = any(credit.had_cash for credit in money.credit or ())
+    unbooked = "its repayment was not on the ledger by midnight or the run's end"
+    if lacked_cash and had_cash:
+        text += f", partly for lack of cash and partly because {unbooked}"
+    elif lacked_cash:
+        text += " for lack of cash"
+    elif had_cash:
+        text += f": the cash was there, but {unbooked}"
+    anyway = _without_faults(money)
+    return f"{text} (without faults: {anyway})" if anyway else text
+
+
+def _without_faults(money: Settlements) -> str:
+    """The overnight credit of the run without faults; empty if it has none, or is unknown."""
+    owed = [harm for harm in money.baseline_harm if harm.overnight_credit]
+    return listed([rounded(money, harm.overnight_credit, harm.asset) for harm in owed])
+
+
+def totals(money: Settlements) -> Iterator[str]:
+    """Yield a line of figures for each currency."""
+    for credit in money.credit or ():
+        line, use, owed = (
+            rounded(money, minor, credit.currency)
+            for minor in (credit.line, credit.peak_use, credit.overnight)
+        )
+        text = f"peak use {use} of {line}"
+        if credit.overnight:
+            text += f", {owed} overnight"
+        elif not (credit.is_open or credit.missed_draws):
+            text += ", none overnight"
+        if credit.missed_draws:
+            text += f", {plural(len(credit.missed_draws), 'bank')} could not draw"
+        yield text
+
+
+def story(money: Settlements, name: Callable[[str], str]) -> Iterator[str]:
+    """Yield the clauses of a run's story. ``name`` gives a party's display name."""
+    lent = [credit for credit in money.credit or () if credit.line]
+    ranked = sorted(lent, key=lambda credit: not credit.overnight)
+    for credit in ranked[:MAX_ASSETS]:
+        line = rounded(money, credit.line, credit.currency)
+        if credit.days > 1:
+            line = f"up to {line} a day"
+        use = rounded(money, credit.peak_use, credit.currency)
+        used = f"at most {use}" if credit.peak_use else "none"
+        yield f"the central bank lent {line} against securities, and banks used {used} of it"
+    missed = sorted({bank for credit in money.credit or () for bank in credit.missed_draws})
+    if missed:
+        banks = listed(first_few(map(name, missed)))
+        yield f"{banks} could not draw a day's credit, so the need for credit may be understated"
+    if money.short_borrowers:
+        # The unused total is no reserve, because a bank can't use another's line.
+        banks = listed(first_few(map(name, money.short_borrowers)))
+        yield f"each bank has its own credit line, and payments of {banks} still lacked cash"
+    if owed := overnight_explained(money):
+        yield owed
+        first, *others = ranked[0].banks
+        debt = first.overnight or 0
+        night = f" in the night after {first.date}" if ranked[0].days > 1 else ""
+        if any(row.overnight for row in others) or ranked[1:]:
+            amount = rounded(money, debt, first.currency)
+            yield f"{name(first.party)} had the largest debt: {amount}{night}"
+        else:
+            yield f"{name(first.party)} owed it{night}"
+    if any(credit.is_open for credit in ranked):
+        yield "the last day has not ended, so its overnight credit is unknown"
+    elif ranked and not owed:
+        yield "all credit was repaid on its day"
+        if anyway := _without_faults(money):
+            # The faults can spare a bank its debt by costing it the purchase.
+            yield f"without the faults, {anyway} would have stayed overnight"

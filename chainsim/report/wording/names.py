@@ -1,0 +1,139 @@
+"""Names the institutions, cities and faults of a run for readers who don't know their ids."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.results.values.changes import Cause
+from chainsim.results.values.money.market import Auction
+from chainsim.results.values.money.orders import AuthorityOrder
+from chainsim.results.values.summary import FaultLine, RunSummary
+from chainsim.results.wording import changes as wording
+from chainsim.support.text.parties import labelled
+from chainsim.support.text.prose import first_few, listed
+from scenarios.faults import traits_of
+from scenarios.market.genesis_merge import merged
+from scenarios.market.party_names import distinct_names
+from scenarios.schema import Scenario
+from scenarios.values.client_ids import party_of
+
+ROLES: Final = {
+    "ministry": "the finance ministry",
+    "central-bank": "the central bank",
+    "licensor": "the regulator",
+    "registrar": "the securities registrar",
+}
+"""Phrases for roles that only one institution has; the others are called by name."""
+
+
+def own_system(name: str) -> str:
+    """A phrase for a party's client, since a bank's "client" would be read as its customer."""
+    return f"{name}'s own system"
+
+
+def city_name(city: str) -> str:
+    """``Abu Dhabi`` for ``abu-dhabi``. A name with capitals or digits stays as it is written."""
+    is_id = city.islower() and not any(map(str.isdecimal, city))
+    return city.replace("_", " ").replace("-", " ").title() if is_id else city
+
+
+def unique_roles(roles: Mapping[str, str | None]) -> dict[str, str]:
+    """Given the role of each institution, returns a phrase for those that their role identifies."""
+    counts = Counter(roles.values())
+    return {id_: ROLES[role] for id_, role in roles.items() if role in ROLES and counts[role] == 1}
+
+
+def party_names(summary: RunSummary, scenario: Scenario) -> dict[str, str]:
+    """The names of the parties that have a full name or a unique role, by id."""
+    parties = merged(scenario).parties
+    roles = {it.id: it.role for it in summary.nodes} | {it.id: it.role for it in parties}
+    return unique_roles(roles) | distinct_names({it.id: it.name for it in parties if it.name})
+
+
+class Names:
+    """Names a run's institutions and faults in the terms of its scenario."""
+
+    def __init__(self, summary: RunSummary, parties: Mapping[str, str] | None = None) -> None:
+        self._members: Final = {node.id for node in summary.nodes}
+        self._obscured: Final = summary.party_names
+        self._names: Final = {
+            **summary.party_names,
+            **unique_roles({node.id: node.role for node in summary.nodes}),
+            **(parties or {}),
+            **{node.id: node.name for node in (*summary.nodes, *summary.observers) if node.name},
+        }
+
+    def party(self, id_: str) -> str:
+        """An institution's full name, else its role if that is unique, else its id."""
+        return self._names.get(id_, id_)
+
+    def account(self, id_: str) -> str:
+        """An account's id, with its holder's name if the id doesn't spell that."""
+        return labelled(id_, self._obscured)
+
+    def of(self, nodes: Iterable[str]) -> str:
+        """Lists the institutions of these nodes."""
+        return listed(first_few(self.party(party_of(node)) for node in nodes)) or "a participant"
+
+    def in_cause(self, cause: Cause) -> Cause:
+        """A cause with names in place of its ids."""
+        censor = cause.censor and self.party(cause.censor)
+        party, *others = map(self.party, cause.parties)
+        nodes = cause.entry_nodes and tuple((self.party(it), how) for it, how in cause.entry_nodes)
+        return replace(cause, party=party, others=tuple(others), censor=censor, entry_nodes=nodes)
+
+    def in_order(self, order: AuthorityOrder) -> AuthorityOrder:
+        """An order with the name of its authority in place of the id."""
+        return replace(order, authority=self.party(order.authority))
+
+    def entry_failure(self, states: Iterable[tuple[str, str]]) -> str:
+        """Describe entry nodes, given as (id, state): ``entry node (Bank A) was down``."""
+        return wording.entry_failure({self.party(node): state for node, state in states})
+
+    def cause(self, cause: Cause) -> str:
+        """Describes why a result differs from the run without faults."""
+        return wording.cause(self.in_cause(cause))
+
+    def causes(self, found: Iterable[Cause]) -> list[str]:
+        """Describes several causes; those that read alike are given once."""
+        return list(dict.fromkeys(map(self.cause, found)))
+
+    def remarks(self, auction: Auction) -> list[str]:
+        """Describes an auction's extension, and the bids that came too late."""
+        bids = tuple(replace(it, bidder=self.party(it.bidder)) for it in auction.late_bids or ())
+        return list(replace(auction, late_bids=bids).remarks())
+
+    def are_validators(self, nodes: Iterable[str]) -> bool:
+        return self._members.issuperset(nodes)
+
+    def fault(self, fault: FaultLine, template: str = "", *, with_leader: bool = False) -> str:
+        """Describe a fault and its targets, such as ``Manila and Cebu were down``. A ``template``
+        replaces the phrase of the fault's kind."""
+        template = template or traits_of(fault.kind).PHRASE
+        if fault.kind == "partition":
+            if len(fault.groups) == 2 and len(fault.groups[0]) == len(fault.groups[1]):
+                template = "the network was split, with {who} on one side"
+            side = min(fault.groups, key=len, default=())
+            fault = replace(fault, groups=(), targets=side, nodes=() if fault.groups[2:] else side)
+            if not fault.nodes or not (fault.places or self._members & {*map(party_of, side)}):
+                return "connections failed between parts of the network"
+
+        is_absence = with_leader and fault.kind in ("crash", "isolate", "pause")
+
+        def target(party: str) -> str:
+            name = self.party(party)
+            # An institution can go on with its business while only its validator is away.
+            own = {node for node in fault.nodes if party_of(node) == party}
+            if is_absence and name != party and own == {party} and party in self._members:
+                name += "'s validator"
+            if with_leader and party == fault.leader:
+                return f"{name} (the leader)"
+            return name if party in fault.nodes else own_system(name)
+
+        hit = fault.places or [*dict.fromkeys(map(party_of, fault.nodes))]
+        who = listed(first_few(map(city_name if fault.places else target, hit))) or "a participant"
+        return template.format(who=who, was="were" if hit[1:] else "was", kind=fault.kind)

@@ -1,0 +1,27 @@
+"""Says what came of a run's unsafe ``consensus.quorum``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from chainsim.results.values.summary import RunSummary
+
+
+def has_only_short_certificates(summary: RunSummary) -> bool:
+    """Whether too few votes decided blocks, and all honest validators agreed nevertheless."""
+    failed = {check.name for check in summary.checks if not check.ok}
+    has_forked = summary.fork or "agreement" in failed
+    return bool(summary.unsafe_quorum) and "chain-integrity" in failed and not has_forked
+
+
+def quorum_verdict(summary: RunSummary) -> Iterator[str]:
+    """The closing line's phrase on an unsafe quorum."""
+    if unsafe := summary.unsafe_quorum:
+        effect = ": the certificates are too short, but nothing forked"
+        yield unsafe.blame + (effect if has_only_short_certificates(summary) else "")
+
+
+def quorum_alarm(summary: RunSummary) -> Iterator[str]:
+    """The story's clause on an unsafe quorum, unless the account of a fork has it."""
+    if summary.unsafe_quorum and not (summary.fork and summary.fork.unsafe_quorum):
+        yield summary.unsafe_quorum.explanation

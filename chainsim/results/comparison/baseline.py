@@ -1,0 +1,189 @@
+"""Joins the table of settlements in full with that of the same run without faults."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, Iterable, Iterator
+from fractions import Fraction
+from itertools import chain, count
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.results.comparison.causes import Causes
+from chainsim.results.comparison.harm import Match, business_of, harms
+from chainsim.results.tables.settlements.movement import Lateness, Leg, Movement, Plan
+from chainsim.results.tables.settlements.table import SettlementTable
+from chainsim.results.values.changes import Cause, joint
+from chainsim.results.values.money.ending import Ending
+from chainsim.results.values.money.obligations import BREACHES, Comparison, Effect
+
+Holding = tuple[str, str]
+"""(party, asset)."""
+Row = tuple[Movement, str]
+"""One row of a movement, named by its key in ``Movement.amounts``."""
+
+
+class Join:
+    """A run's table with its ``comparisons``, and the rows that settled only without faults."""
+
+    def __init__(
+        self, table: SettlementTable, baseline: SettlementTable, causes: Causes | None
+    ) -> None:
+        """Without ``causes``, only the table is joined, and it explains nothing."""
+        # An account that only the run without faults has opened still belongs to its owner.
+        table = replace(table, accounts={**baseline.accounts, **table.accounts})
+        self._causes: Final = causes
+        self._tolerance_us: Final = table.tolerance_us
+        self._owner: Final = table.owner
+        self.holding_causes: Final = causes.of_holdings() if causes else {}
+        self.received_later: Final = Counter[Holding]()
+        """The net amounts that parties received in both runs, but later in this one."""
+        self.longest_delays_us: Final = Counter[Holding]()
+        self.extra_credit: Final = Counter(table.lent)
+        """The unpaid credit beyond that of the run without faults, by (account, currency)."""
+        self.extra_credit.subtract(baseline.lent)
+        twins = dict(_keyed(baseline))
+        matches = [Match(*row, twins.pop(key, (None,))[0]) for key, row in _keyed(table)]
+        matches = list(self._across_accounts(matches, twins))
+        shares, positions, rows = harms(matches, twins.values()), count(), []
+        for row in table.rows:
+            own = {account: next(positions) for account in row.amounts}
+            is_unexcused = row.is_void and any(map(shares.get, own.values()))
+            shown = _unexcused(row) if is_unexcused else row
+            comparisons = {
+                account: other
+                for account, n in own.items()
+                if (other := self._compared(shown, account, matches[n].twin, shares.get(n, 0)))
+            }
+            rows.append(replace(shown, comparisons=comparisons) if comparisons else shown)
+        rows += [self._missing(*it) for it in twins.values() if it[0].settled_us is not None]
+        self.table: Final = replace(table, rows=rows, baseline_liquidity=baseline.liquidity)
+
+    def _across_accounts(
+        self, matches: Iterable[Match], unmatched: dict[Hashable, Row]
+    ) -> Iterator[Match]:
+        """Yield the matches, and take the twin of a holder's income out of ``unmatched`` if only
+        the account differs, as it does after a delayed move."""
+        income = {
+            (business_of(row, 0), self._owner(account)): key
+            for key, (row, account) in unmatched.items()
+            if row.kind in ("coupon", "redemption")
+        }
+        for match in matches:
+            row, account, twin = match
+            key = None if twin else income.pop((business_of(row, 0), self._owner(account)), None)
+            if key is None:
+                yield match
+                continue
+            twin, other = unmatched.pop(key)
+            twin = replace(twin, amounts={account: twin.amounts[other]}, payout=row.payout)
+            yield Match(row, account, twin)
+
+    def _compared(
+        self, row: Movement, account: str, twin: Movement | None, share: Fraction | int = 0
+    ) -> Comparison | None:
+        """The comparison of a row with its twin; None if it is unremarkable. The faults have this
+        ``share`` in its being late or failed."""
+        effect, is_breach = self._effect(row, account, twin), row.outcome in BREACHES
+        if not effect and not is_breach:
+            return None
+        other = Comparison(effect=effect, is_shared=is_breach and share < 1 and effect != "extra")
+        if twin:
+            value = twin.value(account)
+            other = replace(other, outcome=twin.outcome, value=value, settled_us=twin.settled_us)
+            if effect == "extra" and account in twin.blocked_by:
+                other = replace(other, escaped=twin.blocked_by[account])
+        if share:
+            value = row.value(account) or other.value
+            other = replace(other, harm=value and round(value * share))
+        cause = (
+            self._cause(row, account, effect, bool(share))
+            if self._causes and (effect or share)
+            else None
+        )
+        if self._causes and cause and cause.kind != "absent" and row.outcome == "late":
+            whole = self._causes.of_delay(row.plan.step)
+            if whole and whole.kind == "absent":
+                other = replace(other, prolonged_by=whole)
+        return replace(other, cause=cause)
+
+    def _effect(self, row: Movement, account: str, twin: Movement | None) -> Effect | None:
+        """The effect of the faults on a row. Also counts what its parties received later."""
+        if twin is None or twin.settled_us is None:
+            return None if row.settled_us is None else "extra"
+        if row.settled_us is None:
+            return "lost"
+        legs = list(row.legs(account)), list(twin.legs(account))
+        if (delay_us := row.settled_us - twin.settled_us) > self._tolerance_us and self._causes:
+            for holding, amount in (self._gains(legs[0]) & self._gains(legs[1])).items():
+                self.received_later[holding] += amount
+                self.longest_delays_us[holding] = max(self.longest_delays_us[holding], delay_us)
+        if legs[0] != legs[1]:
+            return "changed"
+        if row.outcome == "late" != twin.outcome:
+            return "late"
+        return "delayed" if delay_us > self._tolerance_us else None
+
+    def _gains(self, legs: Iterable[Leg]) -> Counter[Holding]:
+        net = Counter[Holding]()
+        for leg in legs:
+            for account, sign in ((leg.source, -1), (leg.target, 1)):
+                if account:
+                    net[self._owner(account), leg.asset] += sign * leg.amount
+        return net
+
+    def _cause(self, row: Movement, account: str, effect: Effect | None, is_harm: bool) -> Cause:
+        """The cause of a row's delay, if that is what the faults did to it. Otherwise the cause of
+        a change to its steps, or else to one of its balances."""
+        causes, (origin, step) = self._causes, (row.plan.origin, row.plan.step)
+        assert causes is not None
+        delay = causes.of_delay(step, row.due.at_us if row.outcome == "late" else None)
+        if effect in ("late", "delayed") or (is_harm and row.outcome == "late"):
+            return delay or causes.of_change(step) or Cause("unknown")
+        steps, accounts = (origin.step if origin else None, step), (account, *row.sides(account))
+        ranked = [
+            causes.of_unsold(row.reference) if row.kind == "auction" else None,
+            joint(causes.of_change(it, accounts) for it in steps),
+            *chain.from_iterable(self.holding_causes.get((it, row.asset), ()) for it in accounts),
+            delay,
+        ]
+        return next((it for it in ranked if it and it.kind != "unknown"), Cause("unknown"))
+
+    def _missing(self, twin: Movement, account: str) -> Movement:
+        """A void row for one that settled without faults, such as the coupon of an unsold bond."""
+        row = replace(
+            twin,
+            amounts={account: twin.amounts[account]},
+            is_owed=False,
+            outcome="void",
+            ending=Ending("only-without-faults"),
+            lateness=Lateness(),
+            is_delayed=False,
+            plan=Plan(at_us=twin.plan.at_us),
+        )
+        lost = self._compared(row, account, twin)
+        return replace(row, comparisons={account: lost}) if lost else row
+
+
+def _unexcused(row: Movement) -> Movement:
+    """A row whose refusal the scenario expects as the failure that it is, since only the faults
+    kept it from settling."""
+    assert row.ending is not None
+    ending = replace(row.ending, kind="refused" if row.ending.code else "expired-unagreed")
+    return replace(row, outcome="unsold" if row.kind == "auction" else "failed", ending=ending)
+
+
+def _keyed(table: SettlementTable) -> Iterator[tuple[Hashable, Row]]:
+    """Yield each row under a key that no fault can change, as it could a request's number."""
+    seen = Counter[Hashable]()
+    for row in table.rows:
+        step = row.plan.origin and row.plan.origin.plan
+        name = (
+            (step.at_us, step.party, step.operation)
+            if step
+            else (row.kind, row.series, row.reference)
+        )
+        for account in row.amounts:
+            seen[name, account] += 1
+            yield (name, account, seen[name, account]), (row, account)

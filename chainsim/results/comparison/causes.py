@@ -1,0 +1,356 @@
+"""Finds the steps whose outcomes differ between two runs of one plan, and the root cause of each.
+
+A difference begins where a step is unfinished, too late, or overtaken by a related step; its root
+is then that of the delay (``delays``). Any other difference inherits the cause of an earlier one
+that it depends on (``relations``).
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable
+from functools import cached_property
+from typing import Final
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.checks.context import CheckContext
+from chainsim.results.comparison import relations
+from chainsim.results.comparison.delays import Delays
+from chainsim.results.comparison.outcomes import NEVER, Outcomes
+from chainsim.results.comparison.overtaking import Overtaking, swapped_by_leader, swapped_by_split
+from chainsim.results.comparison.pairs import Pair, pairs
+from chainsim.results.comparison.relations import Needs
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.requests.root_causes import Roots
+from chainsim.results.values.changes import MAX_CAUSES, Cause, Kind, joint
+from nodes.ledger.issuance.auction_book import is_competitive
+from nodes.ledger.outcomes.refusals import decode_refusal
+from nodes.ledger.transactions import AuctionClose, Bid, BidCommit, BidReveal, LicenceSet
+from nodes.ledger.values import details
+from nodes.ledger.values.codes import E_DEADLINE, E_LATE, E_LICENCE, E_UNVERIFIED
+from nodes.ledger.values.receipts import Posting
+from scenarios.plan.order import body_of
+from scenarios.plan.remedies import TOO_LATE, Key
+from scenarios.workload import Submission
+from scenarios.workload.auction_book import Books
+
+_MISSED: Final = TOO_LATE | {"expired"}
+
+
+class Causes:
+    """The differences between a run with faults and the same run without, and their causes."""
+
+    def __init__(
+        self, undisturbed: Outcomes, disturbed: Outcomes, context: CheckContext, late_us: int
+    ) -> None:
+        """``context`` belongs to the run with faults. A delay of up to ``late_us`` is normal."""
+        self.pairs: Final = pairs(undisturbed, disturbed, context.places, late_us)
+        self._run: Final = disturbed
+        self._faults: Final = context.faults
+        self._roots: Final = Roots(disturbed.requests)
+        self._funds: Final = Overtaking(self.pairs, relations.funds_moved)
+        self._related: Final = Overtaking(self.pairs, relations.affected)
+        self._delays: Final = Delays(self.pairs, disturbed.requests, context, late_us)
+        self._delays.trace(self.pairs)
+        self._changed: Final[dict[Key, tuple[int, Cause]]] = {}
+        """For each key, such as an account: the number and the cause of its latest difference."""
+        self.differences: Final[list[tuple[Pair, Cause]]] = []
+        """Each step or deal whose outcome differs, with the cause, in the order of the plan."""
+        self._missed: Final = defaultdict[str, list[tuple[Pair, Cause]]](list)
+        """By auction or offer: the steps that took effect only without faults."""
+        self._participants: Final = defaultdict[Key, set[str]](set)
+        """For an account's share in a sale: the accounts that its bids or orders name."""
+        assert context.genesis is not None, "a run with assets has a genesis"
+        self._books: Final = Books(context.genesis)
+        self._revocations: Final[dict[tuple[str, str], Cause]] = {}
+        """The faults that ended a licence, by its holder and its new state."""
+        for request, receipt in reversed(disturbed.foreign):
+            step = Submission(0, request.sender, receipt.type, request.operation)
+            keys = [("account", it.account) for it in receipt.postings]
+            keys += (*relations.provided(step, None), *relations.funds(receipt.postings))
+            cause = Cause("fault", request.sender, receipt.type)
+            self._note(keys, cause)
+            if isinstance(body := body_of(step), LicenceSet):
+                self._revocations[body.party, body.state] = cause
+        for pair in self.pairs:
+            if pair.disturbed.succeeded:
+                self._books.enter(pair.step.party, pair.step.type, pair.step.operation)
+            self._note_participant(pair)
+            if not pair.differs:
+                self._note_if_uncounted(pair)
+                continue
+            parts = self._parts(pair)
+            cause = joint(parts.values()) or self._own_cause(pair) or self._cause_elsewhere(pair)
+            self.differences.append((pair, cause))
+            self._delays.known[pair.key] = cause
+            if pair.undisturbed.succeeded and not pair.disturbed.succeeded:
+                self._note_missed(pair, cause)
+            moved = relations.funds(pair.disturbed.postings, pair.undisturbed.postings)
+            self._note((*relations.affected(pair), *moved), cause)
+            if pair.step.verb:  # Its later steps depend on this one, whoever sends them.
+                self._note([pair.deal], cause)
+            for account, part in parts.items():
+                self._delays.parts[pair.key, account] = part
+                lost = (it for it in pair.undisturbed.postings if it.account == account)
+                self._note([("account", account), *relations.funds((), lost)], part)
+        self._delays.trace(self.pairs)
+
+    def of_change(self, index: int | None, accounts: Iterable[str] = ()) -> Cause | None:
+        """The root cause if the step at ``index`` of the plan, or its trade or queued payment, has
+        another outcome than without faults; otherwise None. In a sale, that of ``accounts``."""
+        if (step := self._steps.get(index)) is None:
+            return None
+        part = joint(self._delays.parts.get((step.key, account)) for account in accounts)
+        return part or self._first_causes.get(step.deal)
+
+    def of_delay(self, index: int | None, due_us: int | None = None) -> Cause | None:
+        """The reason why that step or its deal came later than without faults, or had not come by
+        ``due_us``; None if it was not late."""
+        step = self._steps.get(index)
+        late = [it for it in self._deals[step.deal] if it.is_late] if step else []
+        return self._delays.root(late[-1], due_us or NEVER) if late else None
+
+    def of_unsold(self, auction: str) -> Cause | None:
+        """The cause of the steps that an auction lacks: those of its operator, and each bid that
+        its close could have accepted."""
+        return joint(cause for pair, cause in self._missed[auction] if self._is_needed(pair))
+
+    def _is_needed(self, pair: Pair) -> bool:
+        """Whether a step bears on what an auction sells. A bid does unless the close would reject
+        it even as the only one."""
+        bid, close = body_of(pair.step), self._close_of(pair)
+        stated = close and body_of(close.step)
+        if not (close and isinstance(stated, AuctionClose) and isinstance(bid, Bid | BidReveal)):
+            return pair.step.type not in ("AUCTION_SETTLE", "BID_COMMIT")
+        if not (book := self._books.get(bid.auction)) or not is_competitive(bid):
+            return True
+        alone = replace(book, bids={(pair.step.party, bid.reference): bid})
+        decided = close.step.revised(alone) if close.step.revised else alone.fitted(stated)
+        return isinstance(decided, AuctionClose) and decided.amount > 0
+
+    def of_holdings(self) -> dict[tuple[str, str], tuple[Cause, ...]]:
+        """Map each (account, asset) to the causes of its changes, the largest effect first. Of the
+        causes of one kind in one outage, the first stands for all."""
+        in_outage: dict[object, Cause] = {}
+        effects: dict[tuple[str, str], Counter[Cause]] = defaultdict(Counter)
+        for request, receipt in self._run.foreign:
+            cause = Cause("fault", request.sender, receipt.type)
+            for it in receipt.postings:
+                effects[it.account, it.asset][cause] += it.delta
+        for pair, whole in self.differences:
+            one, other = Counter(pair.undisturbed.postings), Counter(pair.disturbed.postings)
+            for sign, postings in ((-1, one - other), (1, other - one)):
+                for it in postings.elements():
+                    own = self._delays.parts.get((pair.key, it.account), whole)
+                    key = it.account, it.asset, own.kind, own.outage and own.outage.from_us
+                    is_shared = own.outage and own.kind != "absent"
+                    cause = in_outage.setdefault(key, own) if is_shared else own
+                    effects[it.account, it.asset][cause] += sign * it.delta
+        return {
+            holding: tuple(
+                it for it, _ in sorted(found.items(), key=lambda it: -abs(it[1]))[:MAX_CAUSES]
+            )
+            for holding, found in effects.items()
+        }
+
+    @cached_property
+    def _steps(self) -> dict[int | None, Pair]:
+        return {it.row.step: it for it in self.pairs if it.row and not it.is_deal}
+
+    @cached_property
+    def _deals(self) -> dict[Key, list[Pair]]:
+        found = defaultdict(list)
+        for pair in self.pairs:
+            found[pair.deal].append(pair)
+        return found
+
+    @cached_property
+    def _first_causes(self) -> dict[Key, Cause]:
+        return {pair.deal: cause for pair, cause in reversed(self.differences)}
+
+    def _note(self, keys: Iterable[Key], cause: Cause) -> None:
+        self._changed.update(dict.fromkeys(keys, (len(self.differences), cause)))
+
+    def _note_if_uncounted(self, pair: Pair) -> None:
+        """Notes a bid that the ledger accepted after the central bank had decided the close."""
+        close = self._close_of(pair) if pair.step.type in ("BID", "BID_REVEAL") else None
+        decided_us = (close and close.row and close.row.offered_us) or NEVER
+        if pair.undisturbed.at_us <= decided_us < pair.disturbed.at_us:
+            cause = _cause("race", pair, self._delays.root(pair, decided_us))
+            self._note(relations.affected(pair), cause)
+            self._note_missed(pair, cause)
+
+    def _note_participant(self, pair: Pair) -> None:
+        if relations.sale_of(pair.step) and not pair.step.type.startswith("AUCTION_"):
+            keys = relations.provided(pair.step, pair.place)
+            for share in relations.shares(pair.step, keys):
+                self._participants[share].update(name for kind, name in keys if kind == "account")
+
+    def _parts(self, pair: Pair) -> dict[str, Cause]:
+        """For a step that settles a sale in both runs: by account, the absent parties because of
+        which a participant lost its part, for lack of its bid or of its money."""
+        if not (pair.undisturbed.succeeded and pair.disturbed.succeeded):
+            return {}
+        kept, lost = set(pair.disturbed.postings), defaultdict[str, list[Posting]](list)
+        for posting in pair.undisturbed.postings:
+            if posting not in kept:
+                lost[posting.account].append(posting)
+        parts = {}
+        for account in lost:
+            for share in relations.shares(pair.step, [("account", account)]):
+                names = sorted(self._participants[share])
+                own = (posting for name in names for posting in lost.get(name, ()))
+                lacked = self._delays.of_funds(own, pair.disturbed.at_us)
+                if (part := joint((self._inherited([share]), lacked))) and part.kind == "absent":
+                    parts[account] = part
+        return parts
+
+    def _note_missed(self, pair: Pair, cause: Cause) -> None:
+        for _, sale in relations.sale_of(pair.step):
+            self._missed[sale].append((pair, cause))
+
+    def _inherited(self, keys: Iterable[Key]) -> Cause | None:
+        """The cause of the latest earlier difference on one of ``keys``."""
+        latest = max(filter(None, map(self._changed.get, keys)), key=lambda it: it[0], default=None)
+        return latest and latest[1]
+
+    def _own_cause(self, pair: Pair) -> Cause | None:
+        """The cause of a difference that begins with this step or its deal."""
+        code = pair.disturbed.code
+        if pair.row is None:
+            return _cause("fault", pair)
+        if found := self._inherited([pair.deal]) or self._wrong_clock(pair):
+            return found
+        if found := self._missing_registration(pair.row):
+            return found
+        if not code and (overdue := self._overdue_before(pair)):
+            return _cause("deadline", overdue, self._delays.root(overdue))
+        if code == E_LICENCE:  # only the refusal names the custodian of an investor
+            match decode_refusal(pair.row.detail):
+                case details.Detail(details.NO_LICENCE, fields):
+                    return self._revocations.get((fields.name, fields.state))
+        if code and code not in _MISSED:
+            return None
+        close = self._close_of(pair) if code == E_LATE else None
+        if close and close.disturbed.position > pair.disturbed.position:
+            close = None  # it came after a stated time, and not after the close
+        if close and (leader := self._by_leader(pair, close)):
+            return leader
+        until_us = close.disturbed.at_us if close else self._deadline_us(pair)
+        root = self._delays.root(pair, min(until_us, self._end_of_bidding_us(pair)))
+        if pair.is_deal and not root:
+            found = self._lack_of_funds(pair) or self._through(pair, relations.named(pair))
+        kind: Kind = "race" if close else "deadline" if code else "unfinished"
+        cause = found or _cause(kind, pair, root)
+        if cause == Cause("unfinished", pair.step.party, pair.step.type) and pair.row.is_faked:
+            return Cause(cause.kind, cause.party, cause.type, is_faked=True)
+        return cause
+
+    def _missing_registration(self, row: RequestRow) -> Cause | None:
+        """The cause of a step that was never sent, since a party had not been registered."""
+        root = self._roots.of(row)
+        if row.offered_us is not None or root.step == row.step:
+            return None
+        if root.type != "PARTY_REGISTER" and row.reason != E_UNVERIFIED:
+            return None
+        first = self._steps[root.step]
+        # A registration that succeeded after its verb had ended is only late, and no difference.
+        return self._delays.known.get(first.key) or self._delays.root(first)
+
+    def _overdue_before(self, pair: Pair) -> Pair | None:
+        """The earlier step at which a verb reached its deadline. It may have succeeded afterwards,
+        so that only the steps that were dropped for it differ from the run without faults."""
+        if pair.row is None or pair.row.reason != E_DEADLINE:
+            return None
+        stops = self._run.requests.stops
+        for other in self._deals[pair.deal]:
+            step, _ = other.key
+            if other is not pair and step is not None and stops.get(step) == E_DEADLINE:
+                return other
+        return None
+
+    def _close_of(self, pair: Pair) -> Pair | None:
+        """The step that closed the offer or auction of an order or bid, in the run with faults."""
+        return next(map(self._closes.get, relations.sale_of(pair.step)), None)
+
+    @cached_property
+    def _closes(self) -> dict[Key, Pair]:
+        closes = (it for it in self.pairs if it.step.type in ("AUCTION_CLOSE", "OFFER_CLOSE"))
+        return {
+            key: it for it in closes if it.disturbed.succeeded for key in relations.sale_of(it.step)
+        }
+
+    def _end_of_bidding_us(self, pair: Pair) -> int:
+        """The ``closes_at`` of a bid's auction, if it was met without faults; else ``NEVER``."""
+        bid = body_of(pair.step)
+        book = self._books.get(bid.auction) if isinstance(bid, Bid | BidCommit) else None
+        end_us = book.opening.closes_at_us if book else None
+        return end_us if end_us and end_us > pair.undisturbed.at_us else NEVER
+
+    def _deadline_us(self, pair: Pair) -> int:
+        """The deadline of a step's trade or queued payment; ``NEVER`` if it has none."""
+        return min(it.deadline_us for it in self._deals[pair.deal])
+
+    def _wrong_clock(self, pair: Pair) -> Cause | None:
+        """The leader's clock, if the ledger's time was on the wrong side of a deadline."""
+        one, other = pair.undisturbed, pair.disturbed
+        if not other.code or (one.code in _MISSED) == (other.code in _MISSED):
+            return None
+        deadline_us, time = self._deadline_us(pair), other.ledger_time
+        if other.code in _MISSED:
+            is_wrong = other.at_us <= deadline_us < time.time_us
+        else:
+            is_wrong = time.time_us <= deadline_us < max(pair.step.at_us, time.proposed_us)
+        if not is_wrong:
+            return None
+        return Cause("clock", self._run.requests.history.leader_before(time.proposed_us + 1))
+
+    def _cause_elsewhere(self, pair: Pair) -> Cause:
+        """The cause of a difference that other steps explain, or else the root of its delay."""
+        found = self._lack_of_funds(pair)
+        for keys in relations.circles(pair):
+            found = found or self._through(pair, keys)
+        root = self._delays.root(pair) if pair.is_late else None
+        return found or root or _cause("unknown", pair)
+
+    def _lack_of_funds(self, pair: Pair) -> Cause | None:
+        needs, end_us = relations.funds_needed(pair), pair.disturbed.at_us or NEVER
+        lacked = self._delays.of_funds(pair.undisturbed.postings, end_us) if needs.missing else None
+        if lacked and lacked.kind == "absent":
+            return lacked
+        if inherited := self._inherited(needs.extra):
+            return inherited
+        swap = self._reordering(pair, needs, self._funds)
+        if swap and swap.kind == "race" and pair.undisturbed.succeeded:
+            # Cash that an outage kept away had no rival, unlike cash that another step spent.
+            for credit in self._funds.fell_behind(pair, needs.missing):
+                if (root := self._delays.root(credit, end_us)) and root.outage:
+                    return _cause("outage", pair, root)
+        return swap
+
+    def _by_leader(self, slow: Pair, fast: Pair) -> Cause | None:
+        swap = slow, fast, self._run.requests.history, self._faults
+        return swapped_by_leader(*swap) or swapped_by_split(*swap)
+
+    def _through(self, pair: Pair, keys: list[Key]) -> Cause | None:
+        return self._inherited(keys) or self._reordering(pair, Needs(keys, keys), self._related)
+
+    def _reordering(self, pair: Pair, needs: Needs, index: Overtaking) -> Cause | None:
+        """The cause of a related step's changing places with this one: a leader, the absence or
+        shortfall that delayed the slower of the two, or else a race. None if no such step did."""
+        swaps = [(it, pair) for it in index.fell_behind(pair, needs.missing)]
+        swaps += [(pair, it) for it in index.got_ahead(pair, needs.extra)]
+        if leader := joint(self._by_leader(slow, fast) for slow, fast in swaps):
+            return leader
+        roots = (self._delays.root(slow, fast.disturbed.at_us or NEVER) for slow, fast in swaps)
+        root = max(filter(None, roots), key=lambda it: it.kind == "absent", default=None)
+        return _cause("race", pair, root) if swaps else None
+
+
+def _cause(kind: Kind, pair: Pair, root: Cause | None = None) -> Cause:
+    """The cause of a difference that begins at ``pair``, given the ``root`` of its delay."""
+    if root and root.kind not in ("outage", "slow"):
+        return root
+    return Cause(kind, pair.step.party, pair.step.type, root.outage if root else UNSET)

@@ -1,0 +1,148 @@
+"""Finds the part of each late or failed row that is due to the faults, by comparing businesses.
+
+A business is an auction or offer, a coupon or redemption, or else a single row. Its harm is what it
+settles less, or less on time, than without faults, whichever rows make that up. A sale is measured
+in face value, so that a worse price is no harm.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable, Sequence
+from fractions import Fraction
+from typing import Final, NamedTuple
+
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.values.money.obligations import FAILURES
+from chainsim.results.values.money.totals import Breach
+
+SALES: Final = ("auction", "allotment", "buy-back")
+"""The kinds of row that make up an auction or offer."""
+_BUSINESSES: Final = {
+    **dict.fromkeys(SALES, "sale"),
+    **{kind: kind for kind in ("coupon", "redemption", "refund")},
+}
+_EXPECTED: Final = ("planned-refusal", "never-agreed")
+"""The endings that an expected refusal gives to a row that has failed."""
+
+
+class Match(NamedTuple):
+    """A row, and its twin in the run without faults."""
+
+    row: Movement
+    account: str
+    twin: Movement | None
+
+
+class _Shortfall:
+    """The value that one business lost to the faults, and that is not yet blamed on a row."""
+
+    def __init__(self) -> None:
+        self.has_baseline = False
+        self.amounts: Final[dict[Breach, int]] = {"failed": 0, "late": 0}
+        """``failed`` is what it settled less at all, and ``late`` what it settled less on time."""
+
+    def add_baseline(self, row: Movement, account: str) -> None:
+        self.has_baseline = True
+        self._count(row, _size(row, account))
+
+    def add_actual(self, row: Movement, account: str) -> None:
+        self._count(row, -_size(row, account))
+
+    def _count(self, row: Movement, size: int) -> None:
+        # An open row may still settle on time, so it is no harm yet.
+        if row.outcome in ("on-time", "open"):
+            self.amounts["late"] += size
+        if row.outcome in ("on-time", "open", "late"):
+            self.amounts["failed"] += size
+
+    def blame(self, harm: int) -> None:
+        """Use up a part of the shortfall, so that no other row is blamed for it."""
+        self.amounts["failed"] -= harm
+        self.amounts["late"] -= harm
+
+
+def harms(
+    matches: Sequence[Match], unmatched: Iterable[tuple[Movement, str]]
+) -> dict[int, Fraction]:
+    """The faults' share in each late or failed row, by its position in ``matches``. The
+    ``unmatched`` rows exist only without faults.
+
+    Each business has a shortfall against the run without faults. Its late and failed rows are
+    blamed on the faults, one after the other, until that shortfall is used up.
+    """
+    breaches = []
+    for position, match in enumerate(matches):
+        if breach := _breach(match.row):
+            breaches.append((breach, match.row.is_void, position))
+    # Failed rows go first, because they also explain a part of what is missing on time. Among
+    # them, refusals that the scenario expects go last, and so stay void if others explain it all.
+    breaches.sort()
+
+    affected = {business_of(matches[position].row, position) for _, _, position in breaches}
+    shortfalls = _shortfalls(affected, matches, unmatched)
+
+    shares = {}
+    for breach, _, position in breaches:
+        match = matches[position]
+        shares[position] = _blame(match, breach, shortfalls[business_of(match.row, position)])
+    return shares
+
+
+def _shortfalls(
+    businesses: Iterable[Hashable],
+    matches: Sequence[Match],
+    unmatched: Iterable[tuple[Movement, str]],
+) -> dict[Hashable, _Shortfall]:
+    """The shortfall of each of these businesses, from all its rows in both runs."""
+    shortfalls = {business: _Shortfall() for business in businesses}
+    for row, account in unmatched:
+        # Such a row has no position, so it counts only as a part of a larger business.
+        if shortfall := shortfalls.get(business_of(row, -1)):
+            shortfall.add_baseline(row, account)
+    for position, (row, account, twin) in enumerate(matches):
+        if shortfall := shortfalls.get(business_of(row, position)):
+            shortfall.add_actual(row, account)
+            if twin:
+                shortfall.add_baseline(twin, account)
+    return shortfalls
+
+
+def _blame(match: Match, breach: Breach, shortfall: _Shortfall) -> Fraction:
+    """Take one row's harm out of the shortfall of its business, and return its share of the row."""
+    row, account, twin = match
+    size = _size(row, account)
+    if twin and row.value(account) is None:
+        # The faults kept the amount from being fixed, so the twin's stands in for it.
+        size = _size(twin, account)
+
+    harm = size
+    if twin and _breach(twin) == breach:
+        # This much is late, or fails, without the faults too.
+        harm -= _size(twin, account)
+
+    # An obligation that arises only with the faults has no shortfall, yet its failure is theirs.
+    is_new_failure = breach == "failed" and not shortfall.has_baseline and not row.is_void
+    if not is_new_failure:
+        harm = min(harm, shortfall.amounts[breach])
+
+    harm = max(0, harm)
+    shortfall.blame(harm)
+    return Fraction(harm, size)
+
+
+def _breach(row: Movement) -> Breach | None:
+    if row.outcome in FAILURES or (row.ending and row.ending.kind in _EXPECTED):
+        return "failed"
+    return "late" if row.outcome == "late" else None
+
+
+def business_of(row: Movement, position: int) -> Hashable:
+    """Identifies a row's business; a row that is a business by itself goes by its ``position``."""
+    kind = _BUSINESSES.get(row.kind)
+    return (kind, row.series, row.reference) if kind else position
+
+
+def _size(row: Movement, account: str) -> int:
+    """The face value of a row of a sale, and the value of any other; 1 if that is unknown."""
+    is_filled = row.kind in ("allotment", "buy-back")
+    return (row.goods.quantities[account] if is_filled else row.value(account)) or 1

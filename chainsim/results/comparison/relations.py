@@ -1,0 +1,108 @@
+"""The keys by which one step's outcome can explain another's: funds, deals, names and accounts."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from typing import Final, NamedTuple
+
+from chainsim.results.comparison.pairs import Pair
+from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
+from nodes.ledger.values.receipts import Posting
+from nodes.ledger.values.records import BalanceKey
+from scenarios.plan import remedies
+from scenarios.plan.order import Place, body_of, subjects_of
+from scenarios.plan.remedies import Key
+from scenarios.workload import Submission
+
+_UNFUNDED: Final = (E_FREE_BAL, E_FUNDS, "expired", "cancelled", "")
+"""The outcomes of a step or deal that a lack of funds can explain."""
+_OF_ALL: Final[list[Key]] = [("type", "DAY_OPEN"), ("type", "HOLIDAYS_ADD"), ("type", "PAUSE")]
+"""The keys of the steps that can change any later step's outcome without naming it."""
+
+
+class Needs(NamedTuple):
+    """The keys of the other steps that can explain why a step's outcome differs."""
+
+    missing: list[Key]
+    """A step on one of these explains it by coming after it only in the run with faults."""
+    extra: list[Key]
+    """A step on one of these explains it by coming before it only there, or by differing."""
+
+
+def net_funds(postings: Iterable[Posting]) -> Counter[BalanceKey]:
+    """The change that ``postings`` make to each free balance."""
+    net = Counter[BalanceKey]()
+    for it in postings:
+        if it.partition == "free":
+            net[it.account, it.asset, it.partition] += it.delta
+    return net
+
+
+def funds(postings: Iterable[Posting], without: Iterable[Posting] = ()) -> list[Key]:
+    """A key for each free balance that ``postings`` leave higher or lower than ``without``."""
+    net = net_funds(postings)
+    net.subtract(net_funds(without))
+    return [("more" if delta > 0 else "less", " ".join(key)) for key, delta in net.items() if delta]
+
+
+def funds_moved(pair: Pair) -> list[Key]:
+    """The keys of the free balances that a step raised or lowered, in either run."""
+    return funds(pair.undisturbed.postings or pair.disturbed.postings)
+
+
+def funds_needed(pair: Pair) -> Needs:
+    """The credits and debits that can explain why a step was funded in only one of the runs."""
+    one, other = pair.undisturbed, pair.disturbed
+    holdings = [holding for direction, holding in funds_moved(pair) if direction == "less"]
+    credits_, debits = ([(direction, it) for it in holdings] for direction in ("more", "less"))
+    if one.succeeded and other.code in _UNFUNDED:
+        return Needs(credits_, debits)
+    return Needs(debits, credits_) if other.succeeded and one.code in _UNFUNDED else Needs([], [])
+
+
+def named(pair: Pair) -> list[Key]:
+    """The keys of a step's deal, of what it names or moves, and of what its refusal asks for."""
+    keys = [("name", account) for _, account in pair.accounts()]
+    for outcome in (pair.undisturbed, pair.disturbed):
+        keys += remedies.lacked(pair.step, pair.place, outcome.code)
+    return [key for key in keys if key[0] != "account"]
+
+
+def _accounts(pair: Pair) -> list[Key]:
+    """The keys of the accounts whose postings differ, or else of those that the step names."""
+    one, other = set(pair.undisturbed.postings), set(pair.disturbed.postings)
+    names = sorted({it.account for it in one ^ other}) or remedies.names_of(pair.step, pair.place)
+    return [("account", name) for name in names]
+
+
+def affected(pair: Pair) -> list[Key]:
+    """The keys of the deal, names and accounts that a step or deal changed in either run."""
+    has_effect = pair.is_deal or pair.undisturbed.succeeded or pair.disturbed.succeeded
+    keys = [pair.deal, *provided(pair.step, pair.place), *pair.accounts()]
+    return [*keys, *shares(pair.step, keys)] if has_effect else []
+
+
+def circles(pair: Pair) -> Iterator[list[Key]]:
+    """The keys that a step depends on, apart from funds; the closest relation comes first."""
+    yield shares(pair.step, [("account", it.account) for it in pair.undisturbed.postings])
+    yield from (sale_of(pair.step), named(pair), _accounts(pair), _OF_ALL)
+
+
+def shares(step: Submission, keys: list[Key]) -> list[Key]:
+    """A key for the part that each account in ``keys`` has in a step's offer or auction."""
+    names = [name for kind, name in keys if kind == "account"]
+    return [("share", f"{sale} {name}") for _, sale in sale_of(step) for name in names]
+
+
+def provided(step: Submission, place: Place | None) -> list[Key]:
+    """The keys of the deal, names and accounts that a different outcome of a step can affect."""
+    subjects = place.subjects if place else subjects_of(step.party, body_of(step))
+    accounts = [("account", it) for it in subjects.accounts] if subjects else []
+    return [*remedies.provided(step, Place(0, subjects)), *accounts, *sale_of(step)]
+
+
+def sale_of(step: Submission) -> list[Key]:
+    """The key of the offer or auction that a step refers to, if any."""
+    sale = getattr(body := body_of(step), "offer", "") or getattr(body, "auction", "")
+    return [("name", sale)] if sale else []

@@ -1,0 +1,101 @@
+"""Compares a run with the same run without faults, by receipt, by balance and by party."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
+from typing import TypeVar
+
+from chainsim.checks.context import CheckContext
+from chainsim.results.comparison.baseline import Holding, Join
+from chainsim.results.comparison.causes import Causes
+from chainsim.results.comparison.outcomes import Outcomes
+from chainsim.results.comparison.pairs import Pair
+from chainsim.results.values.changes import (
+    MAX_ROWS,
+    Cause,
+    ChangedBalance,
+    ChangedReceipt,
+    Changes,
+    Cost,
+)
+
+Row = TypeVar("Row", ChangedBalance, Cost)
+
+
+def compare(
+    undisturbed: Outcomes, disturbed: Outcomes, context: CheckContext, found: Causes, join: Join
+) -> Changes:
+    """The differences between two runs; ``context`` belongs to the disturbed one."""
+    table, differences = join.table, found.differences
+    balances = [
+        ChangedBalance(
+            party=table.owner(key[0]),
+            account=key[0],
+            asset=key[1],
+            partition=key[2],
+            undisturbed=context.opening.get(key, 0) + undisturbed.moved[key],
+            disturbed=context.opening.get(key, 0) + disturbed.moved[key],
+            causes=join.holding_causes.get(key[:2], (Cause("unknown"),)),
+        )
+        for key in sorted(undisturbed.moved.keys() | disturbed.moved.keys())
+        if undisturbed.moved[key] != disturbed.moved[key]
+    ]
+    costs = _costs(balances, join)
+    assets = {it.asset for it in costs} | {it.asset for it in balances}
+    return Changes(
+        receipts=tuple(_receipt(pair, cause) for pair, cause in differences[:MAX_ROWS]),
+        balances=_largest(balances, lambda it: (abs(it.disturbed - it.undisturbed), 0)),
+        costs=_largest(costs, lambda it: (abs(it.difference), it.delayed)),
+        by_cause=dict(Counter(cause.kind for _, cause in differences).most_common()),
+        balance_count=len(balances),
+        cost_count=len(costs),
+        units={id_: unit for id_, unit in table.units.items() if id_ in assets},
+        decimals=dict(table.decimals),
+    )
+
+
+def _receipt(pair: Pair, cause: Cause) -> ChangedReceipt:
+    codes = pair.undisturbed.code, pair.disturbed.code
+    if pair.is_deal:
+        codes = codes[0] or "not settled", codes[1] or "not settled"
+    return ChangedReceipt(
+        party=pair.step.party,
+        type=pair.step.type,
+        source=pair.step.path.rstrip("."),
+        planned_us=pair.step.at_us,
+        undisturbed=codes[0],
+        disturbed=codes[1],
+        cause=cause,
+    )
+
+
+def _costs(balances: Iterable[ChangedBalance], join: Join) -> list[Cost]:
+    differences, delayed = Counter[Holding](), join.received_later
+    for it in balances:
+        differences[it.party, it.asset] += it.disturbed - it.undisturbed
+    # Borrowed cash is no gain, and must not hide a loss.
+    for (account, currency), debt in join.extra_credit.items():
+        differences[join.table.owner(account), currency] -= debt
+    return [
+        Cost(
+            party=it[0],
+            asset=it[1],
+            difference=differences[it],
+            delayed=delayed[it],
+            longest_delay_us=join.longest_delays_us[it],
+        )
+        for it in sorted(differences.keys() | delayed.keys())
+        if differences[it] or delayed[it]
+    ]
+
+
+def _largest(rows: Sequence[Row], size: Callable[[Row], tuple[int, int]]) -> tuple[Row, ...]:
+    """Selects up to ``MAX_ROWS`` rows, taking the largest of each asset in turn."""
+    counts = Counter[str]()
+
+    ranked = []
+    for row in sorted(rows, key=size, reverse=True):
+        counts[row.asset] += 1
+        ranked.append((counts[row.asset], row))
+    return tuple(row for _, row in sorted(ranked, key=lambda it: it[0])[:MAX_ROWS])

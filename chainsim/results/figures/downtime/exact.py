@@ -1,0 +1,96 @@
+"""The exact probability that there is no quorum, by recursive conditioning.
+
+Groups of validators that share no city or owner are independent, so their counts are added. Within
+a group, one city or owner is taken as down and as up, which splits the group further. The work is
+exponential only in the number of cities or of owners that cross, whichever is smaller.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.results.figures.downtime.model import Counts, Layout, add
+
+MAX_STEPS: Final = 8_000_000
+"""The limit on the work, in multiplications or steps of similar cost."""
+MAX_DEPTH: Final = 150
+
+
+class _TooHard(Exception):
+    """Raised when the exact probability of quorum loss would take too many steps to compute."""
+
+
+def no_quorum(layout: Layout) -> complex | None:
+    """The exact probability that no quorum is up; None if it can't be computed quickly."""
+    units = tuple(range(len(layout.shared)))
+    try:
+        return _Solver(layout).counts(layout.everyone, units, layout.halt, 0)[-1]
+    except _TooHard:
+        return None
+
+
+class _Solver:
+    """Computes the distribution of failed validators by branching on cities and owners."""
+
+    def __init__(self, layout: Layout) -> None:
+        self._layout: Final = layout
+        self._masks: Final = [mask for _, mask in layout.shared]
+        self._known: Final[dict[tuple[int, tuple[int, ...], int], Counts]] = {}
+        self._steps = 0
+
+    def counts(self, mask: int, units: tuple[int, ...], cap: int, depth: int) -> Counts:
+        """The distribution of the number of validators in ``mask`` that are down, up to ``cap``."""
+        if cap <= 0:
+            return [1]
+        if self._steps > MAX_STEPS or depth > MAX_DEPTH:
+            raise _TooHard
+        groups = self._groups(mask, units)
+        total = self._layout.own_failures(mask & ~sum(group for group, _ in groups), cap)
+        for group, linked in groups:
+            key = (group, linked, min(cap, group.bit_count()))
+            if key not in self._known:
+                self._known[key] = self._condition(*key, depth)
+            total = add(self._known[key], total, cap)
+            self._steps += (key[2] + 1) * (cap + 1) + len(units)
+        return total
+
+    def _groups(self, mask: int, units: tuple[int, ...]) -> list[tuple[int, tuple[int, ...]]]:
+        """Split validators into independent groups, each with its linking cities and owners."""
+        groups: list[tuple[int, tuple[int, ...]]] = []
+        seen = 0
+        for index in units:
+            group = self._masks[index] & mask
+            linked: tuple[int, ...] = (index,)
+            if group & seen:
+                touched = [each for each in groups if each[0] & group]
+                groups = [each for each in groups if not each[0] & group]
+                for other, its_units in touched:
+                    group |= other
+                    linked += its_units
+            if group:
+                seen |= group
+                groups.append((group, linked))
+        return [(group, tuple(sorted(linked))) for group, linked in groups]
+
+    def _condition(self, mask: int, units: tuple[int, ...], cap: int, depth: int) -> Counts:
+        chosen = self._choose(mask, units)
+        unit, covered = self._layout.shared[chosen]
+        rest = tuple(index for index in units if index != chosen)
+        size, down = (covered & mask).bit_count(), unit.down
+        total = [(1 - down) * p for p in self.counts(mask, rest, cap, depth + 1)]
+        for count, p in enumerate(self.counts(mask & ~covered, rest, cap - size, depth + 1), size):
+            total[min(count, cap)] += down * p
+        return total
+
+    def _choose(self, mask: int, units: tuple[int, ...]) -> int:
+        """The city or owner to branch on next: one that covers all of ``mask``, or else the largest
+        of whichever kind (city or owner) has fewer that link validators."""
+        sizes = {index: (self._masks[index] & mask).bit_count() for index in units}
+        linking: dict[str, list[int]] = {}
+        for index, size in sizes.items():
+            if size == mask.bit_count():
+                return index
+            if size > 1:
+                linking.setdefault(self._layout.shared[index][0].kind, []).append(index)
+        fewer: list[int] = min(linking.values(), key=len)
+        return max(fewer, key=sizes.__getitem__)

@@ -1,0 +1,100 @@
+"""Searches the combinations of failed cities and owners for those that cost the quorum.
+
+The search decides one unit at a time and keeps a bounded number of partial combinations. It ranks
+them by an upper bound on their share of P(no quorum). Keeping the best (beam search) finds the
+largest contributors. Keeping a weighted sample (the resampling of Fearnhead and Clifford) gives an
+unbiased estimate of the total.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from itertools import accumulate
+from statistics import stdev
+from typing import Final, NamedTuple
+
+from chainsim.results.figures.downtime.model import Layout, Outage, add
+from scenarios.support.rng import Stream
+
+BEAM: Final = 1000
+SAMPLE: Final = 400
+REPEATS: Final = 12
+STUDENT_95: Final = 2.201
+"""The two-sided 95 % quantile of Student's t for ``REPEATS`` - 1 degrees of freedom."""
+
+
+class Combination(NamedTuple):
+    """A set of cities and owners that are down together, with its probability."""
+
+    bound: float
+    probability: complex
+    mask: int
+    failed: tuple[Outage, ...]
+
+
+def largest(layout: Layout) -> list[tuple[float, Combination]]:
+    """The sets of failed cities and owners that most often cost the quorum, each with its part of
+    that probability, largest first."""
+    found = _search(layout, _tails(layout), lambda ranked: ranked[:BEAM])
+    parts = [((each.probability * layout.halts(each.mask)).real, each) for each in found]
+    return sorted((part for part in parts if part[0] > 0), key=lambda part: -part[0])
+
+
+def estimate(layout: Layout, seed: int) -> tuple[complex, float]:
+    """An estimate of P(no quorum), and the half-width of its 95 % confidence interval."""
+    keep, tails = partial(_resample, Stream(seed, "downtime")), _tails(layout)
+    totals = [
+        sum((each.probability * layout.halts(each.mask) for each in found), 0j)
+        for found in (_search(layout, tails, keep) for _ in range(REPEATS))
+    ]
+    error = STUDENT_95 * stdev(total.real for total in totals) / REPEATS**0.5
+    return sum(totals) / REPEATS, error
+
+
+def _tails(layout: Layout) -> list[list[float]]:
+    """Upper bounds on the probability of quorum loss, by the number of cities and owners already
+    considered and the number of validators already down. Overlaps count twice."""
+    counts = layout.own_failures(layout.everyone, layout.halt)
+    tails = []
+    for unit, mask in reversed(layout.shared):
+        tails.append(list(accumulate(p.real for p in reversed(counts))))
+        alone = [1 - unit.down, *[0j] * (mask.bit_count() - 1), unit.down]
+        counts = add(alone, counts, layout.halt)
+    return tails[::-1]
+
+
+def _search(
+    layout: Layout, tails: list[list[float]], keep: Callable[[list[Combination]], list[Combination]]
+) -> list[Combination]:
+    found = [Combination(1, 1, 0, ())]
+    for (unit, covered), tail in zip(layout.shared, tails, strict=True):
+        down, longer = unit.down, []
+        for _, before, mask, failed in found:
+            for p, now, units in (
+                (before * (1 - down), mask, failed),
+                (before * down, mask | covered, (*failed, unit)),
+            ):
+                if bound := p.real * tail[min(now.bit_count(), layout.halt)]:
+                    longer.append(Combination(bound, p, now, units))
+        found = keep(sorted(longer, key=lambda each: -each.bound))
+    return found
+
+
+def _resample(stream: Stream, ranked: list[Combination]) -> list[Combination]:
+    """Reduce the outage combinations to about ``SAMPLE``: keep the heaviest, sample the rest, and
+    scale up the sampled probabilities so that estimates stay unbiased."""
+    if len(ranked) <= SAMPLE:
+        return ranked
+    remaining = list(accumulate(each.bound for each in reversed(ranked)))[::-1]
+    heavy = 0
+    while heavy < SAMPLE - 1 and ranked[heavy].bound * (SAMPLE - heavy) >= remaining[heavy]:
+        heavy += 1
+    kept, spacing = ranked[:heavy], remaining[heavy] / (SAMPLE - heavy)
+    position = spacing * stream.bits(53) / 2**53
+    for each in ranked[heavy:]:
+        position -= each.bound
+        if position < 0:
+            position += spacing
+            kept.append(each._replace(probability=each.probability * (spacing / each.bound)))
+    return kept

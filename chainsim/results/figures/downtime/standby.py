@@ -1,0 +1,78 @@
+"""Reduces validators with standby sites to the independent outages of the failure model.
+
+A failure stops a validator with a standby only for its first ``after``. So a failure has *stages*:
+it first stops all its validators, and then fewer as each resumes. Repair times are taken to be
+exponential, so the share of the downtime that is younger than t is 1 - exp(-t / MTTR). Nested
+stages have the same distribution as independent outages with conditional probabilities.
+
+A standby is of no use while its own city is down. That ties cities together, so each set of failed
+standby cities is a *case* of its own, and the results of the cases are added.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from math import expm1
+from typing import Final, NamedTuple
+
+from chainsim.results.figures.downtime.model import Outage, Unit
+from scenarios.places.standby_spec import Standby
+
+NEGLIGIBLE: Final = 1e-13
+"""Cases below this probability are left out; each is worth at most 3 microseconds a year."""
+
+
+class Case(NamedTuple):
+    """The outages that are possible while exactly the standby ``cities`` are down."""
+
+    probability: complex
+    cities: tuple[str, ...]
+    outages: list[Outage]
+
+
+def cases(units: Sequence[Unit], standbys: Mapping[str, Standby]) -> Iterator[Case]:
+    """Yield the cases of validators with these ``standbys``; without any, there is only one."""
+    cities = {standby.city for standby in standbys.values()}
+    hosts = [unit for unit in units if unit.kind == "city" and unit.name in cities]
+    for probability, failed in _subsets(hosts):
+        names = tuple(unit.name for unit in failed)
+        after_us = {id_: it.after for id_, it in standbys.items() if it.city not in names}
+        outages: list[Outage] = []
+        for unit in units:
+            if unit in failed:
+                outages += _stages(unit, after_us, given=unit.down)
+            elif unit not in hosts:
+                # Both sites have the same owner, so they fail together.
+                outages += _stages(unit, {} if unit.kind == "owner" else after_us)
+        yield Case(probability, names, outages)
+
+
+def _subsets(units: Sequence[Unit]) -> list[tuple[complex, tuple[Unit, ...]]]:
+    """The sets of ``units`` that may be down together, each with its probability."""
+    subsets: list[tuple[complex, tuple[Unit, ...]]] = [(1, ())]
+    for unit in units:
+        longer = []
+        for probability, failed in subsets:
+            longer.append((probability * (1 - unit.down), failed))
+            if (probability * unit.down).real >= NEGLIGIBLE:
+                longer.append((probability * unit.down, (*failed, unit)))
+        subsets = longer
+    return subsets
+
+
+def _stages(unit: Unit, after_us: Mapping[str, int], given: complex = 1) -> Iterator[Outage]:
+    """Yield an outage for each stage of a unit's failures. ``after_us`` says when its validators
+    resume. ``given`` is the probability of a condition that all those failures meet."""
+    stopped = unit.validators
+    younger: complex = 0
+    for age_us in sorted({after_us[id_] for id_ in stopped if id_ in after_us}):
+        # Every failure passes through the first stage, so each age keeps the whole failure rate.
+        share = -expm1(-age_us / unit.mttr_us)
+        so_far = complex(unit.down.real * share, unit.down.imag) / given
+        yield Outage(unit.kind, unit.name, stopped, (so_far - younger) / (1 - younger))
+        if so_far.real >= 1:  # no failure lasts that long
+            return
+        stopped = tuple(id_ for id_ in stopped if after_us.get(id_) != age_us)
+        younger = so_far
+    if stopped:
+        yield Outage(unit.kind, unit.name, stopped, (unit.down / given - younger) / (1 - younger))

@@ -1,0 +1,266 @@
+"""The downtime report of a validator set: hours without a quorum, their causes, and failovers."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from math import log, prod
+from typing import Final, Literal, TypeVar
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.results.figures.downtime import exact
+from chainsim.results.figures.downtime.model import STEP, YEAR_HOURS, Layout, Outage, Unit, units_of
+from chainsim.results.figures.downtime.standby import Case, cases
+from chainsim.results.figures.validators.coalitions import to_halt
+from consensus.types import Bound
+from scenarios.places.standby_spec import Standby
+from scenarios.schema import Validator
+from scenarios.tables.reliability_spec import Kind, Reliability
+
+MAX_CONTRIBUTORS: Final = 10
+RECOVERY_PER_OUTAGE: Final = 1 / log(2)
+"""A validator that climbs through all rounds meets the others in the first round that is longer
+than the outage. That takes one to two times the outage; this is the mean over spread lengths."""
+
+STANDBY_ASSUMPTIONS: Final = (
+    "A validator with a standby resumes after its delay, unless that city or its owner is down. "
+    "Repair times are exponential, and the validator moves back without downtime after a repair."
+)
+
+_Scalable = TypeVar("_Scalable", bound=msgspec.Struct)
+
+
+class Contributor(msgspec.Struct, frozen=True, kw_only=True):
+    """The time without a quorum in which exactly these cities and owners are down."""
+
+    cities: tuple[str, ...]
+    owners: tuple[str, ...]
+    validators: int
+    """The number of other validators that must also have failed, each on its own."""
+    least_reliable: tuple[str, ...]
+    """The one of those validators that fails most often; empty if all are equal."""
+    hours_per_year: float
+
+
+class NoQuorum(msgspec.Struct, frozen=True, kw_only=True):
+    """The expected time without a quorum."""
+
+    hours_per_year: float
+    method: Literal["exact", "estimate"]
+    error_hours: float
+    """Half the 95 % confidence interval of an estimate; 0 if exact."""
+    outages_per_year: float
+    contributors: tuple[Contributor, ...]
+    """The largest causes of the time without a quorum; they don't overlap."""
+
+
+class Failover(msgspec.Struct, frozen=True, kw_only=True):
+    """One kind of leader failure: its yearly rate, and the measured time without service."""
+
+    leaders_in_a_row: int
+    per_year: float
+    failed_kind: Kind
+    failed_name: str
+    gap_us: int | None
+    """The time without results during this failover; None if it could not be measured."""
+    lower_bound: bool
+    """Whether the measurement was stopped before results resumed."""
+
+
+class EntryDowntime(msgspec.Struct, frozen=True, kw_only=True):
+    """The expected time in which all entry nodes of some parties are down, with a quorum or not."""
+
+    nodes: tuple[str, ...]
+    parties: tuple[str, ...]
+    """The parties that name these nodes; empty if they are the default, ``clients.via``."""
+    hours_per_year: float
+
+
+class Downtime(msgspec.Struct, frozen=True, kw_only=True):
+    """The expected downtime of a validator set in a year of 365 days."""
+
+    hours_per_year: float
+    """The time without a quorum plus the recovery and the measured failover time."""
+    availability: float
+    no_quorum: NoQuorum
+    failover_hours_per_year: float | None
+    """The yearly time spent replacing leaders; None if it could not be measured."""
+    failovers: tuple[Failover, ...]
+    failover_problem: str
+    """The reason why a gap is unknown or only a lower bound."""
+    degraded_hours_per_year: float
+    """The time with a quorum but with at least one validator down. It is not downtime."""
+    rotating_leader: bool
+    """Whether every validator leads in turn, so that gaps recur during the degraded time."""
+    units: tuple[Unit, ...]
+    assumptions: tuple[str, ...]
+    recovery_hours_per_year: float = 0.0
+    """The time after a quorum returns in which validators climb to a common round."""
+    counted_hours_per_year: float = YEAR_HOURS
+    """The hours of a year that the other figures count: all, or the market's opening hours."""
+    entry_nodes: tuple[EntryDowntime, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The further downtime of parties that send through entry nodes, the longest first."""
+
+
+def no_quorum(
+    ids: Sequence[str],
+    units: Sequence[Unit],
+    seed: int = 1,
+    fault_model: Bound = "byzantine",
+    standbys: Mapping[str, Standby] = {},
+) -> NoQuorum:
+    """The expected yearly time in which ``ids`` lack a quorum; ``seed`` is for sampling."""
+    return _down_together(ids, units, standbys, to_halt(len(ids), fault_model), seed)
+
+
+def entry_downtime(
+    nodes: Sequence[Validator], parties: tuple[str, ...], reliability: Reliability, seed: int
+) -> EntryDowntime:
+    """The expected yearly time in which all the entry ``nodes`` of ``parties`` are down."""
+    ids = tuple(node.id for node in nodes)
+    hours: float = YEAR_HOURS  # if the parties have no node left
+    if nodes:
+        units, standbys = units_of(nodes, reliability), standbys_of(nodes)
+        hours = _down_together(ids, units, standbys, len(ids), seed).hours_per_year
+    return EntryDowntime(nodes=ids, parties=parties, hours_per_year=hours)
+
+
+def standbys_of(nodes: Sequence[Validator]) -> dict[str, Standby]:
+    """The standby sites of those nodes that have one, by id."""
+    return {node.id: node.second_site for node in nodes if node.second_site}
+
+
+def _down_together(
+    ids: Sequence[str], units: Sequence[Unit], standbys: Mapping[str, Standby], halt: int, seed: int
+) -> NoQuorum:
+    """The expected yearly time in which at least ``halt`` of the nodes are down."""
+    from chainsim.results.figures.downtime import sampling
+
+    total, error, is_exact = 0j, 0.0, True
+    hours: dict[Contributor, float] = defaultdict(float)
+    for case in cases(units, standbys):
+        layout = Layout(ids, case.outages, halt)
+        solved = exact.no_quorum(layout)
+        probability, spread = sampling.estimate(layout, seed) if solved is None else (solved, 0.0)
+        total += case.probability * probability
+        error += case.probability.real * spread
+        is_exact = is_exact and solved is not None
+        for part, combination in sampling.largest(layout):
+            cause = _contributor(combination.failed, case, halt)
+            hours[cause] += case.probability.real * part * YEAR_HOURS
+    largest = sorted(hours.items(), key=lambda item: -item[1])[:MAX_CONTRIBUTORS]
+    return NoQuorum(
+        hours_per_year=total.real * YEAR_HOURS,
+        method="exact" if is_exact else "estimate",
+        error_hours=error * YEAR_HOURS,
+        outages_per_year=max(0.0, total.imag / STEP),
+        contributors=tuple(replace(cause, hours_per_year=part) for cause, part in largest),
+    )
+
+
+def _contributor(failed: Sequence[Outage], case: Case, halt: int) -> Contributor:
+    """The cause that a combination of outages belongs to, without its hours."""
+    covered = {id_ for unit in failed for id_ in unit.validators}
+    needed = max(0, halt - len(covered))
+    others = [it for it in case.outages if it.kind == "validator" and it.name not in covered]
+    others.sort(key=lambda unit: -unit.down.real)
+    cutoff = others[needed].down.real if needed < len(others) else 1
+    return Contributor(
+        cities=tuple(sorted({*case.cities, *(it.name for it in failed if it.kind == "city")})),
+        owners=tuple(sorted(unit.name for unit in failed if unit.kind == "owner")),
+        validators=needed,
+        least_reliable=tuple(unit.name for unit in others[:needed] if unit.down.real > cutoff),
+        hours_per_year=0.0,
+    )
+
+
+def downtime(
+    units: Sequence[Unit],
+    quorum: NoQuorum,
+    failovers: Sequence[Failover],
+    problem: str,
+    *,
+    rotating: bool,
+    climbs: bool = False,
+    standbys: Mapping[str, Standby] = {},
+) -> Downtime:
+    """The expected yearly downtime: time without a quorum plus time spent replacing leaders.
+
+    ``climbs`` adds recovery time, for validators that must time out through missed rounds.
+    """
+    recovery = RECOVERY_PER_OUTAGE * quorum.hours_per_year if climbs else 0.0
+    measured = sum(each.per_year * (each.gap_us or 0) for each in failovers) / 3.6e9
+    unknown = any(each.gap_us is None for each in failovers)
+    hours = min(YEAR_HOURS, quorum.hours_per_year + recovery + measured)
+    all_up = 0.0
+    for case in cases(units, standbys):
+        all_up += case.probability.real * prod(1 - outage.down.real for outage in case.outages)
+    assumptions = _assumptions(units, rotating=rotating, climbs=climbs)
+    return Downtime(
+        hours_per_year=hours,
+        availability=1 - hours / YEAR_HOURS,
+        no_quorum=quorum,
+        failover_hours_per_year=None if unknown else measured,
+        failovers=tuple(failovers),
+        failover_problem=problem,
+        degraded_hours_per_year=max(0.0, (1 - all_up) * YEAR_HOURS - quorum.hours_per_year),
+        rotating_leader=rotating,
+        units=tuple(units),
+        assumptions=(*assumptions, STANDBY_ASSUMPTIONS) if standbys else assumptions,
+        recovery_hours_per_year=recovery,
+    )
+
+
+def within_hours(whole: Downtime, text: str, hours_per_day: float, days: int) -> Downtime:
+    """Scale a year's downtime to the opening hours: ``hours_per_day`` on ``days`` business days.
+    ``text`` names those hours in the report. Failures are equally likely at all times."""
+    counted, quorum = hours_per_day * days, whole.no_quorum
+
+    def scaled(item: _Scalable, *names: str) -> _Scalable:
+        values = {name: getattr(item, name) for name in names}
+        return replace(item, **{k: v and v * counted / YEAR_HOURS for k, v in values.items()})
+
+    parts = ("", "failover_", "degraded_", "recovery_", "counted_")
+    note = (
+        f"Only opening hours count: {text} on {days} business days, {counted:,.0f} h a year. "
+        "Failures and repairs are equally likely at all times."
+    )
+    return replace(
+        scaled(whole, *(f"{part}hours_per_year" for part in parts)),
+        no_quorum=replace(
+            scaled(quorum, "hours_per_year", "error_hours", "outages_per_year"),
+            contributors=tuple(scaled(it, "hours_per_year") for it in quorum.contributors),
+        ),
+        failovers=tuple(scaled(it, "per_year") for it in whole.failovers),
+        entry_nodes=whole.entry_nodes
+        and tuple(scaled(it, "hours_per_year") for it in whole.entry_nodes),
+        assumptions=(note, *whole.assumptions),
+    )
+
+
+def _assumptions(units: Sequence[Unit], *, rotating: bool, climbs: bool) -> tuple[str, ...]:
+    absent = [kind for kind in ("validator", "city", "owner") if all(u.kind != kind for u in units)]
+    leaders = (
+        "Every validator leads in turn, so each failure that leaves a quorum counts as one "
+        "failover. The gaps at its later turns are not in the total."
+        if rotating
+        else "A leader stays until it fails."
+    )
+    return (
+        (
+            "Validators, cities and owners fail and are repaired independently. A validator is "
+            "down while it, its city or its owner is. Figures are long-run means for 365 days."
+        ),
+        *([f"No {' or '.join(absent)} has failure times."] if absent else []),
+        f"{leaders} Failovers are simulated one failure at a time, under a light steady load.",
+        (
+            f"Recovery after a quorum returns takes {RECOVERY_PER_OUTAGE:.2f} times the outage, "
+            "unless operators restart all validators. Not counted: further rounds whose proposer "
+            "is still down; partitions, overload, Byzantine and scripted faults."
+            if climbs
+            else "Not counted: recovery after a quorum returns, which can be long if time-outs "
+            "have doubled meanwhile; partitions, overload, Byzantine and scripted faults."
+        ),
+    )

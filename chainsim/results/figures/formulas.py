@@ -1,0 +1,293 @@
+"""The formula of each figure in ``scenarios.tables.metrics``; see also ``money.figures``.
+
+A formula is a pure function of a run's ``Tables``. It returns None if the figure is unknown, and
+``AtLeast`` if a wait was not over at the end. Arithmetic is exact, and only its result is rounded.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from fractions import Fraction
+from functools import partial
+from itertools import chain
+from operator import attrgetter
+from typing import Final, NamedTuple
+
+from chainsim.checks.money.dvp import HALF, STRANDED
+from chainsim.results.figures.money.subjects import late_coupon_days
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.run_tables import Tables
+from chainsim.results.values.measured import Measured
+from chainsim.results.values.money.figures import MONEY_FORMULAS, money_figure
+from chainsim.results.values.service.periods import OUTAGE_STATES, UP_STATES, Service, State
+from chainsim.results.values.spans import NEVER_US
+from scenarios.values.units import CLOCK_DAY_US, HOUR_US, PPM
+
+RECOVERIES_PER_DAY: Final = 12
+"""The recovery target is a day divided by this: two hours of business time."""
+
+
+class AtLeast(NamedTuple):
+    """A figure known only by a lower bound, and perhaps an upper one, as a wait hadn't ended."""
+
+    value: int
+    at_most: int | None = None
+
+
+Value = int | Fraction | AtLeast | None
+Formula = Callable[[Tables], Value]
+
+
+def measure(name: str, tables: Tables) -> Measured | None:
+    """One figure of a run, rounded half up to a whole number; None if it is unknown."""
+    if name in MONEY_FORMULAS:
+        return money_figure(name, tables.settlements.valued)
+    value = FORMULAS[name](tables)
+    if isinstance(value, AtLeast):
+        return Measured(name, value.value, True, value.at_most)
+    return None if value is None else Measured(name, (2 * value + 1) // 2)
+
+
+def measure_all(tables: Tables) -> dict[str, Measured]:
+    """The known figures of a run, by name."""
+    return {
+        name: figure for name in (*FORMULAS, *MONEY_FORMULAS) if (figure := measure(name, tables))
+    }
+
+
+def percentile(ordered: Sequence[int], percent: int) -> int:
+    """The nearest-rank percentile: the smallest value that ``percent`` % don't exceed."""
+    return ordered[max(0, -(-len(ordered) * percent // 100) - 1)]
+
+
+# Waits
+
+
+def _percentile(percent: int, ended: Sequence[int], waiting: Sequence[tuple[int, int]]) -> Value:
+    """A percentile of waiting times, or bounds on it if unfinished waits affect it. ``ended`` has
+    the finished waits; ``waiting`` has (time so far, remaining time) of the others."""
+    if not ended and not waiting:
+        return None
+
+    def including(waits_us: Iterable[int]) -> int:
+        return percentile(sorted(chain(ended, waits_us)), percent)
+
+    value = including(so_far for so_far, _ in waiting)
+    if not waiting or value == including(NEVER_US for _ in waiting):
+        return value
+    at_most = including(map(sum, waiting))
+    return AtLeast(value, at_most if at_most < NEVER_US else None)
+
+
+def _finality(percent: int, tables: Tables) -> Value:
+    requests = tables.requests
+    so_far = ((requests.finality_us(row), requests.later_us(row)) for row in requests.open)
+    waiting = [(wait_us, later_us) for wait_us, later_us in so_far if wait_us is not None]
+    return _percentile(percent, requests.finalities_us, waiting)
+
+
+def _wait(percent: int, tables: Tables, also_us: Iterable[int] = ()) -> Value:
+    requests = tables.requests
+    business = (row for row in requests.open if not row.is_credit)
+    waiting = [(requests.wait_us(row), requests.later_us(row)) for row in business]
+    return _percentile(percent, [*requests.waits_us, *also_us], waiting)
+
+
+def _longest_wait(tables: Tables) -> Value:
+    """The longest wait of any business, including requests that will never get a result."""
+    requests = tables.requests
+    refused = (row for row in requests.rows if row.refused_us is not None and not row.is_credit)
+    return _wait(100, tables, map(requests.wait_us, refused))
+
+
+def _mean_finality(tables: Tables) -> Value:
+    requests = tables.requests
+    took = requests.finalities_us
+    is_known = took and all(requests.finality_us(row) is None for row in requests.open)
+    return sum(took) // len(took) if is_known else None
+
+
+# Rates
+
+MIN_VERB_GAP_US: Final = 10
+"""Verbs without a time are planned a few microseconds apart, only to keep their order. Below this
+mean gap they count as due at once, and so have no rate."""
+
+
+def _rate(step: Callable[[RequestRow], int | None], tables: Tables) -> Value:
+    """The hourly rate at which requests reached a stage, whose time ``step`` returns.
+
+    The period runs from the first planned request to the last activity, or to the end of the run if
+    a request is still pending. Only business days count or, if there are opening hours, only those.
+    """
+    requests, counted = tables.requests, tables.service.hours or tables.settlements.clock.days
+    rows = [row for row in requests.rows if row.due_us in counted]
+    if len(rows) < 2:
+        return None
+    times_us = [at_us for at_us in map(step, rows) if at_us is not None]
+    is_behind = any(row.open and step(row) is None for row in rows)
+    last_us = max(rows[-1].due_us, max(times_us, default=0), requests.end_us * is_behind)
+    span_us = counted.within(rows[0].due_us, last_us)
+    if span_us < MIN_VERB_GAP_US * len(rows) and any(row.plan and row.plan.verb for row in rows):
+        return None
+    # Counting the intervals between requests gives a steady load exactly its own rate.
+    steps = max(0, sum(at_us in counted for at_us in times_us) - 1)
+    return Fraction(steps * HOUR_US, span_us) if span_us > 0 else None
+
+
+def _against_baseline(name: str, tables: Tables) -> Value:
+    """The ratio, in ppm, of a workload's figure to the same figure in the run without faults."""
+    if tables.baseline is None:
+        return None
+    one, other = (FORMULAS[name](it.of_workload) for it in (tables, tables.baseline))
+    if one is None or isinstance(other, AtLeast) or not other:
+        return None
+    if isinstance(one, AtLeast):
+        return AtLeast(one.value * PPM // other, one.at_most and one.at_most * PPM // other)
+    return one * PPM // other
+
+
+def _throughput_against_baseline(tables: Tables) -> Value:
+    """In real days, the planned transactions that were final on their day, against those of the run
+    without faults. A rate would leave out nights, so a longer outage could raise it."""
+    if tables.baseline is None or tables.value_date.day_us != CLOCK_DAY_US:
+        return _against_baseline("throughput", tables)
+    end_of_day = tables.settlements.clock.days.end_after
+    one, other = (
+        sum(
+            (row.final_us or NEVER_US) < end_of_day(row.due_us)
+            for row in run.requests.planned
+            if row.workload is not None
+        )
+        for run in (tables, tables.baseline)
+    )
+    return min(PPM, one * PPM // other) if other else None
+
+
+# Service
+
+
+def _of_service(formula: Callable[[Service], Value]) -> Formula:
+    """Wraps a formula over the service periods; it returns None if any period is unknown."""
+    return lambda t: formula(t.service) if t.service.periods and not t.service.unknown_us else None
+
+
+def _share(*states: State) -> Formula:
+    """Build a formula for the share of time spent in the given service states."""
+    return _of_service(lambda it: it.share_ppm(*states) if it.window_us(*states) else None)
+
+
+def _time_down(service: Service) -> Value:
+    down_us = service.time_us(*OUTAGE_STATES)
+    rest_us = service.presumed_us or 0
+    if service.periods[-1].state in OUTAGE_STATES:
+        last = service.outages()[-1]
+        if not last.is_over:
+            return AtLeast(down_us)
+        rest_us += service.counted_us(service.length_us, last.until_us)
+    return AtLeast(down_us, down_us + rest_us) if rest_us else down_us
+
+
+def _longest_outage(service: Service) -> Value:
+    """The longest outage; a lower bound if an outage is still under way at the end."""
+    outages = service.outages()
+    longest_us = max((outage.length_us for outage in outages), default=0)
+    return longest_us if all(outage.is_over for outage in outages) else AtLeast(longest_us)
+
+
+# Obligations and checks
+
+
+def _late_coupon_days(tables: Tables) -> Value:
+    days = late_coupon_days(tables.obligations, tables.value_date.day_us)
+    is_unpaid = any(it.kind == "coupon" and it.outcome == "unpaid" for it in tables.obligations)
+    return AtLeast(days) if is_unpaid else days
+
+
+def _longest_delay(tables: Tables) -> Value:
+    """The longest delay of an obligation; a lower bound while another one is unpaid."""
+    delays_us = [it.delay_us for it in tables.obligations if it.delay_us is not None]
+    if not delays_us:
+        return None
+    return AtLeast(max(delays_us)) if tables.settlements.owed.count("unpaid") else max(delays_us)
+
+
+def _by_value_date(tables: Tables) -> Value:
+    counts = tables.value_date
+    if not (total := counts.total + counts.waiting):
+        return None
+    share = PPM * counts.on_time // total
+    return (
+        AtLeast(share, PPM * (counts.on_time + counts.waiting) // total)
+        if counts.waiting
+        else share
+    )
+
+
+def _findings(check: str, category: str, tables: Tables) -> Value:
+    """The number of a check's findings in a category, or in all if that is empty."""
+    findings = (it for each in tables.checks if each.name == check for it in each.findings)
+    return sum(category in ("", finding.category) for finding in findings)
+
+
+FORMULAS: Final[dict[str, Formula]] = {
+    "transactions_offered": lambda t: len(t.requests.rows),
+    "transactions_submitted": lambda t: sum(it.sent_us is not None for it in t.requests.rows),
+    "transactions_final": lambda t: len(t.requests.finalities_us),
+    "transactions_failed": lambda t: t.codes.total() - t.codes["OK"] - t.codes["REPEAT"],
+    "transactions_open": lambda t: len(t.requests.open),
+    "transactions_never_sent": lambda t: sum(
+        t.requests.outcome(it) == "never-sent" for it in t.requests.open
+    ),
+    "transactions_held": lambda t: sum(t.requests.outcome(it) == "held" for it in t.requests.open),
+    "transactions_in_outages": lambda t: t.requests.in_outages(),
+    "offered_rate": partial(_rate, attrgetter("due_us")),
+    "sent_rate": partial(_rate, attrgetter("sent_us")),
+    "final_rate": partial(_rate, attrgetter("final_us")),
+    "main_offered_rate": lambda t: _rate(attrgetter("due_us"), t.of_main_workload),
+    "main_final_rate": lambda t: _rate(attrgetter("final_us"), t.of_main_workload),
+    "throughput": lambda t: _rate(attrgetter("final_us"), t.of_workload),
+    "finality_p50": partial(_finality, 50),
+    "finality_p99": partial(_finality, 99),
+    "finality_max": partial(_finality, 100),
+    "finality_mean": _mean_finality,
+    "submit_to_final_p50": partial(_wait, 50),
+    "submit_to_final_p99": partial(_wait, 99),
+    "longest_wait": _longest_wait,
+    "uptime_ppm": _share(*UP_STATES),
+    "time_down": _of_service(_time_down),
+    "time_slow": _of_service(lambda it: it.time_us("saturated")),
+    "time_no_quorum": _of_service(lambda it: it.time_us("no-quorum")),
+    "availability_ppm": _share("serving"),
+    "longest_recovery": _of_service(_longest_outage),
+    "recovery_target": lambda t: t.value_date.day_us // RECOVERIES_PER_DAY,
+    "final_by_value_date_ppm": _by_value_date,
+    "payments_missed_close": lambda t: it.count if (it := t.value_date.missed_close) else None,
+    "late_coupon_days": _late_coupon_days,
+    "obligations_unpaid": lambda t: t.settlements.owed.count("unpaid"),
+    "obligations_failed": lambda t: t.settlements.owed.count("failed"),
+    "obligations_late": lambda t: t.settlements.owed.count("late"),
+    "obligations_delayed": lambda t: t.settlements.owed.delayed,
+    "obligation_delay_max": _longest_delay,
+    "dvp_settled": lambda t: sum(
+        it.kind == "trade" and it.settled_us is not None for it in t.obligations
+    ),
+    "reverted_blocks": partial(_findings, "agreement", ""),
+    "half_settled_dvps": partial(_findings, "delivery-versus-payment", HALF),
+    "stranded_reservations": partial(_findings, "delivery-versus-payment", STRANDED),
+    "unlicensed_acts": partial(_findings, "authority", ""),
+    "height": lambda t: t.height,
+    "virtual_time": lambda t: t.end_us or t.requests.end_us,
+    "view": lambda t: max((status.view for status in t.nodes.values()), default=0),
+    "view_changes": lambda t: t.requests.history.views_entered,
+    "view_changes_attempted": lambda t: t.requests.history.views_attempted,
+    "messages_sent": lambda t: sum(t.messages.sent.values()),
+    "messages_delivered": lambda t: sum(t.messages.delivered.values()),
+    "messages_dropped": lambda t: sum(t.messages.dropped.values()),
+    "receipts_proven": lambda t: sum(watcher.receipts for watcher in t.watchers),
+    "balances_proven": lambda t: sum(watcher.balances for watcher in t.watchers),
+    "proven_height": lambda t: min((watcher.height for watcher in t.watchers), default=0),
+    "beside_throughput_ppm": _throughput_against_baseline,
+    "beside_finality_p50_ppm": partial(_against_baseline, "finality_p50"),
+    "beside_finality_p99_ppm": partial(_against_baseline, "finality_p99"),
+}

@@ -1,0 +1,165 @@
+"""Sums up a run's total harm: what stayed unsettled, what was late, and how long value waited.
+
+These figures ask for no cause, so they need no run without faults. That makes them the measure for
+comparing settings: one that fails payments by itself leaves less for an outage to spoil, and would
+look good by what the outage adds. Only the escaped value needs that run; it is here because an
+escape lowers the unsettled value, and would pass for a gain.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from datetime import date
+from typing import Final
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.results.comparison.harm import SALES
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.table import SettlementTable
+from chainsim.results.tables.settlements.valuation import Valuation
+from chainsim.results.values.money.totals import COLUMN_OF, Column, TotalHarm
+
+
+class _Tally:
+    """The sums of one ``TotalHarm``. They are kept by asset, and converted once at the end."""
+
+    def __init__(self) -> None:
+        self.values: Final = defaultdict[Column, Counter[str]](Counter)
+        self.timed: Final = Counter[str]()
+        """The value of the rows that have a delay."""
+        self.waited: Final = Counter[str]()
+        """The sum of value times delay."""
+        self.debts: Final = defaultdict[date | None, Counter[str]](Counter)
+        """The credit that stayed overnight after each day."""
+        self.escaped: Final = Counter[str]()
+        self.at_least = False
+        self.delay_at_least = False
+        self.credit_at_least = False
+        self.urgent: _Tally | None = None
+        """The sums of the urgent payments alone, once there is one."""
+
+    def add(
+        self, column: Column, asset: str, minor: int | None, delay_us: int | None, waits: bool
+    ) -> None:
+        if waits:
+            # It may yet fail or be late.
+            self.at_least = True
+        if minor is None:
+            # An amount is unknown if it depends on a rate that the ledger never got.
+            self.at_least = True
+            minor = 0
+        self.values["due"][asset] += minor
+        self.values[column][asset] += minor
+        if delay_us is None:
+            return
+        self.timed[asset] += minor
+        self.waited[asset] += minor * delay_us
+        if column in ("failed", "open"):
+            self.delay_at_least = True
+
+    def harm(self, unit: str, valuation: Valuation) -> TotalHarm:
+        timed = valuation.total(self.timed)
+        return TotalHarm(
+            asset=unit,
+            value_due=round(valuation.total(self.values["due"])),
+            value_unsettled=round(valuation.total(self.values["failed"])),
+            value_settled_late=round(valuation.total(self.values["late"])),
+            mean_delay_us=round(valuation.total(self.waited) / timed) if timed else None,
+            overnight_credit=round(max(map(valuation.total, self.debts.values()), default=0)),
+            value_escaped=round(valuation.total(self.escaped)) or UNSET,
+            has_credit=True if self.debts else UNSET,
+            credit_at_least=self.credit_at_least or UNSET,
+            at_least=self.at_least,
+            delay_at_least=self.delay_at_least,
+            urgent=self.urgent.harm(unit, valuation) if self.urgent else UNSET,
+        )
+
+
+def total_harm(table: SettlementTable, valuation: Valuation) -> tuple[TotalHarm, ...]:
+    """The total harm in the home currency, and in each other asset that has no rate to it."""
+    harms = _harms(table, valuation, heeds_orders=False)
+    if not any(harm.value_escaped for harm in harms) and not any(
+        row.blocked_by for row in table.rows
+    ):
+        return harms
+    # The mean delay is known even if orders leave no row to wait.
+    no_delay_us = 0 if table.clock.timed else None
+    return tuple(
+        replace(harm, unblocked=replace(rest, mean_delay_us=rest.mean_delay_us or no_delay_us))
+        for harm, rest in zip(harms, _harms(table, valuation, heeds_orders=True), strict=True)
+    )
+
+
+def _is_forbidden(row: Movement, account: str) -> bool:
+    """Whether an order was meant to stop a row. One that settles without the faults was not."""
+    twin = row.comparisons.get(account)
+    if account in row.blocked_by:
+        return twin is None or twin.effect != "lost"
+    return bool(twin and twin.escaped)
+
+
+def _harms(
+    table: SettlementTable, valuation: Valuation, *, heeds_orders: bool
+) -> tuple[TotalHarm, ...]:
+    tallies = defaultdict[str, _Tally](_Tally, {valuation.home: _Tally()})
+    for day in table.credit:
+        tally = tallies[valuation.unit_of(day.currency)]
+        tally.debts[day.date][day.currency] += day.overnight or 0
+        # An outage that begins before the draw leaves no debt, and one that begins a minute later
+        # leaves the whole line. The longer one must not meet a bound that the shorter one breaks.
+        if day.missed_draw or day.overnight is None:
+            tally.credit_at_least = True
+    for row in table.rows:
+        column = COLUMN_OF.get(row.outcome)
+        if column is None:
+            continue
+        delay_us = waited_us(table, row)
+        # Only a plan can show that an open row was not to settle yet, and a deployment has none.
+        waits = column == "open" and (delay_us is not None or not table.clock.timed)
+        for account in row.amounts:
+            is_forbidden = heeds_orders and _is_forbidden(row, account)
+            for asset, minor in valuation.amounts(row, account, row.value(account)):
+                tally = tallies[valuation.unit_of(asset)]
+                counting = [tally]
+                if account in row.comparisons and row.comparisons[account].escaped:
+                    tally.escaped[asset] += minor or 0
+                if row.is_urgent:
+                    tally.urgent = tally.urgent or _Tally()
+                    counting.append(tally.urgent)
+                for sums in counting:
+                    if is_forbidden:
+                        sums.values["due"][asset] += minor or 0
+                    else:
+                        sums.add(column, asset, minor, delay_us, waits)
+    return tuple(tallies[unit].harm(unit, valuation) for unit in valuation.ordered(tallies))
+
+
+def waited_us(table: SettlementTable, row: Movement) -> int | None:
+    """The time from a row's start to its settlement, or else to the scenario's end.
+    None if it was not to settle within the scenario."""
+    start_us = row.plan.start_us or planned_time(table, row)
+    if start_us is None or row.outcome not in COLUMN_OF:
+        return None
+    if (settled_us := row.settled_us) is not None:
+        return max(0, settled_us - start_us)
+    if row.outcome == "open" and row.due.date and table.clock.start_of(row.due.date) is None:
+        # A trade was matched for a day that the scenario doesn't reach.
+        return None
+    # A failure counts until the end too. Otherwise refusing a payment would shorten the delay.
+    return table.end_us - start_us if start_us <= table.end_us else None
+
+
+def planned_time(table: SettlementTable, row: Movement) -> int | None:
+    """When a row was to settle; None in a deployment, which has no plan."""
+    if not table.clock.timed:
+        return None
+    if row.plan.at_us is not None:
+        return row.plan.at_us
+    if row.kind in SALES and row.reference in table.sales_us:
+        # No step pays for unsold bonds, but the issuer expected the proceeds with the others.
+        return table.sales_us[row.reference]
+    if row.plan.attempt:
+        return row.plan.attempt.due_us
+    return row.due.at_us

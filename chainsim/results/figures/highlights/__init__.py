@@ -1,0 +1,1 @@
+"""Picks the events of a run that its summary stores. Start at ``collect``."""

@@ -1,0 +1,113 @@
+"""Collects a run's rulings, refusals and moves from its chain, each with its time."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Container, Iterator, Sequence
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.checks.results import body_in
+from chainsim.results.figures.highlights.steps import is_incidental, verb_of
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.tables.settlements.table import SettlementTable
+from chainsim.results.values.acts import RULINGS, Act, AssetTotal, is_refusal
+from chainsim.support.text.refusals import limit_in
+from consensus.messages import Request
+from nodes.ledger import transactions as tx
+from nodes.ledger.outcomes.custody import is_move
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import Receipt
+from scenarios.plan.probe import PROBE
+
+MAX_ALIKE: Final = 8
+"""More alike acts than this become one, so that the summary doesn't grow with the run."""
+
+
+def acts_of(result: RunResult, attackers: Container[str]) -> tuple[Act, ...]:
+    """The acts of a run, apart from those of attacking clients."""
+    groups = defaultdict[object, list[Act]](list)
+    for act in _single_acts(result, attackers):
+        # The freeze of a whole account states no amount, so no total may include it.
+        key = act.kind, act.type, act.code, act.verb, act.limit, act.custodian, bool(act.amounts)
+        groups[key].append(act)
+    acts: list[Act] = []
+    for alike in groups.values():
+        acts += alike if len(alike) <= MAX_ALIKE else [_merged(alike)]
+    return tuple(acts)
+
+
+def _single_acts(result: RunResult, attackers: Container[str]) -> Iterator[Act]:
+    requests, table = result.measures.tables.requests, result.measures.tables.settlements
+    rows = {row.position: row for row in requests.rows}
+    for block in result.chain:
+        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+            if request.operation == PROBE or receipt.client in attackers:
+                continue
+            # A deployment may lack the trace of the client, and with it the row.
+            row = rows.get((receipt.height, receipt.index))
+            if requests.is_copy(receipt) or (row and is_incidental(row, requests)):
+                continue
+            if act := _act(request, receipt, verb_of(row), table):
+                at_us = row.executed_us if row else None
+                yield replace(act, first_us=at_us, last_us=at_us)
+
+
+def _act(request: Request, receipt: Receipt, verb: str, table: SettlementTable) -> Act | None:
+    """The act that a receipt records, without its time; None for any other business."""
+    may_be_move = bool(table.moves) and receipt.type in tx.TRANSFERS
+    is_done = receipt.code == OK and (receipt.type in RULINGS or may_be_move)
+    if not (is_done or is_refusal(receipt.code)):
+        return None
+    act = Act(kind="ruling", type=receipt.type, code=receipt.code, verb=verb, sender=receipt.client)
+    if not is_done:
+        return replace(act, kind="refusal", limit=limit_in(receipt.detail))
+
+    def owner_of(account: str) -> str | None:
+        return table.accounts[account].owner if account in table.accounts else None
+
+    body = body_in(request)
+    act = replace(act, subject=_subject(body), amounts=_amounts(body, table))
+    if isinstance(body, tx.Transfer | tx.ForcedTransfer) and is_move(body, owner_of):
+        target = table.accounts[body.target]
+        return replace(act, kind="move", subject=target.owner, custodian=target.custodian)
+    # Other verbs send such transactions only to prepare what they ask for.
+    if receipt.type in RULINGS and verb in ("", "freeze", "unfreeze"):
+        return act
+    return None
+
+
+def _subject(body: tx.Body | None) -> str:
+    """The account or party that a ruling is aimed at; empty if it has none."""
+    names = (getattr(body, field, None) for field in ("account", "source", "party", "subject"))
+    return next(filter(None, names), "")
+
+
+def _amounts(body: tx.Body | None, table: SettlementTable) -> tuple[AssetTotal, ...]:
+    if isinstance(body, tx.FreezeOrder | tx.Transfer | tx.ForcedTransfer) and body.amount:
+        asset = body.amount.asset
+        return (AssetTotal(asset, table.units.get(asset, ""), body.amount.amount),)
+    return ()
+
+
+def _merged(acts: Sequence[Act]) -> Act:
+    """One act for several alike. It names only the parties that they all share."""
+
+    def shared(names: set[str]) -> str:
+        return names.pop() if len(names) == 1 else ""
+
+    totals = Counter[tuple[str, str]]()
+    for act in acts:
+        for each in act.amounts:
+            totals[each.asset, each.unit] += each.amount
+    times_us = [act.first_us for act in acts if act.first_us is not None]
+    return replace(
+        acts[0],
+        count=len(acts),
+        first_us=min(times_us, default=None),
+        last_us=max(times_us, default=None),
+        sender=shared({act.sender for act in acts}),
+        subject=shared({act.subject for act in acts}),
+        amounts=tuple(AssetTotal(asset, unit, total) for (asset, unit), total in totals.items()),
+    )

@@ -1,0 +1,338 @@
+"""Collects the ``Highlights`` of a run from its chain, its history and its tables."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from typing import get_args
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.results.figures.highlights.acts import acts_of
+from chainsim.results.figures.highlights.order_fates import order_fate
+from chainsim.results.figures.highlights.permissions import (
+    LicenceChanges,
+    licence_steps,
+    reconfigurations,
+)
+from chainsim.results.figures.highlights.steps import (
+    early_refusals,
+    is_incidental,
+    tallies,
+    verb_business,
+)
+from chainsim.results.figures.measures import wait_of
+from chainsim.results.figures.money.loss_attribution import Portion, ground_of, portions
+from chainsim.results.figures.run_result import Receipts, RunResult
+from chainsim.results.figures.validators.membership_votes import contested_votes
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.history.run_history import History
+from chainsim.results.judging.expectations.verbs import failed_issues
+from chainsim.results.tables.requests.held_back import held_back
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.table import SettlementTable
+from chainsim.results.values.acts import AssetTotal
+from chainsim.results.values.highlights import (
+    Attack,
+    AttackWaits,
+    Completion,
+    Divergence,
+    Highlights,
+    LicenceChange,
+    Move,
+    OpenRequest,
+    Tally,
+)
+from chainsim.results.values.money.clock import BusinessClock
+from chainsim.results.values.money.obligations import BREACHES, Kind
+from chainsim.results.values.service.periods import OUTAGE_STATES
+from chainsim.results.values.spans import Spans
+from nodes.byzantine import is_users
+from nodes.hostile_clients import ATTACKS
+from nodes.ledger import transactions as tx
+from nodes.ledger.outcomes.custody import Custody, custody_of
+from nodes.ledger.values.codes import E_DEADLINE, E_DUP, E_NONCE, OK
+from nodes.ledger.values.receipts import NETTING
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.plan.order import body_of
+from scenarios.plan.probe import user_receipts
+
+
+def highlights_of(result: RunResult) -> Highlights:
+    """The highlights of a finished or interrupted run."""
+    history = result.measures.history
+    requests = result.measures.tables.requests
+    table = result.measures.tables.settlements
+    steps = requests.planned
+    attacks = tuple(_attacks(result, steps))
+    attackers = {attack.client for attack in attacks}
+    results = Counter(
+        (receipt.type, receipt.code)
+        for block in result.chain
+        for receipt in user_receipts(block)
+        if receipt.client not in attackers and not requests.is_copy(receipt)
+    )
+    results -= Counter(
+        (row.type, row.code) for row in requests.rows if is_incidental(row, requests)
+    )
+    system_receipts = (receipt for block in result.chain for receipt in block.system_receipts)
+    nettings = (receipt for receipt in system_receipts if receipt.type == NETTING)
+    moves = (
+        Move(it.at_us, it.node, it.city, it.node not in result.end.nodes) for it in history.moves
+    )
+    held = held_back(result.scenario, requests, table) if result.scenario else None
+    fates = (order_fate(escape, steps, table) for escape in result.money.escapes or ())
+    completion, omits_blocked = _completion(result)
+    licence_changes = _licence_changes(result)
+    return Highlights(
+        receipts=tuple(Tally(*key, count) for key, count in results.items()),
+        licences=_licences(steps),
+        licence_changes=tuple(licence_changes) or UNSET,
+        frozen=_frozen(steps, table),
+        abandoned=_abandoned(steps),
+        moved=_moved(table),
+        nettings=sum(int(dict(receipt.data)["payments"]) > 1 for receipt in nettings),
+        attacks=attacks,
+        culprits=result.culprits,
+        reconfigurations=tuple(reconfigurations(history, result.end.untraced)),
+        repairs={event: tuple(nodes) for event, nodes in history.repairs.items()},
+        tolerated=history.committee.max_byzantine,
+        completion=completion,
+        completion_omits_blocked=omits_blocked or UNSET,
+        held_back=held or UNSET,
+        order_fates=tuple(fates) or UNSET,
+        moves=tuple(moves) or UNSET,
+        divergences=tuple(_divergences(history, requests)) or UNSET,
+        attack_waits=_attack_waits(result) or UNSET,
+        oldest_open=_oldest_open(result) or UNSET,
+        unserved=result.unserved or UNSET,
+        membership_votes=tuple(contested_votes(result)) or UNSET,
+        steps=tallies(requests) or UNSET,
+        verb_business=verb_business(result) or UNSET,
+        early_refusals=early_refusals(result) or UNSET,
+        failed_issues=failed_issues(requests, Receipts(result.chain)) or UNSET,
+        custody=tuple(_left_behind(licence_changes, table)) or UNSET,
+        taken_over=tuple(_taken_over(table)) or UNSET,
+        withdrawn_admissions=tuple(_withdrawn_admissions(requests)) or UNSET,
+        acts=acts_of(result, attackers),
+    )
+
+
+def _oldest_open(result: RunResult) -> OpenRequest | None:
+    """The first planned request without a result, if a user's attack may have kept it out."""
+    faults = result.scenario.faults if result.scenario else ()
+    if not any(isinstance(fault, ByzantineFault) and is_users(fault.behaviour) for fault in faults):
+        return None
+    requests = result.measures.tables.requests
+    for row in requests.open:
+        if row.plan and row.sent_us is not None:
+            return OpenRequest(row.plan.party, row.type, requests.end_us - row.sent_us)
+    return None
+
+
+def _attack_waits(result: RunResult) -> AttackWaits | None:
+    attacks = Spans.merged(_attack_spans(result))
+    tables = result.measures.tables
+    rows = list(_held_up(attacks, tables.of_workload.requests)) if attacks else []
+    during_us = [us for us in map(tables.requests.finality_us, rows) if us is not None]
+    if not during_us:
+        return None
+    usual_us = []
+    if tables.baseline is not None:
+        # Faults can add steps to the plan, so a request is recognised by its client and time.
+        planned, others = {(row.client, row.due_us) for row in rows}, tables.baseline.requests
+        same = (row for row in others.rows if (row.client, row.due_us) in planned)
+        usual_us = list(map(others.wait_us, same))
+    are_over = not any(row.open for row in rows)
+    return AttackWaits(wait_of(during_us), are_over, wait_of(usual_us) if usual_us else None)
+
+
+def _attack_spans(result: RunResult) -> Iterator[tuple[int, int]]:
+    """Yield the time from each attacker's first act to its last, and the outage in which it was
+    then voted out. The fault may last much longer, and those quiet hours would hide the delay."""
+    hostile = {index for index, fault in enumerate(result.faults) if fault.deeds}
+    changes = [it for it in result.service.periods if it.reason.kind == "leader-abandoned"]
+    changes = [it for it in changes if hostile.issuperset(it.reason.faults)]  # no other cause
+    for deeds in (it for fault in result.faults for it in fault.deeds or () if it.counts):
+        last_us = deeds.last_us or 0
+        yield deeds.first_us or 0, last_us + 1
+        change = next((it for it in changes if it.until_us > last_us), None)
+        if change and deeds.has_led and deeds.node in change.reason.nodes:
+            yield change.from_us, change.until_us
+
+
+def _held_up(attacks: Spans, requests: Requests) -> Iterator[RequestRow]:
+    """Yield the requests that were open during an attack, and those that queued up behind them:
+    one act can stop the ledger for a whole time-out."""
+    backlog_until_us = 0
+    for row in requests.rows:
+        end_us = requests.ended_us(row)
+        if attacks.within(row.due_us, end_us):
+            backlog_until_us = max(backlog_until_us, end_us)
+            yield row
+        elif row.due_us < backlog_until_us and attacks.within(0, row.due_us):
+            yield row
+
+
+def _licences(steps: Sequence[RequestRow]) -> dict[str, tuple[str, ...]]:
+    firms: dict[str, list[str]] = {}
+    for step in steps:
+        if step.plan and step.succeeded and step.type == "LICENCE_SET":
+            change = tx.decode(step.plan.operation)
+            if change and isinstance(change.body, tx.LicenceSet):
+                firms.setdefault(change.body.state, []).append(change.body.party)
+    return {state: tuple(dict.fromkeys(ids)) for state, ids in firms.items()}
+
+
+def _frozen(steps: Sequence[RequestRow], table: SettlementTable) -> tuple[AssetTotal, ...]:
+    sums = Counter[str]()
+    for step in steps:
+        if step.plan and step.succeeded and step.type == "FREEZE":
+            order = body_of(step.plan)
+            if isinstance(order, tx.FreezeOrder) and order.amount:
+                sums[order.amount.asset] += order.amount.amount
+    return tuple(
+        AssetTotal(asset, table.units.get(asset, ""), total) for asset, total in sums.items()
+    )
+
+
+def _abandoned(steps: Sequence[RequestRow]) -> dict[str, int]:
+    refusals: dict[str, str] = {}
+    counts = Counter[str]()
+    of_trades = (step for step in steps if step.type in ("DVP_SETTLE", "DVP_CANCEL"))
+    for step in sorted(of_trades, key=lambda step: step.position or ()):
+        match body_of(step.plan) if step.plan else None:
+            case tx.DvpSettle(id=id_) if step.code.startswith("E_"):
+                if step.code not in (E_DUP, E_NONCE):
+                    refusals.setdefault(id_, step.code)
+            case tx.DvpCancel(id=id_) if step.succeeded and id_ in refusals:
+                counts[refusals.pop(id_)] += 1
+    return dict(counts)
+
+
+def _moved(table: SettlementTable) -> dict[Kind, int]:
+    # A coupon that is paid in batches has several rows.
+    moved = {(row.kind, row.series, row.reference) for row in table.rows if row.due.is_moved}
+    return dict(Counter(kind for kind, _, _ in sorted(moved)))
+
+
+def _attacks(result: RunResult, steps: Sequence[RequestRow]) -> Iterator[Attack]:
+    attackers = [node for fault in result.faults if fault.kind in ATTACKS for node in fault.nodes]
+    if not attackers:
+        return
+    planned = {step.position for step in steps}
+    counts = Counter[tuple[str, bool]]()
+    for block in result.chain:
+        for receipt in block.receipts:
+            if (receipt.height, receipt.index) not in planned:
+                counts[receipt.client, receipt.code == OK] += 1
+    for client in dict.fromkeys(attackers):
+        yield Attack(client, counts[client, True], counts[client, False])
+
+
+def _licence_changes(result: RunResult) -> list[LicenceChange]:
+    requests, licences = result.measures.tables.requests, LicenceChanges()
+    rows = {row.position: row for row in requests.rows if row.type == "LICENCE_SET"}
+    if not rows:
+        return []
+    for block in result.chain:
+        for receipt, body in licence_steps(block):
+            row = rows.get((receipt.height, receipt.index))
+            if row and row.batch and row.batch.executed_us is not None:
+                licences.add(row.batch.executed_us, receipt, body, row.plan)
+    return licences.changes
+
+
+def _left_behind(
+    changes: Sequence[LicenceChange], table: SettlementTable
+) -> Iterator[Custody[AssetTotal]]:
+    firms = {each.party for each in changes if each.state in ("SUSPENDED", "REVOKED", "LAPSED")}
+    if firms:
+        balances = ((account, asset, minor) for (account, asset, _), minor in table.closing.items())
+        yield from (firm for firm in _custody(balances, table) if firm.custodian in firms)
+
+
+def _withdrawn_admissions(requests: Requests) -> Iterator[tuple[str, int]]:
+    for step, seat in requests.seats.items():
+        if seat != "withdrawn":
+            continue
+        vote = requests.planned[step]
+        if vote.plan and vote.plan.verb and (node := vote.plan.verb.spec.admit):
+            yield node, requests.ended_us(vote)
+
+
+def _taken_over(table: SettlementTable) -> Iterator[Custody[AssetTotal]]:
+    arrivals = ((leg.target, leg.asset, leg.amount) for leg in table.moves)
+    firms = {firm.custodian: firm for firm in _custody(arrivals, table)}
+    in_order = dict.fromkeys(table.accounts[leg.target].custodian for leg in table.moves)
+    return (firms[id_] for id_ in in_order if id_ in firms)
+
+
+def _custody(
+    amounts: Iterable[tuple[str, str, int]], table: SettlementTable
+) -> Sequence[Custody[AssetTotal]]:
+    def total(minor: int, asset: str) -> AssetTotal:
+        return AssetTotal(asset, table.units.get(asset, ""), minor)
+
+    return custody_of(table.parties, table.accounts, amounts, total)
+
+
+def _completion(result: RunResult) -> tuple[Completion, bool]:
+    """Judge the rows that fell due on the days of the outages, except those that an order blocked.
+    Also return whether there are such rows."""
+    if not result.clock.is_real:
+        return "unknown", False
+    table = result.measures.tables.settlements
+    stopped = result.service.spans(*OUTAGE_STATES)
+    days = Spans.merged(_whole_days(table.clock, *outage) for outage in stopped)
+    verdicts: set[Completion] = {"complete"}
+    omits_blocked = False
+    for row in table.rows:
+        if row.due.at_us is None and row.plan.at_us is not None and row.settled_us:
+            # Without opening hours or business days a payment is never late, but its day ends.
+            midnight_us = table.clock.cut_off(row.plan.at_us)
+            if row.settled_us > midnight_us and midnight_us - 1 in stopped:
+                verdicts.add("missed")
+        if row.outcome not in (*BREACHES, "open") or _decided_us(row) not in days:
+            continue
+        if row.outcome == "open":
+            verdicts.add("unknown")
+            continue
+        for account in row.amounts:
+            for part in portions(row, account, table):
+                if part.account in part.row.blocked_by and part.origin != "faults":
+                    omits_blocked = True  # an authority meant it not to settle
+                else:
+                    verdicts.add(_judged(part, table, stopped))
+    return min(verdicts, key=get_args(Completion).index), omits_blocked
+
+
+def _whole_days(clock: BusinessClock, from_us: int, until_us: int) -> tuple[int, int]:
+    """Extend an outage to its business days. A row may be due at the very end of its day, so each
+    day is shifted by a microsecond."""
+    if from_us < (end_us := clock.end_of_day_at(from_us)):  # or else it began on a closed day
+        from_us = min(from_us, end_us - clock.day_us + 1)
+    return from_us, clock.end_of_day_at(until_us - 1) + 1
+
+
+def _decided_us(row: Movement) -> int:
+    """When a row fell due, or failed if that was earlier."""
+    return min(filter(None, (row.due.at_us, row.ended_us)), default=row.plan.at_us or 0)
+
+
+def _judged(part: Portion, table: SettlementTable, stopped: Spans) -> Completion:
+    """The verdict on the day's settlement that follows from a failed or late row."""
+    if part.origin != "unknown":
+        return "apart" if part.origin == "anyway" else "missed"
+    ground, code = ground_of(part.row, table)
+    is_kept_out = ground == "not-received" or code == E_DEADLINE
+    return "missed" if is_kept_out and _decided_us(part.row) - 1 in stopped else "unknown"
+
+
+def _divergences(history: History, requests: Requests) -> Iterator[Divergence]:
+    for line in history.divergences.lines.values():
+        until_us = line.noticed_us or line.replaced_us or requests.end_us
+        times_us = (row.final_us for row in requests.rows if row.final_us is not None)
+        yield replace(line, finals=sum(line.at_us <= at_us <= until_us for at_us in times_us))

@@ -1,0 +1,162 @@
+"""Completes the fault periods of a run's history with details from the scenario and the end."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.results.history.run_history import History
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.values.spans import NEVER_US
+from chainsim.results.values.summary import FaultLine
+from nodes.byzantine.coalition import removed_by
+from nodes.ledger.values.codes import E_QUORUM
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.network import Partition
+from scenarios.faults.process import Crash
+from scenarios.places.sites import nodes_with_standby
+from scenarios.schema import Scenario
+
+
+def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]:
+    """The periods in which faults were active, by start time."""
+    from chainsim.results.figures.highlights.censored import censored_in
+    from chainsim.results.tables.requests.censorship import Censorship
+
+    validators = [validator.id for validator in scenario.validators]
+    history, censorship = requests.history, Censorship(requests, scenario.faults)
+
+    def completed(line: FaultLine) -> FaultLine:
+        fault = scenario.faults[line.index]
+        line = replace(line, hostile=fault.makes_hostile(), targets=tuple(fault.selectors()))
+        if (leader := history.leader_before(line.from_us)) in line.nodes:
+            line = replace(line, leader=leader)
+        if fault.hits_both_sites:
+            line = replace(line, standbys=nodes_with_standby(scenario, line.nodes))
+        if isinstance(fault, Partition):
+            return replace(line, groups=_sides(fault, validators))
+        if isinstance(fault, ByzantineFault):
+            if fault.traits.DEFENDS_MEMBERS and (refusers := _refusers(line, requests)):
+                line = replace(line, refusers=refusers, nothing="")
+            if fault.traits.CENSORS:
+                line = replace(line, censored=censored_in(line, fault, requests, censorship))
+            return replace(line, behaviour=fault.behaviour)
+        if line.kind == "remove-validator" and (refusers := _defeated_by(line, requests)):
+            return replace(line, refusers=refusers, nothing="")
+        if isinstance(fault, Crash):
+            return _until_return(line, fault, history)
+        return line
+
+    lines = map(completed, fault_periods(requests))
+    return tuple(part for line in lines for part in until_restarts(line, history))
+
+
+def until_restarts(line: FaultLine, history: History) -> Iterator[FaultLine]:
+    """Yield a crash as it turned out: it ends early for nodes that a restart revives."""
+    by_end: dict[int | None, list[str]] = {}
+    for node in line.nodes if line.kind == "crash" else ():
+        back_us = line.from_us
+        for stop in history.stops.get(node, ()):
+            if stop.from_us <= back_us < stop.until_us:
+                back_us = stop.until_us
+        # A move to a standby site also brings a node back, but the fault goes on at the first.
+        is_revived = line.from_us < back_us < (line.until_us or NEVER_US) and any(
+            other.kind == "restart" and node in other.nodes
+            for other in history.faults
+            if line.from_us <= other.from_us <= back_us
+        )
+        by_end.setdefault(back_us if is_revived else line.until_us, []).append(node)
+    if len(by_end) <= 1:
+        yield replace(line, until_us=next(iter(by_end), line.until_us))
+        return
+    for until_us, nodes in by_end.items():
+        part = replace(line, nodes=tuple(nodes), targets=tuple(nodes), until_us=until_us)
+        yield part if line.leader in nodes else replace(part, leader=UNSET)
+
+
+def revived_crashes(history: History) -> set[int]:
+    """The indexes of the crashes that have not ended, but whose nodes restarts have all revived."""
+    return {
+        line.index
+        for line in history.faults
+        if line.until_us is None and all(part.until_us for part in until_restarts(line, history))
+    }
+
+
+def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
+    """The history's fault periods. A cut that is the reason for an outage, or for a node's move to
+    its standby site, has had an effect, even if no message was sent across it."""
+    lines = requests.history.fault_periods()
+    outages = [it for it in requests.service.periods if it.reason.cut_by]
+    moved_by: list[FaultLine] = []
+    for move in requests.history.moves:
+        begun = (it for it in lines if move.node in it.nodes and it.from_us < move.at_us)
+        active = [it for it in begun if move.at_us < (it.until_us or NEVER_US)]
+        if all(line.nothing for line in active):  # or else another fault explains the move
+            moved_by += active
+
+    def is_reason(line: FaultLine) -> bool:
+        during = (it for it in outages if it.until_us > line.from_us)
+        return line in moved_by or any(
+            line.index in it.reason.cut_by and it.from_us < (line.until_us or NEVER_US)
+            for it in during
+        )
+
+    return tuple(replace(it, nothing="") if it.nothing and is_reason(it) else it for it in lines)
+
+
+def _refusers(line: FaultLine, requests: Requests) -> tuple[str, ...]:
+    """The nodes of a fault that refused to sign a request that was planned for its period."""
+    refusers: set[str] = set()
+    for row in requests.planned:
+        is_during = line.from_us <= row.due_us < (line.until_us or NEVER_US)
+        if is_during and row.sent_us is not None and row.plan and row.plan.opposition:
+            refusers.update(row.plan.opposition.refusers)
+    return tuple(node for node in line.nodes if node in refusers)
+
+
+def _defeated_by(removal: FaultLine, requests: Requests) -> tuple[str, ...]:
+    """The validators for lack of whose signatures the ledger refused a removal."""
+    for row in requests.planned if removal.nothing else ():
+        step = row.plan if row.chain_code == E_QUORUM else None
+        if step and step.opposition and removed_by(step.operation) in removal.nodes:
+            return step.opposition.refusers
+    return ()
+
+
+def _until_return(line: FaultLine, crash: Crash, history: History) -> FaultLine:
+    """Extend a crash for as long as a lost vote log keeps its validators down."""
+    if line.until_us is None:
+        return line
+    back_us = {node: _back_us(node, line.until_us, crash, history) for node in line.nodes}
+    if lost := [node for node in line.nodes if back_us[node] == NEVER_US]:
+        note = f"{', '.join(lost)} can't return: a key whose votes are lost may not vote again"
+        note += "; rejoins = true overrides this" if crash.mode == "amnesia" else ""
+        return replace(line, until_us=None, note=note)
+    return replace(line, until_us=max(back_us.values(), default=line.until_us))
+
+
+def _back_us(node: str, until_us: int, crash: Crash, history: History) -> int:
+    """When a node runs again after a crash that ends at ``until_us``; a new key may let it."""
+    failed_us = history.failed_boots.get(node, ())
+    # A boot that fails takes no time, so the stops before and after it are one absence.
+    back_us = until_us
+    for stop in history.stops.get(node, ()):
+        if stop.state == "down" and stop.from_us <= back_us < stop.until_us:
+            back_us = stop.until_us
+    # Another fault may have put off the first boot after a loss of the disk.
+    last_us = back_us if crash.mode == "amnesia" else until_us
+    return back_us if any(until_us <= at_us <= last_us for at_us in failed_us) else until_us
+
+
+def _sides(partition: Partition, validators: Iterable[str]) -> tuple[tuple[str, ...], ...]:
+    """A partition's groups, plus one group of the validators that it doesn't name.
+
+    No group is added if it uses selectors such as ``primary``, which can't be resolved here.
+    """
+    named = partition.selectors()
+    rest = tuple(id_ for id_ in validators if id_ not in named)
+    plain = all(":" not in name and name != "primary" for name in named)
+    return (*partition.groups, rest) if rest and plain else partition.groups

@@ -1,0 +1,43 @@
+"""Finds out what had become of an authority's order when value escaped it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from chainsim.results.figures.money.totals import escaped_rows
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.settlements.table import SettlementTable
+from chainsim.results.values.highlights import OrderFate
+from chainsim.results.values.money.orders import AuthorityOrder, Escape
+from chainsim.results.values.spans import NEVER_US
+from scenarios.plan.order import body_of
+
+
+def order_fate(escape: Escape, steps: Sequence[RequestRow], table: SettlementTable) -> OrderFate:
+    """The fate that all orders behind an escape share, or else ``other``."""
+    order = escape.order
+    own = [step for step in steps if _cites(step, order.type, order)]
+    if own and all(step.sent_us is None for step in own):
+        return "unsent"
+    if not own or order.type in ("FORCED_TRANSFER", "KEY_RECOVER"):  # nothing lifts these
+        return "other"
+    if order.type == "FREEZE":  # with more cash, a payment can also pass a freeze that stands
+        lifts = [step for step in steps if _cites(step, "UNFREEZE", order)]
+        if len(lifts) < len(own):
+            return "other"
+        own += lifts
+    first_us = min(
+        row.settled_us or 0
+        for row, _, escaped in escaped_rows(table)
+        if (row.asset, escaped.family) == (escape.asset, order.family)
+    )
+    # The ledger enforces an executed order, so one that came first no longer stood.
+    came_first = all(step.succeeded and (step.executed_us or NEVER_US) < first_us for step in own)
+    return "lifted" if came_first else "other"
+
+
+def _cites(step: RequestRow, type_: str, order: AuthorityOrder) -> bool:
+    """Whether a step has this type, and the authority and any reference of ``order``."""
+    if not step.plan or (step.plan.type, step.plan.party) != (type_, order.authority):
+        return False
+    return order.reference in ("", getattr(body_of(step.plan), "order", ""))

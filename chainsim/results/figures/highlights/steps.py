@@ -1,0 +1,65 @@
+"""Collects the highlights that tie receipts and settlements to the steps of the scenario."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from chainsim.results.figures.money.loss_attribution import ground_of
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.values.highlights import StepTally, VerbBusiness
+from chainsim.support.text.refusals import limit_in
+from scenarios.verbs.outcome import is_harmless
+
+
+def is_incidental(row: RequestRow, requests: Requests) -> bool:
+    """Whether a verb's request got a refusal that doesn't decide its outcome: that of a clean-up,
+    of a step that was given up, or of a price that the day has already."""
+    if not row.code.startswith("E_"):
+        return False
+    is_fixed = verb_of(row) and is_harmless(row.type, row.code)
+    return bool(is_fixed) or row.cleans_up is not None or row.step in requests.stops
+
+
+def tallies(requests: Requests) -> tuple[StepTally, ...]:
+    """Count the receipts of verbs, and the refusals at a limit."""
+    rows = (row for row in requests.rows if row.chain_code and not is_incidental(row, requests))
+    counts = Counter((row.type, row.chain_code, verb_of(row), limit_in(row.detail)) for row in rows)
+    return tuple(
+        StepTally(type_, code, count, verb, limit)
+        for (type_, code, verb, limit), count in counts.items()
+        if verb or limit
+    )
+
+
+def verb_business(result: RunResult) -> tuple[VerbBusiness, ...]:
+    """The settlements that a story can call by their verbs."""
+    tables = result.measures.tables
+    ids = {row.plan.verb.id for row in tables.requests.planned if row.plan and row.plan.verb}
+    only_verbs: dict[VerbBusiness, bool] = {}
+    for row in tables.settlements.rows if ids else ():
+        key = VerbBusiness(row.kind, row.series)
+        is_verb = row.reference in ids or bool(verb_of(row.plan.origin))
+        only_verbs[key] = only_verbs.get(key, True) and is_verb
+    for total in result.money.details.totals:  # a workload may auction a series that a verb issues
+        if total.reference in ids and not only_verbs.get(VerbBusiness(total.kind, total.series)):
+            only_verbs[VerbBusiness(total.kind, total.series, total.reference)] = True
+    return tuple(key for key, is_verb in only_verbs.items() if is_verb)
+
+
+def early_refusals(result: RunResult) -> tuple[tuple[str, str], ...]:
+    """Each asset and code with which settlements failed only before the first fault began."""
+    table = result.measures.tables.settlements
+    first_us = min((fault.from_us for fault in result.faults if fault.began), default=0)
+    early, later = set[tuple[str, str]](), set[tuple[str, str]]()
+    for row in table.rows:
+        if row.outcome == "failed" and (code := ground_of(row, table)[1]):
+            is_early = row.ended_us is not None and row.ended_us < first_us
+            (early if is_early else later).add((row.asset, code))
+    return tuple(sorted(early - later))
+
+
+def verb_of(row: RequestRow | None) -> str:
+    """The kind of the verb that sent a request; empty if none did."""
+    return row.plan.verb.spec.kind if row and row.plan and row.plan.verb else ""

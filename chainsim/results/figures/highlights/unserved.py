@@ -1,0 +1,37 @@
+"""Finds the parties whose business waited for long while the network served the others."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import Final
+
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.values.highlights import Unserved
+from chainsim.results.values.service.periods import OUTAGE_STATES, spans_of
+from scenarios.plan.censoring import ROUTINE
+
+LONG_WAIT_US: Final = 60_000_000
+
+
+def unserved_parties(requests: Requests) -> tuple[Unserved, ...]:
+    """The parties whose own absence took over ``LONG_WAIT_US`` of a planned request's wait, the
+    longest wait first. An outage hits all parties and is told by itself, so it doesn't count."""
+    served = ~requests.service.spans(*OUTAGE_STATES)
+    absent = {client: spans_of(own) & served for client, own in requests.absences.items()}
+    waiting = defaultdict[tuple[str, str], list[RequestRow]](list)
+    for row in requests.rows:
+        if row.client not in absent or not row.plan or row.type in ROUTINE or row.is_credit:
+            continue
+        if requests.during(absent[row.client], row) > LONG_WAIT_US:
+            waiting[row.client, row.plan.party].append(row)
+    parties = (
+        Unserved(
+            party=party,
+            absent_us=absent[client].within(0, requests.service.length_us),
+            longest_wait_us=max(map(requests.wait_us, rows)),
+            still_waits=any(row.open for row in rows),
+        )
+        for (client, party), rows in waiting.items()
+    )
+    return tuple(sorted(parties, key=lambda line: (-line.longest_wait_us, line.party)))

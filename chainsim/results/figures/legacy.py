@@ -1,0 +1,138 @@
+"""Derives from an older release's summary what a present summary records itself."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import cast, get_args
+
+from msgspec.structs import replace
+
+from chainsim.results.figures.money.loss_attribution import COLLECTIVE, plain_cause
+from chainsim.results.values.changes import joint
+from chainsim.results.values.highlights import Completion
+from chainsim.results.values.money.obligations import MINUTES_PER_DAY
+from chainsim.results.values.money.setbacks import Business, Ground, Origin, Setback
+from chainsim.results.values.money.totals import COLUMN_OF, Breach, Line, Settlements, TotalHarm
+from chainsim.results.values.service.periods import OUTAGE_STATES
+from chainsim.results.values.service.voters import ValidatorSet, Voters
+from chainsim.results.values.summary import RunSummary
+from consensus.protocol import known
+from consensus.types import max_byzantine, quorum_size
+
+
+def recorded_completion(summary: RunSummary) -> Completion:
+    """The completion that a summary up to release 0.7.0 shows. It lists only the largest rows."""
+    money = summary.money
+    stopped = summary.service.spans(*OUTAGE_STATES)
+    for row in money.details.worst:
+        is_caused = row.baseline and not row.baseline.shares(row.outcome)
+        if is_caused and row.due_us and row.due_us - 1 in stopped:
+            return "missed"
+    if money.has_harm_by_faults or money.count("open"):
+        return "unknown"
+    return "apart" if money.count("failed") or money.count("late") else "complete"
+
+
+def recorded_harm(money: Settlements) -> tuple[TotalHarm, ...]:
+    """The harm of a run up to release 0.7.0, which recorded values, but no delay and no rates."""
+    return tuple(
+        TotalHarm(
+            asset=line.asset,
+            value_due=line.due.value,
+            value_unsettled=line.failed.value,
+            value_settled_late=line.late.value,
+            at_least=bool(line.open or line.failed.unknown or line.late.unknown),
+        )
+        for line in money.totals
+    )
+
+
+def recorded_setbacks(summary: RunSummary) -> Iterator[Setback]:
+    """The failed and late totals of a summary up to release 0.7.0, with what is certain of them."""
+    money = summary.money
+    causes = [plain_cause(cause) for cause in money.causes]
+    is_one_kind = len({cause and (cause.kind, bool(cause.outage)) for cause in causes}) == 1
+    # With several faults, the cause of a missed deadline need not explain the whole delay.
+    is_clear = is_one_kind and len(summary.effective_faults) == 1
+    yield from _later_still(money)
+    for part in get_args(Breach):
+        for line in money.totals:
+            caused = line.caused(part)
+            anyway = line.failed_anyway if part == "failed" else line.late_anyway
+            origin: Origin = "faults" if money.is_compared else "unknown"
+            for share in (caused, anyway):
+                if share:
+                    setback = Setback(
+                        result=part,
+                        origin=origin,
+                        ground="unknown",
+                        cause=joint(causes) if is_clear and origin == "faults" else None,
+                        asset=line.asset,
+                        count=share.count,
+                        value=share.value,
+                        unknown=share.unknown,
+                    )
+                    # The details don't say which of their rows the faults caused.
+                    yield setback if caused and anyway else _detailed(setback, money, line, part)
+                origin = "anyway"
+
+
+def _later_still(money: Settlements) -> Iterator[Setback]:
+    """The listed rows that are late in both runs, but later with the faults."""
+    for row in money.details.worst:
+        twin = row.baseline
+        if twin and (twin.outcome, twin.effect) == ("late", "delayed"):
+            yield Setback(
+                result="later",
+                origin="faults",
+                ground="unknown",
+                asset=row.currency or row.series,
+                count=1,
+                value=row.amount or row.quantity,
+                longest_us=row.late_us,
+                baseline_us=max(0, (twin.settled_us or 0) - (row.due_us or 0)),
+            )
+
+
+def _detailed(setback: Setback, money: Settlements, line: Line, part: Breach) -> Setback:
+    """Add the business and the reason, if the summary's limited lists have all of the rows."""
+    details = money.details
+    key = line.asset, part
+    totals = [
+        t for t in details.totals if (t.currency or t.series, COLUMN_OF.get(t.outcome)) == key
+    ]
+    if sum(total.count for total in totals) != setback.count:
+        return setback
+    business = (
+        Business(t.kind, t.series, 1 if t.kind in COLLECTIVE else t.count, t.amount or 0)
+        for t in totals
+    )
+    minutes = max(total.late_minutes for total in totals)
+    longest_us = minutes * details.day_us // MINUTES_PER_DAY
+    setback = replace(setback, business=tuple(business), longest_us=longest_us)
+    for result in ("unpaid", "unsold"):
+        if all(total.outcome == result for total in totals):
+            setback = replace(setback, result=result)
+    rows = [r for r in details.worst if (r.currency or r.series, COLUMN_OF.get(r.outcome)) == key]
+    failures = {row.failure for row in rows}
+    if len(rows) == setback.count and len(failures) == 1 and (failure := failures.pop()):
+        return replace(setback, ground=cast(Ground, failure.kind), code=failure.code)
+    return setback
+
+
+def recorded_voters(summary: RunSummary) -> Voters:
+    """The voters of a run up to release 0.10.0, of which only the sets are known."""
+    first = (node for node in summary.nodes if not node.terms or node.terms[0].from_height == 1)
+    ids = tuple(node.id for node in first)
+    members = {0: ids}
+    for change in summary.highlights.reconfigurations if summary.highlights else ():
+        ids = members[change.at_us] = (
+            *(id_ for id_ in ids if id_ not in change.left),
+            *change.joined,
+        )
+    bound = known(summary.protocol).fault_bound
+    sets = (
+        ValidatorSet(at_us, ids, quorum_size(len(ids), bound), max_byzantine(len(ids), bound))
+        for at_us, ids in members.items()
+    )
+    return Voters(tuple(sets))

@@ -1,0 +1,156 @@
+"""Converts a run's figures and tables into the structs of its summary."""
+
+from __future__ import annotations
+
+from collections import Counter
+from itertools import pairwise
+from typing import Any, Final
+
+import msgspec
+
+from chainsim.results.figures.formulas import measure, measure_all, percentile
+from chainsim.results.figures.highlights.fault_lines import fault_periods
+from chainsim.results.tables.run_tables import Tables
+from chainsim.results.values.summary import (
+    MAX_CLIENTS,
+    ClientLine,
+    FaultLine,
+    Finality,
+    Load,
+    Pace,
+    Transactions,
+    Wait,
+)
+from consensus.lazy import lazy
+
+STAGES: Final = ("wait and propose", "prepare", "commit and execute", "reply")
+"""The steps of an ordered transaction, from a client's first send to f+1 equal replies."""
+REASONS: Final = {
+    "earlier-steps": "for an earlier step or an absent party",
+    "client-down": "while the client was down",
+    "request_window": "for the client's earlier requests",
+    "client-cpu": "for the client's CPU",
+    "pool": "to be proposed in a block",
+}
+"""The keys of ``load.waits_us``, with words for why a request waited before it was proposed."""
+
+
+class Measures:
+    """Derives the parts of a run's summary from its tables and figures."""
+
+    def __init__(self, tables: Tables) -> None:
+        self.tables: Final = tables
+        self.figures: Final = measure_all(tables)
+        self.values: Final = {name: figure.value for name, figure in self.figures.items()}
+        self.history: Final = tables.requests.history
+        self.evidence: Final = self.history.evidence
+        self.codes: Final = tables.codes
+        self.view_changes: Final = self.history.views_entered
+
+    def fields(self, table: str) -> dict[str, Any]:
+        """The figures that are declared as fields of a table of the summary, by field name."""
+        found = ((it.metric.field.rpartition("."), it.value) for it in self.figures.values())
+        return {name: value for (parent, _, name), value in found if parent == table}
+
+    @property
+    def faults(self) -> tuple[FaultLine, ...]:
+        return fault_periods(self.tables.requests)
+
+    @property
+    def transactions(self) -> Transactions:
+        reasons = Counter(row.reason for row in self.tables.requests.rows if row.reason)
+        executed = sum(bool(row.reason and row.code) for row in self.tables.requests.rows)
+        return Transactions(
+            **self.fields("transactions"),
+            by_code=dict(sorted(self.codes.items())),
+            without_result=dict(sorted(reasons.items())),
+            executed_without_result=executed or msgspec.UNSET,
+        )
+
+    @property
+    def finality(self) -> Finality:
+        return Finality(**self.fields("finality_us"))
+
+    @property
+    def finality_over(self) -> tuple[str, ...]:
+        """The names of the finality statistics that are only lower bounds, as requests are open."""
+        names = self.fields("finality_us")
+        return tuple(name for name in names if self.figures[f"finality_{name}"].at_least)
+
+    @property
+    def market(self) -> dict[str, int]:
+        """The measures of a market infrastructure, after the CPMI-IOSCO principles."""
+        return self.fields("settlement.market") | self.unrecovered
+
+    @property
+    def unrecovered(self) -> dict[str, int]:
+        """The JSON field ``unrecovered``: 1 if the longest outage never ended, else absent."""
+        longest = self.figures.get("longest_recovery")
+        return {"unrecovered": 1} if longest and longest.at_least else {}
+
+    @lazy
+    def load(self) -> Load:
+        """Offered, sent and final request rates, and what delayed requests."""
+        requests = self.tables.requests
+        delays: list[list[int]] = [[] for _ in REASONS]
+        for own in requests.by_client().values():
+            for row, parts in requests.parts(own):
+                if row.sent_us is not None or row.open:
+                    for times_us, part_us in zip(
+                        delays, parts[: 4 + bool(row.batch)], strict=False
+                    ):
+                        if part_us:
+                            times_us.append(part_us)
+        waits = {name: wait_of(it) for name, it in zip(REASONS, delays, strict=True) if it}
+        return Load(**self.fields("load"), waits_us=waits)
+
+    def clients(self) -> tuple[ClientLine, ...]:
+        """Summary rows for the clients with the longest waits."""
+        requests = self.tables.requests
+        found = (
+            ClientLine(
+                id=client,
+                offered=len(own),
+                open=sum(row.open for row in own),
+                longest_us=max(map(requests.wait_us, own)),
+            )
+            for client, own in requests.by_client().items()
+        )
+        return tuple(sorted(found, key=lambda it: (-it.longest_us, it.id))[:MAX_CLIENTS])
+
+    def stages_us(self) -> dict[str, int]:
+        """The median time that requests spent in each stage, from first send to final reply. A
+        stage ends when the first node completes it. Empty if no request was followed throughout."""
+        spans: list[list[int]] = [[] for _ in STAGES]
+        for row in self.tables.requests.rows:
+            if batch := row.batch:
+                steps = row.sent_us, batch.proposed_us, batch.prepared_us, batch.executed_us
+                times = [at_us for at_us in (*steps, row.final_us) if at_us is not None]
+                # A batch that was proposed again in a later view goes back in time: left out.
+                if len(times) > len(STAGES) and times == sorted(times):
+                    for span, (start, end) in zip(spans, pairwise(times), strict=True):
+                        span.append(end - start)
+        return {
+            name: percentile(sorted(it), 50) for name, it in zip(STAGES, spans, strict=True) if it
+        }
+
+
+def pace(tables: Tables) -> Pace:
+    """The counts, throughput and latency of the workload's requests, to compare two runs."""
+    own = Measures(tables.of_workload)
+    counts, throughput = own.transactions, measure("throughput", tables)
+    return Pace(
+        submitted=counts.submitted,
+        final=counts.final,
+        throughput_per_hour=throughput.value if throughput else 0,
+        finality_us=own.finality,
+        view_changes=own.view_changes,
+        offered=counts.offered,
+        finality_over=own.finality_over,
+    )
+
+
+def wait_of(times_us: list[int]) -> Wait:
+    """Count, median and maximum of a non-empty list of waits."""
+    times_us.sort()
+    return Wait(requests=len(times_us), p50=percentile(times_us, 50), max=times_us[-1])

@@ -1,0 +1,88 @@
+"""Finds the auctions and offers that closed late, and the bids that came too late."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import Final
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.values.money.market import Auction, ExtendedOffer, LateBid
+from nodes.ledger import transactions as tx
+from scenarios.plan.order import body_of
+from scenarios.plan.remedies import TOO_LATE
+
+_TYPES: Final = (
+    "AUCTION_OPEN",
+    "AUCTION_CLOSE",
+    "BID",
+    "BID_COMMIT",
+    "BID_REVEAL",
+    "OFFER_OPEN",
+    "OFFER_CLOSE",
+)
+
+
+class AuctionDelays:
+    """The requests of each auction's close and bids, and the offers that were extended."""
+
+    def __init__(self, requests: Requests, late_us: int) -> None:
+        """A request is late if it waits longer than ``late_us``."""
+        self._absent: Final = requests.absent
+        self._late_us: Final = late_us
+        self._closes: Final[dict[str, RequestRow]] = {}
+        self._ends_us: Final[dict[str, int]] = {}
+        """The ``closes_at`` of each auction that has one."""
+        self._bids: Final[dict[str, list[tuple[RequestRow, str, str]]]] = defaultdict(list)
+        """By auction: (request, bidder, reference) of each bid that was delayed."""
+        self.extended_offers: Final[list[ExtendedOffer]] = []
+        series: dict[str, str] = {}
+        for row in requests.planned:
+            if row.plan is None or row.plan.type not in _TYPES:
+                continue
+            if row.plan.verb:  # A verb states no time of closing, so it can't extend or miss one.
+                continue
+            body = body_of(row.plan)
+            if isinstance(body, tx.AuctionClose) and row.succeeded:
+                self._closes[body.auction] = row
+            elif isinstance(body, tx.AuctionOpen) and row.succeeded and body.closes_at_us:
+                self._ends_us[body.id] = body.closes_at_us
+            elif isinstance(body, tx.OfferOpen) and row.succeeded:
+                series[body.id] = body.amount.asset
+            elif isinstance(body, tx.OfferClose) and row.succeeded and not body.cancel:
+                if (delay_us := (row.executed_us or 0) - row.due_us) > late_us:
+                    offer = ExtendedOffer(body.offer, series.get(body.offer, body.offer), delay_us)
+                    self.extended_offers.append(offer)
+            elif isinstance(body, tx.Bid | tx.BidCommit | tx.BidReveal) and self._is_delayed(row):
+                self._bids[body.auction].append((row, row.plan.party, str(body.reference)))
+
+    def added_to(self, auction: Auction, id_: str) -> Auction:
+        """The result of the auction ``id_``, with its extension and its late bids."""
+        close = self._closes.get(id_)
+        if close is None or close.executed_us is None or close.offered_us is None:
+            return auction
+        rejected = {(row.bidder, row.bid) for row in auction.rows if row.outcome == "rejected"}
+        is_extended, late = self._is_delayed(close), {}
+        for row, bidder, bid in self._bids[id_]:
+            if row.due_us >= close.due_us:
+                continue
+            if row.executed_us is None or row.code in TOO_LATE:
+                late[bidder, bid] = LateBid(bid=bid, bidder=bidder, accepted=False)
+            elif row.succeeded and row.executed_us > close.offered_us and (bidder, bid) in rejected:
+                late[bidder, bid] = LateBid(bid=bid, bidder=bidder, accepted=True)
+            elif row.succeeded and row.executed_us > close.due_us:
+                is_extended = True  # however briefly, since it let this bid in
+        end_us = min(close.executed_us, self._ends_us.get(id_, close.executed_us))
+        if is_extended and end_us > close.due_us:
+            auction = replace(auction, extended_us=end_us - close.due_us)
+        if is_extended and end_us < close.executed_us:
+            auction = replace(auction, close_delay_us=close.executed_us - close.due_us)
+        return replace(auction, late_bids=tuple(late.values()) or UNSET)
+
+    def _is_delayed(self, row: RequestRow) -> bool:
+        if row.executed_us is None or row.executed_us - row.due_us > self._late_us:
+            return True
+        return row.type != "AUCTION_CLOSE" and row.step in self._absent

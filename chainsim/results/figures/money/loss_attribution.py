@@ -1,0 +1,251 @@
+"""Sorts the rows that failed, were late or were delayed by their origin and their reason.
+
+A row is put down to the faults only by comparing it with its twin in the run without faults. Its
+``Ground`` comes from its own record, so it is known without that run, and never names a fault.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from datetime import date
+from typing import Final, NamedTuple, cast, get_args
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.results.figures.money.subjects import limit_of
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.table import SettlementTable
+from chainsim.results.values.changes import Cause, joint
+from chainsim.results.values.money.obligations import BREACHES, Kind
+from chainsim.results.values.money.orders import joint_order
+from chainsim.results.values.money.setbacks import (
+    Business,
+    Ground,
+    Origin,
+    Parties,
+    Result,
+    Setback,
+)
+from chainsim.results.values.money.totals import COLUMN_OF
+from chainsim.support.text.prose import MAX_NAMED
+from nodes.ledger.values.codes import E_DEADLINE, E_DUP, E_FUNDS
+
+COLLECTIVE: Final = ("coupon", "redemption", "allotment", "auction", "buy-back")
+"""The kinds of business that have a row for each holder or bidder."""
+
+
+class Portion(NamedTuple):
+    """The part of a row's value that has one origin; the fields are those of ``Setback``."""
+
+    row: Movement
+    account: str
+    result: Result
+    origin: Origin
+    value: int | None
+    longest_us: int
+    cause: Cause | None = None
+    baseline_us: int = 0
+    is_extra: bool = False
+
+
+def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
+    """The setbacks of a run: the worst result first, and then the largest value."""
+    groups = defaultdict[object, list[Portion]](list)
+    for row in table.rows:
+        if row.outcome not in BREACHES and not row.is_delayed:
+            continue
+        for account in row.amounts:
+            for part in portions(row, account, table):
+                order = row.blocked_by.get(account)
+                reason = _ground_of_portion(part, table), limit_of(row), order and order.family
+                cause = part.cause and part.cause.family
+                groups[part.result, part.origin, reason, cause, row.asset, part.is_extra].append(
+                    part
+                )
+    if not groups:
+        return ()
+    day_values = Counter[tuple[int | None, str]]()
+    for row in table.rows:
+        if row.outcome in COLUMN_OF:
+            value = sum(row.value(account) or 0 for account in row.amounts)
+            day_values[table.day_of(row), row.asset] += value
+    setbacks = [_setback(group, table, day_values) for group in groups.values()]
+    setbacks.sort(key=lambda setback: (get_args(Result).index(setback.result), -setback.value))
+    return tuple(setbacks)
+
+
+def short_borrowers(table: SettlementTable) -> tuple[str, ...]:
+    """The banks whose payments waited or failed for lack of cash on a day when they had credit."""
+    lines = {(day.party, day.currency, day.date) for day in table.credit if day.line}
+    if not lines:
+        return ()
+    banks = set[str]()
+    for row in table.rows:
+        if row.outcome not in BREACHES and not row.is_delayed:
+            continue
+        ground, code = ground_of(row, table)
+        if ground == "queued" or code == E_FUNDS:
+            payers = (table.owner(row.sides(account)[0]) for account in row.amounts)
+            banks.update(bank for bank in payers if (bank, row.currency, _day(row, table)) in lines)
+    return tuple(sorted(banks))
+
+
+def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Portion]:
+    """Split a row that failed, was late or was delayed into what the faults added and the rest."""
+    value = row.value(account)
+    if row.outcome in BREACHES:
+        whole = Portion(row, account, cast(Result, row.outcome), "anyway", value, row.lateness.us)
+    else:
+        whole = Portion(row, account, "delayed", "anyway", value, row.delay_us or 0)
+    if table.baseline_liquidity is None:
+        yield whole._replace(origin="unknown")
+        return
+    twin = row.comparisons.get(account)
+    if twin is None:
+        yield whole
+        return
+
+    cause = plain_cause(twin.cause)
+    if twin.cause and twin.prolonged_by:  # both an outage and an absence may have held it up
+        cause = replace(twin.prolonged_by, outage=twin.cause.outage or twin.prolonged_by.outage)
+    caused = whole._replace(origin="faults", cause=cause)
+    added_us = 0
+    if row.settled_us is not None and twin.settled_us is not None:
+        added_us = row.settled_us - twin.settled_us
+    is_later = added_us > table.tolerance_us
+    if whole.result == "delayed":
+        yield caused._replace(longest_us=added_us) if is_later else whole
+    elif twin.effect == "extra" and twin.harm == 0:
+        yield whole._replace(is_extra=True)  # without the faults it doesn't settle at all
+    elif not twin.shares(row.outcome):
+        yield caused
+    elif twin.harm and value:
+        yield caused._replace(value=twin.harm)
+        if value > twin.harm:
+            yield whole._replace(value=value - twin.harm)
+    elif is_later and twin.outcome == "late":
+        yield caused._replace(result="later", baseline_us=max(0, row.lateness.us - added_us))
+    else:
+        yield whole
+
+
+def plain_cause(cause: Cause | None) -> Cause | None:
+    """A cause without the way in which an outage took effect; None if it is unknown."""
+    if cause is None or cause.kind == "unknown":
+        return None
+    if cause.outage and cause.kind in ("outage", "deadline", "unfinished"):
+        return Cause("outage")
+    return cause
+
+
+def ground_of(row: Movement, table: SettlementTable) -> tuple[Ground, str]:
+    """The reason that a row has on record for its setback, and the code of any refusal."""
+    ending = row.ending
+    if ending and ending.kind != "settled":
+        if ending.kind == "expired" and _has_queued(row, table):
+            return "queued", ""
+        return cast(Ground, ending.kind), ending.code
+    if row.plan.agreement_refusal:  # any attempt to settle failed only as a result
+        return "refused", row.plan.agreement_refusal
+    attempt = row.plan.attempt
+    if attempt and attempt.code.startswith("E_") and attempt.code != E_DUP:
+        # An attempt that came after the settlement explains nothing.
+        is_earlier = row.settled_us is None or (attempt.executed_us or 0) < row.settled_us
+        if is_earlier:
+            return "refused", attempt.code
+    if _has_queued(row, table):
+        return "queued", ""
+    if row.outcome not in BREACHES or not table.clock.timed:  # a deployment has no plan
+        return "unknown", ""
+    if row.plan.at_us is None:
+        return "no-step" if ending is None and row.kind in COLLECTIVE else "unknown", ""
+    if row.due.at_us is not None and row.plan.at_us > row.due.at_us:
+        return "planned-late", ""
+    # A trade or a sale takes several steps, and the table doesn't show which one held it up.
+    if row.kind in ("payment", "transfer", "mint", "burn", "coupon", "redemption"):
+        return "not-received", ""
+    return "unknown", ""
+
+
+def _ground_of_portion(part: Portion, table: SettlementTable) -> tuple[Ground, str]:
+    """The reason for a portion. An outage can keep a payment from the ledger, so that is no known
+    reason for a setback that the run without faults has too."""
+    ground, code = ground_of(part.row, table)
+    if part.origin == "anyway" and ground == "not-received":
+        return "unknown", ""
+    return ground, code
+
+
+def _has_queued(row: Movement, table: SettlementTable) -> bool:
+    """Whether a payment was in the ledger's queue at its deadline or, if it met that, for most
+    of its delay."""
+    entered_us = row.plan.origin.executed_us if row.plan.origin else None
+    if row.kind != "payment" or entered_us is None:
+        return False
+    if row.outcome in BREACHES:
+        return entered_us < (row.due.at_us or table.until_us)
+    return 2 * ((row.settled_us or 0) - entered_us) > (row.delay_us or 0)
+
+
+def _day(row: Movement, table: SettlementTable) -> date | None:
+    return row.due.date or table.clock.today(row.plan.at_us or row.ended_us or 0)
+
+
+def _setback(
+    group: Sequence[Portion], table: SettlementTable, day_values: Counter[tuple[int | None, str]]
+) -> Setback:
+    first = group[0]
+    payers = Counter[str]()
+    payees = Counter[str]()
+    for part in group:
+        payer, payee = part.row.sides(part.account)
+        payers[table.owner(payer)] += part.value or 0
+        payees[table.owner(payee)] += part.value or 0
+    days = {table.day_of(part.row) for part in group}
+    day = days.pop() if len(days) == 1 else None
+    ground, code = _ground_of_portion(first, table)
+    orders = list(filter(None, (part.row.blocked_by.get(part.account) for part in group)))
+    is_due_later = all((part.row.due.at_us or 0) > table.end_us for part in group)
+    is_unexplained = first.origin == "unknown" and (ground == "not-received" or code == E_DEADLINE)
+    from_us = min(part.row.plan.at_us or 0 for part in group)
+    until_us = max(part.row.due.at_us or table.until_us for part in group)
+    return Setback(
+        result=first.result,
+        origin=first.origin,
+        ground=ground,
+        code=code,
+        limit=limit_of(first.row),
+        order=joint_order(orders) if orders else UNSET,
+        cause=joint(part.cause for part in group),
+        window_us=(from_us, until_us) if is_unexplained and from_us < until_us else UNSET,
+        asset=first.row.asset,
+        count=len(group),
+        value=sum(part.value or 0 for part in group),
+        unknown=sum(part.value is None for part in group),
+        business=_business(group),
+        payers=_parties(payers),
+        payees=_parties(payees),
+        longest_us=max(part.longest_us for part in group),
+        baseline_us=max(part.baseline_us for part in group),
+        day_value=0 if day is None else day_values[day, first.row.asset],
+        day=day if day is not None and any(other != day for other, _ in day_values) else UNSET,
+        is_foreseen=(first.result == "unpaid" and is_due_later) or UNSET,
+        is_extra=first.is_extra or UNSET,
+    )
+
+
+def _business(group: Sequence[Portion]) -> tuple[Business, ...]:
+    values = Counter[tuple[Kind, str]]()
+    deals = defaultdict[tuple[Kind, str], set[object]](set)
+    for number, part in enumerate(group):
+        row = part.row
+        values[row.kind, row.series] += part.value or 0
+        deals[row.kind, row.series].add(row.reference if row.kind in COLLECTIVE else number)
+    return tuple(Business(*key, len(deals[key]), value) for key, value in values.most_common())
+
+
+def _parties(values: Counter[str]) -> Parties:
+    ranked = [party for party, _ in values.most_common() if party]
+    return Parties(tuple(ranked[:MAX_NAMED]), len(ranked))

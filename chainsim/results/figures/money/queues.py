@@ -1,0 +1,146 @@
+"""Measures queued payments and matched trades from receipts: outcomes, waits and liquidity."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict, deque
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+import msgspec
+
+from chainsim.results.figures.formulas import percentile
+from chainsim.results.values.money.market import Liquidity, QueueLine, Queues
+from nodes.ledger.transactions import types_with
+from nodes.ledger.values.codes import E_DUP, E_NONCE
+from nodes.ledger.values.receipts import (
+    DVP_EXPIRE,
+    DVP_SETTLE,
+    NETTING,
+    PAYMENT_EXPIRE,
+    PAYMENT_SETTLE,
+    Receipt,
+)
+from nodes.ledger.values.records import BalanceKey
+
+_ENTRIES: Final = {"PAYMENT_QUEUE": "payments", "DVP_MATCH": "trades"}
+_EXITS: Final = {
+    PAYMENT_SETTLE: ("payments", "settled"),
+    PAYMENT_EXPIRE: ("payments", "expired"),
+    "PAYMENT_CANCEL": ("payments", "cancelled"),
+    DVP_SETTLE: ("trades", "settled"),
+    DVP_EXPIRE: ("trades", "expired"),
+    "DVP_CANCEL": ("trades", "cancelled"),
+    **dict.fromkeys(types_with("cancels trades"), ("trades", "cancelled")),
+}
+"""The receipts that have a ``queued_us`` for each item that they take out of a queue."""
+
+
+_Payment = tuple[BalanceKey, BalanceKey, int]
+"""The balances that a payment debits and credits, and its amount."""
+
+
+class QueueMeter:
+    """Computes waiting times and liquidity use of the payment and trade queues from receipts."""
+
+    def __init__(self, opening: Mapping[BalanceKey, int]) -> None:
+        self._balances: Final = Counter(opening)
+        self._netted: Final[list[_Payment]] = []
+        """The payments of the latest netting, until all ``_netting_size`` have their receipts."""
+        self._netting_size = 0
+        self._offsets: Final = Counter[str]()
+        self._counts: Final = Counter[tuple[str, str]]()
+        self._waits_us: Final = defaultdict[str, list[int]](list)
+        self._value: Final = Counter[str]()
+        self._positions: Final = Counter[tuple[str, str]]()
+        self._lowest: Final = Counter[tuple[str, str]]()
+        """By (account, currency): the lowest cumulative net position, at most 0."""
+
+    def add(self, receipt: Receipt) -> None:
+        """Update the queue statistics with the chain's next successful receipt."""
+        if receipt.type != NETTING:  # its payments are booked one by one
+            for posting in receipt.postings:
+                self._balances[posting.account, posting.asset, posting.partition] += posting.delta
+        if receipt.type in _ENTRIES:
+            self._counts[_ENTRIES[receipt.type], "entered"] += 1
+        elif receipt.type == NETTING:
+            self._netting_size = int(dict(receipt.data)["payments"])
+            for posting in receipt.postings:
+                key = (posting.account, posting.asset)
+                self._positions[key] += posting.delta
+                self._lowest[key] = min(self._lowest[key], self._positions[key])
+        elif receipt.type in _EXITS:
+            kind, outcome = _EXITS[receipt.type]
+            waits_us = [int(value) for name, value in receipt.data if name == "queued_us"]
+            self._counts[kind, outcome] += len(waits_us)
+            self._waits_us[kind] += waits_us
+            if receipt.type == PAYMENT_SETTLE:
+                self._settle(dict(receipt.data))
+
+    def refuse(self, receipt: Receipt) -> None:
+        """Count a refusal at the entry of a queue, unless it was only that of a repeat."""
+        if receipt.type in _ENTRIES and receipt.code not in (E_DUP, E_NONCE):
+            self._counts[_ENTRIES[receipt.type], "refused"] += 1
+
+    def _settle(self, payment: Mapping[str, str]) -> None:
+        asset, amount = payment["asset"], int(payment["amount"])
+        self._value[asset] += amount
+        source, target = ((payment[side], asset, "free") for side in ("source", "target"))
+        self._netted.append((source, target, amount))
+        if len(self._netted) < self._netting_size:
+            return
+        gridlocked = self._book_funded(self._netted)
+        self._offsets.update({currency for (_, currency, _), _, _ in gridlocked})
+        for offset in gridlocked:
+            self._book(*offset)
+        self._netted.clear()
+
+    def _book_funded(self, payments: Iterable[_Payment]) -> list[_Payment]:
+        """Book each payer's payments in turn while its cash covers them, and return the others."""
+        queues = defaultdict[BalanceKey, deque[_Payment]](deque)
+        for source, target, amount in payments:
+            queues[source].append((source, target, amount))
+        payers = list(queues)
+        for payer in payers:  # the list grows by each payee, which may now be able to pay
+            while queue := queues[payer]:
+                _, target, amount = queue[0]
+                if amount > self._balances[payer]:
+                    break
+                self._book(*queue.popleft())
+                payers.append(target)
+        return [payment for queue in queues.values() for payment in queue]
+
+    def _book(self, source: BalanceKey, target: BalanceKey, amount: int) -> None:
+        self._balances[source] -= amount
+        self._balances[target] += amount
+
+    def result(self) -> Queues | msgspec.UnsetType:
+        """The queue statistics; ``UNSET`` if no payment or trade ever reached a queue."""
+        if not self._counts.total():
+            return msgspec.UNSET
+        used = Counter[str]()
+        for (_, currency), lowest in self._lowest.items():
+            used[currency] -= lowest
+        return Queues(
+            payments=self._line("payments"),
+            trades=self._line("trades"),
+            liquidity={
+                currency: Liquidity(
+                    settled=value, used=used[currency], offsets=self._offsets[currency]
+                )
+                for currency, value in sorted(self._value.items())
+            },
+        )
+
+    def _line(self, kind: str) -> QueueLine:
+        waits_us, entered = sorted(self._waits_us[kind]), self._counts[kind, "entered"]
+        return QueueLine(
+            entered=entered,
+            settled=self._counts[kind, "settled"],
+            cancelled=self._counts[kind, "cancelled"],
+            expired=self._counts[kind, "expired"],
+            waiting=entered - len(waits_us),
+            queued_mean_us=sum(waits_us) // len(waits_us) if waits_us else None,
+            queued_p50_us=percentile(waits_us, 50) if waits_us else None,
+            queued_max_us=max(waits_us, default=None),
+            refused=self._counts[kind, "refused"] or msgspec.UNSET,
+        )

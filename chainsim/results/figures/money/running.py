@@ -1,0 +1,128 @@
+"""Reads the table of settlements again and again during a run, without its finished payments.
+
+A payment that has ended on the ledger never changes, so it is judged once and then left out. One
+read therefore costs as much as the open payments and the plan's other steps, such as bids.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Iterable, Mapping
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from chainsim.results.figures.money.totals import condense
+from chainsim.results.history.request_log import RequestLog, RequestRow, waited_for
+from chainsim.results.tables.requests.sequence import set_starts
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.rows.requested import PAYMENTS
+from chainsim.results.tables.settlements.table import SettlementLog, SettlementTable
+from chainsim.results.values.money.totals import COLUMNS, Line, Part, Settlements
+from chainsim.results.values.spans import Spans
+
+LOOK_AHEAD: Final = 20
+"""The number of payments that have a row before they are due."""
+_PARTS: Final[tuple[Part, ...]] = (*COLUMNS, "delayed")
+
+
+class Update(NamedTuple):
+    """The result of one read of a running table."""
+
+    finished: list[Movement]
+    """The payments that have ended since the last read. No later read has them."""
+    table: SettlementTable
+    """The remaining rows."""
+    steps: Mapping[int, RequestRow]
+    """The steps of all these rows and those that move no value, by position in the plan."""
+    money: Settlements
+    """The totals by asset of the whole run so far, without details."""
+
+
+class RunningTable:
+    """The table of settlements of a simulation that is under way."""
+
+    def __init__(self, settlements: SettlementLog, log: RequestLog, requests: Requests) -> None:
+        """``requests`` is the run's table of requests at the present time."""
+        self._settlements: Final = settlements
+        self._log: Final = log
+        self._requests: Final = requests
+        steps = requests.planned
+        self._payments: Final = [n for n, step in enumerate(steps) if step.type in PAYMENTS]
+        self._verbs: Final = [n for n, step in enumerate(steps) if step.plan and step.plan.verb]
+        self._admitted = 0
+        self._current: Final = set(range(len(steps))).difference(self._payments)
+        self._ended: list[Movement] = []
+        """The rows that have ended on the ledger, except for finished payments."""
+        self._seen: Final = [0] * len(settlements.ended)
+        self.finished: Final[list[Movement]] = []
+        """All finished payments."""
+        self._totals: tuple[Line, ...] = ()
+
+    def read(self, now_us: int) -> Update:
+        """Reads the table at the present time. The audit must have caught up with the chain."""
+        self._admit(now_us)
+        verbs = {position: self._step(position) for position in self._verbs}
+        rows = list(verbs.values())  # A verb's start depends on finished payments too.
+        set_starts(rows, (), self._log.seated_us, Spans(), self._settlements.tolerance_us)
+        steps = {n: verbs.get(n) or self._step(n) for n in sorted(self._current)}
+        planned = list(steps.values())
+        requests = replace(self._requests, rows=planned, planned=planned, end_us=now_us)
+        table = self._settlements.read(requests, is_idle=False, ended=self._ended)
+        finished = [row for row in table.rows if _is_finished(row)]
+        digests = {row.opened_by for row in finished}
+        self._ended = [row for row in self._ended if row.opened_by not in digests]
+        self._current.difference_update(row.plan.origin.step for row in finished if row.plan.origin)
+        fresh = condense(replace(table, rows=finished), with_parties=False)
+        self.finished.extend(finished)
+        self._totals = _merged((*self._totals, *fresh.totals))
+        table = replace(table, rows=[row for row in table.rows if row.opened_by not in digests])
+        rest = condense(table, with_parties=False)
+        money = Settlements(
+            totals=_merged((*self._totals, *rest.totals)),
+            details=replace(Settlements().details, decimals=rest.details.decimals),
+            units=dict(table.units),
+            exchanges=rest.exchanges,
+            credit=rest.credit,
+        )
+        return Update(finished, table, steps, money)
+
+    def _admit(self, now_us: int) -> None:
+        """Takes in the payments that are due or next, and the rows that have just ended."""
+        steps = self._requests.planned
+        due = bisect_right(self._payments, now_us, key=lambda position: steps[position].due_us)
+        self._current.update(self._payments[self._admitted : due + LOOK_AHEAD])
+        self._admitted = due + LOOK_AHEAD
+        for number, rows in enumerate(self._settlements.ended):
+            self._ended += rows[self._seen[number] :]
+            self._seen[number] = len(rows)
+
+    def _step(self, position: int) -> RequestRow:
+        log, planned = self._log, self._requests.planned[position]
+        if ticket := log.steps.get(position):
+            return replace(log.rows[ticket], plan=planned.plan, type=planned.type)
+        if held := log.held.get(position):
+            return replace(planned, ticket=0, waited_for=waited_for(held))
+        if dropped := log.dropped.get(position):
+            return replace(planned, refused_us=dropped.at_us, reason=dropped.code)
+        return planned
+
+
+def _is_finished(row: Movement) -> bool:
+    """Whether a row is a planned payment that has ended. A refused one may be sent again."""
+    origin = row.plan.origin
+    return bool(row.ending and row.opened_by and origin and origin.type in PAYMENTS)
+
+
+def _merged(lines: Iterable[Line]) -> tuple[Line, ...]:
+    """Adds up the lines of each asset."""
+    totals: dict[str, Line] = {}
+    for line in lines:
+        known = totals.get(line.asset, Line(asset=line.asset))
+        totals[line.asset] = replace(
+            known,
+            longest_delay_us=max(known.longest_delay_us, line.longest_delay_us),
+            **{part: known.part(part) + line.part(part) for part in _PARTS},
+        )
+    return tuple(totals.values())

@@ -1,0 +1,200 @@
+"""Condenses obligations, or all settlements, to totals and the worst rows."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import date
+from heapq import nsmallest
+from itertools import chain, islice, zip_longest
+from typing import Final, TypeVar
+
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.values.money.obligations import (
+    BREACHES,
+    FAILURES,
+    OUTCOMES,
+    Delayed,
+    Limit,
+    Obligation,
+    Obligations,
+    Outcome,
+    Total,
+    business_minutes,
+    net_of,
+)
+from nodes.ledger.outcomes.refusals import decode_refusal
+from nodes.ledger.values import details
+from nodes.ledger.values.codes import E_CAP
+from scenarios.values.money import NO_DECIMALS, Decimals
+
+T = TypeVar("T")
+
+MAX_TOTALS: Final = 50
+MAX_WORST: Final = 20
+"""The number of worst obligations listed for each outcome, such as unpaid or late."""
+
+
+def summarise(
+    rows: Sequence[Movement],
+    day_us: int,
+    decimals: Decimals = NO_DECIMALS,
+    *,
+    by_value: bool = False,
+) -> Obligations:
+    """Summarise rows as totals and a limited number of worst rows, in linear time. The worst rows
+    have the longest delay or, with ``by_value``, the largest value."""
+    counts = Counter[Outcome]()
+    groups: dict[tuple[str, ...], list[Movement]] = {}
+    for row in rows:
+        counts[row.outcome] += len(row.amounts)
+        key = (row.kind, row.series, _shared_reference(row), row.currency, row.outcome)
+        groups.setdefault(key, []).append(row)
+    totals = [_total(group, day_us) for group in groups.values()]
+    totals.sort(key=lambda total: total.due_date or date.max)
+    if by_value:
+        totals.sort(key=lambda total: -(total.amount or total.quantity))
+    totals.sort(key=lambda total: OUTCOMES.index(total.outcome))
+    kept = totals if len(totals) <= MAX_TOTALS else sorted(totals, key=_is_routine)[:MAX_TOTALS]
+    return Obligations(
+        counts={outcome: counts[outcome] for outcome in OUTCOMES if counts[outcome]},
+        totals=tuple(kept),
+        totals_left_out=len(totals[MAX_TOTALS:]),
+        worst=tuple(
+            listed
+            for outcome in BREACHES
+            for listed in _worst([row for row in rows if row.outcome == outcome], day_us, by_value)
+        ),
+        longest_delays=tuple(_worst([row for row in rows if row.is_delayed], day_us, by_value)),
+        day_us=day_us,
+        delayed=sum(total.delayed.count for total in totals if total.delayed),
+        decimals=dict(decimals),
+        never_binding=sum(not row.is_binding and row.outcome in FAILURES for row in rows),
+    )
+
+
+def late_coupon_days(rows: Iterable[Movement], day_us: int) -> int:
+    """Sum, over all coupons, the longest delay to any holder, in business days rounded up."""
+    longest_us = Counter[tuple[str, str]]()
+    for row in rows:
+        if row.kind == "coupon":
+            key = (row.series, row.reference)
+            longest_us[key] = max(
+                longest_us[key], row.lateness.business_us, row.outcome in BREACHES
+            )
+    return sum(-(-us // day_us) for us in longest_us.values())
+
+
+def in_turns(rankings: Iterable[Iterable[T]]) -> Iterator[T]:
+    """Merge rankings whose values can't be compared: all first places, then all second ones."""
+    return filter(None, chain.from_iterable(zip_longest(*rankings)))
+
+
+def _worst(rows: Sequence[Movement], day_us: int, by_value: bool) -> Iterator[Obligation]:
+    """The rows of the longest delay and then the largest amount, or each asset's largest rows."""
+    ranks: dict[str, list[tuple[int, int, int, str]]] = defaultdict(list)
+    for place, row in enumerate(rows):
+        wait_us = 0 if by_value else (row.delay_us or 0) if row.is_delayed else row.lateness.us
+        value = row.value if by_value else row.amounts.get
+        keys = ((-wait_us, -(value(account) or 0), place, account) for account in row.amounts)
+        ranks[row.asset if by_value else ""] += nsmallest(MAX_WORST, keys)
+    turns = in_turns(nsmallest(MAX_WORST, keys) for keys in ranks.values())
+    for *_, place, account in islice(turns, MAX_WORST):
+        yield _listed(rows[place], account, day_us)
+
+
+def _is_routine(total: Total) -> bool:
+    return total.outcome not in (*BREACHES, "open") and not total.delayed
+
+
+def _shared_reference(row: Movement) -> str:
+    return "" if row.kind in ("trade", "payment", "claim") else row.reference
+
+
+def _total(group: Sequence[Movement], day_us: int) -> Total:
+    first = group[0]
+    count, amount = _sum(group)
+    tax = sum(sum(row.payout.taxes.values()) for row in group)
+    return Total(
+        kind=first.kind,
+        series=first.series,
+        reference=_shared_reference(first),
+        outcome=first.outcome,
+        count=count,
+        amount=amount,
+        currency=first.currency,
+        due_date=min((row.due.date for row in group if row.due.date), default=None),
+        last_due_date=max((row.due.date for row in group if row.due.date), default=None),
+        late_minutes=business_minutes(max(row.lateness.us for row in group), day_us),
+        delayed=_delayed([row for row in group if row.is_delayed]),
+        tax=tax,
+        net=net_of(amount, tax),
+        quantity=sum(sum(row.goods.quantities.values()) for row in group),
+        unit=first.goods.unit,
+    )
+
+
+def _sum(group: Sequence[Movement]) -> tuple[int, int | None]:
+    """The number of obligations, and their amount if it is known."""
+    amounts = [amount for row in group for amount in row.amounts.values()]
+    return len(amounts), None if None in amounts else sum(filter(None, amounts))
+
+
+def _delayed(group: Sequence[Movement]) -> Delayed | None:
+    if not group:
+        return None
+    count, amount = _sum(group)
+    planned = [row.plan.start_us or 0 for row in group]
+    ended = [row.ended_us or 0 for row in group]
+    return Delayed(
+        count=count,
+        amount=amount,
+        planned_us=(min(planned), max(planned)),
+        ended_us=(min(ended), max(ended)),
+        longest_us=max(row.delay_us or 0 for row in group),
+    )
+
+
+def _listed(row: Movement, account: str, day_us: int) -> Obligation:
+    debtor, creditor = row.sides(account)
+    tax = row.payout.taxes.get(account, 0)
+    return Obligation(
+        kind=row.kind,
+        series=row.series,
+        reference=row.reference,
+        debtor=debtor,
+        creditor=creditor,
+        amount=row.amounts[account],
+        currency=row.currency,
+        quantity=row.goods.quantities.get(account, 0),
+        due_date=row.due.date,
+        due_us=row.due.at_us,
+        outcome=row.outcome,
+        ended_us=row.ended_us,
+        late_us=row.lateness.us,
+        late_minutes=business_minutes(row.lateness.us, day_us),
+        reason=row.reason,
+        limit=limit_of(row),
+        planned_us=row.plan.start_us,
+        delay_us=row.delay_us,
+        tax=tax,
+        net=net_of(row.amounts[account], tax),
+        unit=row.goods.unit,
+        baseline=row.comparisons.get(account),
+    )
+
+
+def limit_of(row: Movement) -> Limit | None:
+    """The limit at which the ledger refused a row, if it did."""
+    limits: dict[details.Template, Limit] = {
+        details.ISSUANCE_CAP: "programme",
+        details.SUPPLY_LIMIT: "series",
+        details.MINTER_LIMIT: "minter",
+    }
+    refused = row.plan.origin if row.ending else row.plan.attempt
+    if not (refused and row.reason):
+        return None
+    if refused.code == E_CAP and refused.type in ("PAYMENT_QUEUE", "DVP_MATCH"):
+        return "queue"
+    refusal = decode_refusal(refused.detail)
+    return limits.get(refusal.template) if isinstance(refusal, details.Detail) else None

@@ -1,0 +1,214 @@
+"""Condenses the table of settlements to totals by asset and by party, in linear time."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import date
+from heapq import nlargest
+from itertools import chain
+from operator import attrgetter
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.results.figures.money.loss_attribution import setbacks_of, short_borrowers
+from chainsim.results.figures.money.overtime import extension_of
+from chainsim.results.figures.money.subjects import in_turns, limit_of, summarise
+from chainsim.results.tables.settlements.liquidity import PartyDay
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.table import SettlementTable
+from chainsim.results.values.changes import MAX_CAUSES, Cause
+from chainsim.results.values.money.credit import credit_totals
+from chainsim.results.values.money.obligations import BREACHES
+from chainsim.results.values.money.orders import AuthorityOrder, Escape, joint_order
+from chainsim.results.values.money.totals import COLUMN_OF, Line, Part, Settlements, Sum, Usage
+from scenarios.values.units import PPM
+
+MAX_PARTIES: Final = 30
+"""The number of parties that a list names for each asset."""
+
+
+class _Entry(msgspec.Struct, gc=False):
+    """What one row adds to the lines of one asset."""
+
+    row: Movement
+    value: int | None
+    accounts: tuple[str, str]
+    """The accounts for which it counts as paid and as received."""
+    parts: tuple[Part, ...]
+    """``due``, the row's column, and the parts of that column to which it belongs."""
+    harm: int = 0
+    """The part of ``value`` that doesn't count as late or failed anyway."""
+
+
+def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlements:
+    """The summary of a table. The lists of parties take the longest, and can be left out."""
+    is_compared = table.baseline_liquidity is not None
+    due = [row for row in table.rows if row.outcome in COLUMN_OF]
+    entries: dict[str, list[_Entry]] = defaultdict(list)
+    exchanges = Counter[Part]()
+    for row in due:
+        own: tuple[Part, ...] = ("due", COLUMN_OF[row.outcome])
+        own += ("delayed",) if row.is_delayed else ()
+        for account in row.amounts:
+            parts = (*own, *_attribution(row, account)) if is_compared else own
+            harm = (other.harm or 0) if (other := row.comparisons.get(account)) else 0
+            entry = _Entry(row, row.value(account), _sides(row, account), parts, harm)
+            entries[row.asset].append(entry)
+            if row.kind == "trade" and row.series in table.currencies:  # it counts in both
+                leg = row.goods.legs[account]
+                entries[leg.asset].append(_Entry(row, leg.amount, leg[:2], parts))
+                exchanges.update(parts)
+    entries = dict(sorted(entries.items(), key=lambda item: (item[0] in table.units, item[0])))
+    endings = Counter(row.ending.kind for row in table.rows if row.ending)
+    overflow = sum(limit_of(row) == "queue" for row in due if row.outcome in BREACHES)
+    return Settlements(
+        source="plan" if table.clock.timed else "chain",
+        is_compared=is_compared,
+        totals=tuple(_line(asset, "", group) for asset, group in entries.items()),
+        payers=tuple(_by_party(table, entries, 0)) if with_parties else (),
+        payees=tuple(_by_party(table, entries, 1)) if with_parties else (),
+        details=summarise(due, table.clock.day_us, table.decimals, by_value=True),
+        missed_close=_has_missed_close(table),
+        causes=_causes(table),
+        liquidity=_largest_usage(table) if with_parties else (),
+        units={asset: table.units[asset] for asset in entries if asset in table.units},
+        exchanges=dict(exchanges),
+        missed_bids=endings["missed-auction"] + endings["replaced"],
+        missed_orders=endings["replaced"] or msgspec.UNSET,
+        impacts=table.impacts,
+        total_harm=table.total_harm,
+        baseline_harm=table.baseline_harm,
+        hold_ups=table.hold_ups,
+        credit=credit_totals(table.credit) or msgspec.UNSET,
+        short_borrowers=(with_parties and short_borrowers(table)) or msgspec.UNSET,
+        unconverted=table.unconverted or msgspec.UNSET,
+        curves=table.curves or msgspec.UNSET,
+        extension=extension_of(table) or msgspec.UNSET,
+        escapes=tuple(_escapes(table)) or msgspec.UNSET,
+        queue_overflow=overflow or msgspec.UNSET,
+        setbacks=setbacks_of(table) if with_parties else msgspec.UNSET,
+    )
+
+
+def escaped_rows(table: SettlementTable) -> Iterator[tuple[Movement, str, AuthorityOrder]]:
+    """Yield each settled row that an order stops in the run without faults, with that order."""
+    for row in table.rows:
+        for account, comparison in row.comparisons.items():
+            if comparison.escaped:
+                yield row, account, comparison.escaped
+
+
+def _escapes(table: SettlementTable) -> Iterator[Escape]:
+    orders = defaultdict[tuple[str, AuthorityOrder], list[AuthorityOrder]](list)
+    values = Counter[tuple[str, AuthorityOrder]]()
+    for row, account, order in escaped_rows(table):
+        orders[row.asset, order.family].append(order)
+        values[row.asset, order.family] += row.value(account) or 0
+    for (asset, family), value in values.most_common():
+        group = orders[asset, family]
+        yield Escape(joint_order(group), asset, len(group), value)
+
+
+def _line(asset: str, party: str, entries: Sequence[_Entry]) -> Line:
+    values = defaultdict[str, list[int | None]](list)
+    for entry in entries:
+        for part in entry.parts:
+            is_shared = part in ("late_anyway", "failed_anyway")
+            values[part].append(entry.value and entry.value - is_shared * entry.harm)
+    delays_us = (entry.row.delay_us or 0 for entry in entries if entry.row.is_delayed)
+    line = Line(asset=asset, party=party, longest_delay_us=max(delays_us, default=0))
+    return replace(line, **{part: Sum.of(amounts) for part, amounts in values.items()})
+
+
+def _sides(row: Movement, account: str) -> tuple[str, str]:
+    """A mint or burn counts for its one account on both sides; unsold securities have no payer."""
+    debtor, creditor = row.responsible(account), row.sides(account)[1]
+    return debtor or (creditor if row.kind == "mint" else ""), creditor or debtor
+
+
+def _attribution(row: Movement, account: str) -> Iterator[Part]:
+    """Yield the parts that compare a row with the run without faults."""
+    other = row.comparisons.get(account)
+    if other is None:
+        if row.is_delayed:
+            yield "delayed_anyway"
+    elif other.effect == "extra":
+        yield "extra"
+    elif other.shares(row.outcome):
+        yield "late_anyway" if row.outcome == "late" else "failed_anyway"
+
+
+def _by_party(
+    table: SettlementTable, entries: Mapping[str, Sequence[_Entry]], side: int
+) -> Iterator[Line]:
+    """For each asset, yield the lines of the payers (side 0) or payees (side 1) that are worst hit,
+    followed by a line for the others. Unsold securities come before the payers."""
+    for asset, group in entries.items():
+        by_party: dict[str, list[_Entry]] = defaultdict(list)
+        ranks: dict[str, list[int]] = defaultdict(lambda: [0, 0, 0])
+        for entry in group:
+            # New units have no payer, and withdrawn ones no payee.
+            has_party = entry.row.kind != ("mint", "burn")[side]
+            party = table.owner(entry.accounts[side]) if has_party else ""
+            by_party[party].append(entry)
+            gravity = 0 if entry.row.outcome in BREACHES else 1 if entry.row.is_delayed else 2
+            ranks[party][gravity] += entry.value or 1
+        if side == 0 and {entry.row.kind for entry in by_party.get("", ())} == {"auction"}:
+            yield replace(_line(asset, "", by_party.pop("")), is_unsold=True)
+        for party in nlargest(MAX_PARTIES, filter(None, ranks), key=ranks.__getitem__):
+            yield _line(asset, party, by_party.pop(party))
+        if by_party:
+            yield _line(asset, "", list(chain.from_iterable(by_party.values())))
+
+
+def _has_missed_close(table: SettlementTable) -> bool:
+    hours, late = table.clock.hours, [row for row in table.rows if row.outcome == "late"]
+    if hours is None or not late:
+        return False
+    return all(
+        hours.close_after(max(0, (row.due.at_us or 0) - 1)) <= (row.ended_us or 0) for row in late
+    )
+
+
+def _causes(table: SettlementTable) -> tuple[Cause, ...]:
+    """The causes of late and failed rows, or else of other effects, by their shares of the affected
+    value. Amounts in different assets can't be added, but these shares can."""
+    rows = [
+        (row, other.cause, other.harm or row.value(account) or other.value or 1)
+        for row in table.rows
+        for account, other in row.comparisons.items()
+        if other.cause
+    ]
+    values: dict[str, Counter[Cause]] = defaultdict(Counter)
+    for row, cause, value in [caused for caused in rows if caused[0].outcome in BREACHES] or rows:
+        values[row.asset][cause] += value
+    shares, first = Counter[Cause](), dict[Cause, Cause]()
+    for own in values.values():
+        total = own.total()
+        for cause, value in own.items():
+            first.setdefault(cause.root, cause)
+            shares[cause.root] += value * PPM // total
+    return tuple(first[root] for root, _ in shares.most_common(MAX_CAUSES))
+
+
+def usage(table: SettlementTable, further: Iterable[PartyDay] = ()) -> Iterator[Usage]:
+    """Yield the liquidity of each day, party and currency that had a net debit in either run,
+    or is among ``further``."""
+    own, other = table.liquidity, table.baseline_liquidity
+    keys = {*own, *(other or ()), *further}
+    for key in sorted(keys, key=lambda key: (key[0] or date.min, key[1:])):
+        before = None if other is None else other.get(key, 0)
+        yield Usage(
+            date=key[0], party=key[1], currency=key[2], used=own.get(key, 0), baseline_used=before
+        )
+
+
+def _largest_usage(table: SettlementTable) -> tuple[Usage, ...]:
+    by_currency: dict[str, list[Usage]] = defaultdict(list)
+    for need in usage(table):
+        by_currency[need.currency].append(need)
+    rank = attrgetter("extra", "used")
+    return tuple(in_turns(nlargest(MAX_PARTIES, needs, rank) for needs in by_currency.values()))

@@ -1,0 +1,29 @@
+"""The part of a run without faults that a comparison reads."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from chainsim.results.comparison.outcomes import Outcomes
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.tables.run_tables import Tables
+from scenarios.market.genesis import has_assets
+
+
+class Reference(NamedTuple):
+    """A baseline without its chain, nodes and checks, so that another process can receive it."""
+
+    digest: str
+    tables: Tables
+    outcomes: Outcomes
+
+
+def reference_of(baseline: RunResult) -> Reference:
+    """Reduce the result of a run without faults to its ``Reference``."""
+    tables = replace(baseline.measures.tables, checks=(), nodes={})
+    # Reading a chain takes time, and only a comparison of money needs it.
+    has_money = baseline.scenario is None or has_assets(baseline.scenario)
+    outcomes = Outcomes(tables.requests, baseline.chain if has_money else ())
+    return Reference(baseline.digest, tables, outcomes)

@@ -1,0 +1,188 @@
+"""The result of a run, as ``Simulation.finish`` returns it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+import msgspec
+
+from chainsim.checks.base import CheckResult
+from chainsim.checks.context import RunEnd
+from chainsim.checks.results import all_receipts
+from chainsim.results.figures.highlights.unserved import unserved_parties
+from chainsim.results.figures.measures import Measures
+from chainsim.results.figures.money.totals import condense
+from chainsim.results.tables.log_table import LogLine
+from chainsim.results.tables.requests.held_back import is_expected, overtaker, waits_for_orders
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.values.changes import Changes
+from chainsim.results.values.fork import Fork
+from chainsim.results.values.highlights import Divergence, Unserved
+from chainsim.results.values.money.clock import RealCalendar
+from chainsim.results.values.money.market import LogDelays
+from chainsim.results.values.money.obligations import Obligations, ValueDate
+from chainsim.results.values.money.totals import Settlements
+from chainsim.results.values.schedule import ScheduleRun
+from chainsim.results.values.service.periods import Service
+from chainsim.results.values.summary import (
+    Baseline,
+    Ending,
+    ExpectationLine,
+    FaultLine,
+    Transactions,
+    WatcherLine,
+)
+from chainsim.simulation.meter import ResourceUse
+from chainsim.simulation.status import MessageCounts, WorldKind
+from chainsim.support.exit_codes import ExitCode
+from chainsim.support.text.moments import Clock, clock_of
+from consensus.lazy import lazy
+from consensus.rejections import Rejection
+from consensus.types import Committee
+from consensus.types import Sequence as Height
+from nodes.block import Block
+from nodes.ledger.values.receipts import Receipt
+from scenarios.plan.probe import PROBE
+from scenarios.schema import Scenario
+
+
+class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
+    """The outcome of a run; times in microseconds of virtual time."""
+
+    ended: Ending
+    scenario: Scenario | None = None
+    """The scenario whose business days the run followed; None for a deployed network."""
+    digest: str
+    """The hash of the milestone stream, in hexadecimal."""
+    virtual_time_us: int
+    height: int
+    end: RunEnd
+    state_root: bytes
+    messages: MessageCounts
+    measures: Measures
+    chain: Sequence[Block]
+    """The agreed chain, height 1 first."""
+    checks: tuple[CheckResult, ...]
+    expectations: tuple[ExpectationLine, ...]
+    exit_code: ExitCode
+    epochs: tuple[tuple[Height, Committee], ...]
+    """The first height and the committee of each epoch."""
+    beside: Baseline | None = None
+    """The comparison with a fault-free run, if the scenario asks for it."""
+    settling_us: int = 0
+    """Time that the run continued past its duration to settle open requests."""
+    world: WorldKind = "simulated"
+    resources: tuple[ResourceUse, ...] = ()
+    """The load on CPUs, links and disks, settling time included; empty for real processes."""
+    nondeterminism: str = ""
+    """A warning that an external protocol answered the same events in two ways."""
+    obligations: Obligations = Obligations()
+    log_delays: LogDelays | None = None
+    log_lines: Sequence[LogLine] = ()
+    """The outcome of each row of the scenario's logs."""
+    calendar: RealCalendar | None = None
+    fork: Fork | None = None
+    """The branches of the ledger, if honest validators executed conflicting blocks."""
+    schedule: ScheduleRun | msgspec.UnsetType = msgspec.UNSET
+    """Only in a run of the protocol alone, whose ``chain`` is empty."""
+    warnings: tuple[str, ...] = ()
+    """Warnings that a schedule's steps may no longer fit the protocol."""
+    rejected: dict[Rejection, int] | msgspec.UnsetType = msgspec.UNSET
+    """The forgeries that nodes rejected, by reason; unset if they were not counted."""
+
+    @property
+    def has_untested_order(self) -> bool:
+        """Whether a step overtook a delayed order, or was made to wait for it and then blocked."""
+        if not (self.scenario and self.scenario.faults):
+            return False
+        tables = self.measures.tables
+        waits = waits_for_orders(self.scenario, tables.requests, tables.settlements)
+        is_blocked = not all(is_expected(step, row) for step, _, row in waits)
+        return is_blocked or overtaker(tables.requests, tables.settlements) is not None
+
+    @property
+    def ok(self) -> bool:
+        """Whether all checks and expectations pass, or fail as the scenario expects."""
+        return self.exit_code == ExitCode.OK
+
+    @lazy
+    def clock(self) -> Clock:
+        return Clock() if self.scenario is None else clock_of(self.scenario)
+
+    @property
+    def metrics(self) -> dict[str, int]:
+        """The values of the known figures, by their names in ``scenarios.tables.metrics``."""
+        return self.measures.values | self.measures.unrecovered
+
+    @property
+    def transactions(self) -> Transactions:
+        return self.measures.transactions
+
+    @property
+    def market(self) -> dict[str, int]:
+        return self.measures.market
+
+    @property
+    def faults(self) -> tuple[FaultLine, ...]:
+        return self.measures.faults
+
+    @property
+    def service(self) -> Service:
+        return self.measures.tables.service
+
+    @lazy
+    def unserved(self) -> tuple[Unserved, ...]:
+        return unserved_parties(self.measures.tables.requests)
+
+    @property
+    def divergences(self) -> tuple[Divergence, ...]:
+        """The validators that miscalculated, without the counts of transactions."""
+        return tuple(self.measures.history.divergences.lines.values())
+
+    @property
+    def culprits(self) -> tuple[str, ...]:
+        """The validators against which the run recorded signed proof."""
+        return tuple(dict.fromkeys(culprit for culprit, _ in self.measures.evidence))
+
+    @property
+    def owed(self) -> Sequence[Movement]:
+        """Every obligation; ``obligations`` is their summary."""
+        return self.measures.tables.obligations
+
+    @lazy
+    def money(self) -> Settlements:
+        """The totals of the table of settlements."""
+        return condense(self.measures.tables.settlements)
+
+    @property
+    def changes(self) -> Changes | None:
+        """The differences from the run without faults; None if the runs were not compared."""
+        return self.beside.changes if self.beside else None
+
+    @property
+    def value_date(self) -> ValueDate:
+        return self.measures.tables.value_date
+
+    @property
+    def watchers(self) -> tuple[WatcherLine, ...]:
+        """One row per light observer."""
+        return tuple(self.measures.tables.watchers)
+
+
+class Receipts:
+    """A re-iterable view of all receipts of a chain, except those of probes."""
+
+    def __init__(self, chain: Sequence[Block]) -> None:
+        self._chain: Final = chain
+
+    def __iter__(self) -> Iterator[Receipt]:
+        for block in self._chain:
+            probes = {n for n, it in enumerate(block.batch.requests) if it.operation == PROBE}
+            yield from (it for it in all_receipts(block) if it.index not in probes)
+
+
+def receipts_of(chain: Iterable[Block]) -> Iterator[Receipt]:
+    """All receipts of a chain, in the order in which they took effect."""
+    for block in chain:
+        yield from all_receipts(block)

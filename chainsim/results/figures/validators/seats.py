@@ -1,0 +1,61 @@
+"""The membership periods and final state of each validator."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import msgspec
+
+from chainsim.checks.context import NodeStatus, RunEnd
+from chainsim.results.values.summary import NodeLine, Term
+from consensus.types import Committee, NodeId, Sequence
+from scenarios.plan.newcomers import all_ledger_nodes
+from scenarios.schema import Scenario, Validator, ledger_nodes
+
+
+def lines(
+    scenario: Scenario, epochs: Iterable[tuple[Sequence, Committee]], end: RunEnd
+) -> tuple[tuple[NodeLine, ...], tuple[NodeLine, ...]]:
+    """Summary rows with the final state of each past or present validator, in joining order, and
+    of each other node that keeps a ledger."""
+    known, members = {node.id: node for node in all_ledger_nodes(scenario)}, terms(epochs)
+
+    def line(id_: NodeId) -> NodeLine:
+        # A script can add a validator that runs no node.
+        node = known.get(id_) or Validator(id=id_, city="")
+        status = end.nodes.get(id_) or NodeStatus(up=False, view=0, active=False, executed=0)
+        return NodeLine(
+            id=id_,
+            role=node.role,
+            city=node.city,
+            up=status.up,
+            height=status.executed,
+            view=status.view,
+            active=status.active,
+            waits_for=status.waits_for,
+            terms=members.get(id_, ()),
+            untraced=id_ in end.untraced or msgspec.UNSET,
+            standing=end.standing.get(id_, msgspec.UNSET),
+            name=node.name,
+        )
+
+    # A new node whose admission never took effect is no observer: it may not read the ledger.
+    observers = (node.id for node in ledger_nodes(scenario) if node.id not in members)
+    return tuple(map(line, members)), tuple(map(line, observers))
+
+
+def terms(epochs: Iterable[tuple[Sequence, Committee]]) -> dict[NodeId, tuple[Term, ...]]:
+    """Each validator's membership periods, in joining order. A key rotation doesn't end one."""
+    found: dict[NodeId, tuple[Term, ...]] = {}
+    sitting: tuple[NodeId, ...] = ()
+    for height, committee in epochs:
+        for id_ in sitting:
+            if id_ not in committee:
+                *before, last = found[id_]
+                ended = Term(from_height=last.from_height, until_height=height - 1)
+                found[id_] = (*before, ended)
+        for id_ in committee.ids:
+            if id_ not in sitting:
+                found[id_] = (*found.get(id_, ()), Term(from_height=height))
+        sitting = committee.ids
+    return found

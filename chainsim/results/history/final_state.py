@@ -1,0 +1,141 @@
+"""Reads the final state of a run: validators, balances, reachable groups."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Container, Mapping, Sequence
+from functools import cache
+
+from msgspec.structs import replace
+
+from chainsim.checks.context import LedgerStatus, NodeStatus, RunEnd
+from chainsim.results.figures.run_result import receipts_of
+from chainsim.simulation.world import World
+from consensus.common.waits import Halted, Idle
+from consensus.types import NodeId
+from nodes.block import Block
+from nodes.client import Client
+from nodes.ledger.execution import Ledger
+from nodes.ledger.store.kinds import Key
+from nodes.ledger.values.records import Balance, BalanceKey, by_partition
+from nodes.validator import Validator
+
+
+def read(world: World, honest: set[NodeId], left_out: Container[NodeId] = ()) -> RunEnd:
+    """Collects the final state of nodes, ledgers and clients for the checks. The ledgers are
+    without the errors that the fault ``diverge`` explains. The nodes in ``left_out`` are on
+    another branch than the run's chain."""
+    running = {
+        host.id: node
+        for host in world.validators
+        if host.id in honest and isinstance(node := world.node(host.id), Validator)
+    }
+    corrections = {id_: world.faults.miscalculations.corrections(it) for id_, it in running.items()}
+    on_chain = [id_ for id_ in running if id_ not in left_out]
+    furthest = max(on_chain, key=lambda id_: running[id_].ledger.height, default=None)
+    entries = {}
+    if furthest is not None:
+        entries[furthest] = running[furthest].ledger.entries()
+        _correct(entries[furthest], corrections[furthest])
+    return RunEnd(
+        at_us=world.now_us,
+        nodes=standings(world),
+        committee=world.committee(),
+        ledgers=_ledgers(running, corrections),
+        entries=entries,
+        clients={
+            host.id: host.node.waits_for()
+            for host in world.hosts[1:]
+            if isinstance(host.node, Client)
+        },
+    )
+
+
+def _correct(entries: dict[Key, object], corrections: Mapping[Key, object]) -> None:
+    for key, value in corrections.items():
+        if value is None:
+            entries.pop(key, None)
+        else:
+            entries[key] = value
+
+
+def _ledgers(
+    running: Mapping[NodeId, Validator], corrections: Mapping[NodeId, Mapping[Key, object]]
+) -> dict[NodeId, LedgerStatus]:
+    """The status of each ledger; equal ones are one object, as they may be large."""
+    found: dict[NodeId, LedgerStatus] = {}
+    for id_, node in running.items():
+        status = ledger_status(node)
+        if corrections[id_]:
+            entries = node.ledger.entries()
+            _correct(entries, corrections[id_])
+            held = ((key[1], key[2], it) for key, it in entries.items() if isinstance(it, Balance))
+            status = replace(status, balances=by_partition(held))
+        found[id_] = next((other for other in found.values() if other == status), status)
+    return found
+
+
+def standings(world: World) -> dict[NodeId, NodeStatus]:
+    """The status of each validator and observer."""
+    nodes: dict[NodeId, NodeStatus] = {}
+    for host in world.validators:
+        node, held = world.node(host.id), host.buffer_peaks()
+        if isinstance(node, Validator):
+            timers = tuple(host.timers.due_us.items())
+            nodes[host.id] = replace(node_status(node, held), timers=timers)
+        else:
+            nodes[host.id] = NodeStatus(up=False, view=0, active=False, executed=0, held=held)
+    return nodes
+
+
+def node_status(validator: Validator, held: Mapping[str, int]) -> NodeStatus:
+    """The status of a running validator; ``held`` gives the peak size of each message buffer."""
+    view, active, executed, stable = validator.status()
+    wait = validator.waits_for()
+    return NodeStatus(
+        up=True,
+        view=view,
+        active=active,
+        executed=executed,
+        stable=stable,
+        epoch=validator.committee.epoch,
+        held=held,
+        waits_for=str(wait),  # msgspec encodes no subclass of str
+        requests=dict(validator.mempool.oldest()),
+        fetching=validator.full.fetching,
+        request_timeout_us=validator.full.request_timeout_us,
+        turn=validator.turn,
+        leader=validator.leader,
+        idle=isinstance(wait, Idle),
+        halted=isinstance(wait, Halted),
+        transfer=validator.full.transfer,
+    )
+
+
+def ledger_status(validator: Validator) -> LedgerStatus:
+    """The height and balances of a validator's ledger."""
+    return LedgerStatus(height=validator.ledger.height, balances=balances_of(validator.ledger))
+
+
+def agreed_balance(
+    end: RunEnd, chain: Sequence[Block], opening: Mapping[BalanceKey, int]
+) -> Callable[[str, str, str], int]:
+    """Returns a function that looks up a balance after the last block of ``chain``. If the
+    validators that have this block are down, the postings of the missing blocks are added."""
+    ledgers = (*end.ledgers.values(), LedgerStatus(height=0, balances=opening))
+    furthest = max(ledgers, key=lambda ledger: ledger.height)
+
+    @cache
+    def missing() -> Counter[BalanceKey]:
+        deltas = Counter[BalanceKey]()
+        for receipt in receipts_of(chain[furthest.height :]):
+            for posting in receipt.postings:
+                deltas[posting.account, posting.asset, posting.partition] += posting.delta
+        return deltas
+
+    return lambda *key: furthest.balances.get(key, 0) + missing()[key]
+
+
+def balances_of(ledger: Ledger) -> dict[BalanceKey, int]:
+    """All balances of a ledger that are not zero."""
+    return by_partition(ledger.holdings())

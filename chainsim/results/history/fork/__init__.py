@@ -1,0 +1,1 @@
+"""Finds the branches of a fork, and compares them. Start at ``finder``."""

@@ -1,0 +1,153 @@
+"""Compares the transactions and balances of a fork's branches, from their blocks' receipts."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from fractions import Fraction
+from itertools import islice
+
+from chainsim.checks.money.books import Books
+from chainsim.checks.results import ENVELOPE_CODES
+from chainsim.results.figures.run_result import receipts_of
+from chainsim.results.history.fork.tree import BlockTree, Hashes
+from chainsim.results.tables.settlements.valuation import Valuation
+from chainsim.results.values.fork import (
+    Branch,
+    Contrast,
+    Differences,
+    DisputedBalance,
+    DisputedTransaction,
+)
+from chainsim.support.text.amounts import Units, tokens_of, unit_of
+from consensus.messages import Batch
+from nodes.block import Block
+from nodes.byzantine.coalition import PAYMENTS
+from nodes.ledger.conventions.currencies import places_of
+from nodes.ledger.succession import opening_balances
+from nodes.ledger.values.receipts import Posting, Receipt
+from nodes.ledger.values.records import BalanceKey
+from scenarios.plan.probe import user_receipts
+from scenarios.schema import Scenario
+
+
+def differences_of(
+    tree: BlockTree, split: int, chains: Mapping[Branch, Hashes], books: Books, scenario: Scenario
+) -> Differences | None:
+    """Compares the branches at the greatest height that all of them reached, since a branch that is
+    only longer disputes nothing. Returns None if their blocks don't show the differences."""
+    branches = {}
+    for branch, chain in chains.items():
+        top = max(chain)
+        blocks = list(islice(tree.lineage(top, chain[top]), top - split + 1))[::-1]
+        if not blocks or blocks[0].header.height != split:
+            return None
+        branches[branch] = blocks
+    rivals = [blocks[0].header for blocks in branches.values()]
+    if (
+        len({(header.batch_digest, header.receipts_root) for header in rivals}) == 1
+        and not tree.errors
+    ):
+        return None  # the states differ in a way that no posting shows
+    if any(sum(1 for _ in tree.lineage(split - 1, it.parent)) < split - 1 for it in rivals):
+        return None
+    # A short branch that was abandoned must not hide what the remaining ones dispute.
+    held = {branch: blocks for branch, blocks in branches.items() if branch.validators}
+    branches = held if len(held) > 1 else branches
+    length = min(map(len, branches.values()))
+    compared = [blocks[:length] for blocks in branches.values()]
+    shared = _changes(tree.lineage(split - 1, rivals[0].parent), tree)
+    shared.update(opening_balances(books.genesis))
+    series = {id_: unit_of(security.terms) for id_, security in books.securities.items()}
+    units, valuation = Units(series, tokens_of(books.genesis)), Valuation(scenario, books.genesis)
+    balances = _balances(shared, [_changes(blocks, tree) for blocks in compared], books)
+    return Differences(
+        branches=tuple(branch.name for branch in branches),
+        height=split + length - 1,
+        balances=tuple(sorted(balances, key=lambda it: -_at_stake(it, units, valuation))),
+        transactions=tuple(_transactions(compared)),
+        later_transactions=tuple(len(_results(blocks[length:])) for blocks in branches.values()),
+        units=units,
+        spent_twice=tuple(_spent_twice(shared, compared)),
+        first_block=tuple(_contrasts([blocks[0].batch for blocks in compared])),
+    )
+
+
+def _contrasts(batches: Sequence[Batch]) -> Iterator[Contrast]:
+    orders = {tuple(request.digest for request in batch.requests) for batch in batches}
+    if len(orders) > 1:
+        yield "order" if len(set(map(frozenset, orders))) == 1 else "transactions"
+    if len({batch.time_us for batch in batches}) > 1:
+        yield "time"
+    if len({batch.proposer for batch in batches}) > 1:
+        yield "proposer"
+
+
+def _spent_twice(
+    shared: Counter[BalanceKey], branches: Iterable[Sequence[Block]]
+) -> Iterator[tuple[str, str, int]]:
+    """Yields the overdrafts that honouring the payments of all branches would cause."""
+    # Equal payments on two branches are one, even if it was sent again under another number.
+    moves = Counter[tuple[str, tuple[Posting, ...]]]()
+    for blocks in branches:
+        moves |= Counter((it.type, it.postings) for it in receipts_of(blocks))
+    left = +shared
+    for type_, postings in moves.elements():
+        # Other debits may be two versions of one settlement, so they prove nothing.
+        is_payment = type_ in PAYMENTS and len(postings) == 2
+        for it in postings:
+            if is_payment or it.delta > 0:
+                left[it.account, it.asset, it.partition] += it.delta
+    for (account, asset, _), minor in (-left).most_common():
+        yield account, asset, minor
+
+
+def _changes(blocks: Iterable[Block], tree: BlockTree) -> Counter[BalanceKey]:
+    changes = Counter[BalanceKey]()
+    for block in blocks:
+        postings = [posting for receipt in receipts_of([block]) for posting in receipt.postings]
+        if error := tree.errors.get(block.header.hash):
+            postings.append(error)
+        for posting in postings:
+            changes[posting.account, posting.asset, posting.partition] += posting.delta
+    return changes
+
+
+def _balances(
+    shared: Counter[BalanceKey], changes: Sequence[Counter[BalanceKey]], books: Books
+) -> Iterator[DisputedBalance]:
+    for key in sorted(set().union(*changes)):
+        amounts = tuple(shared[key] + own[key] for own in changes)
+        if len(set(amounts)) > 1:
+            account = books.accounts.get(key[0])
+            yield DisputedBalance(*key, account.owner if account else "", amounts)
+
+
+def _at_stake(balance: DisputedBalance, units: Units, valuation: Valuation) -> Fraction:
+    """The size of a difference in major units, of the home currency if the scenario has a rate for
+    it. A security counts with its face value."""
+    currency = units.series.get(balance.asset, balance.asset)
+    worth = valuation.worth(max(balance.amounts) - min(balance.amounts), currency)
+    return worth / Fraction(10) ** places_of(valuation.unit_of(currency), units.decimals)
+
+
+def _results(blocks: Iterable[Block]) -> dict[tuple[str, int, str], Receipt]:
+    """The receipt of each transaction by its party, number and type."""
+    results: dict[tuple[str, int, str], Receipt] = {}
+    for block in blocks:
+        for receipt in user_receipts(block):
+            key = receipt.client, receipt.number, receipt.type
+            # Of a request that was decided twice, the receipt that used up its number counts.
+            if key not in results or results[key].code in ENVELOPE_CODES:
+                results[key] = receipt
+    return results
+
+
+def _transactions(branches: Sequence[Sequence[Block]]) -> Iterator[DisputedTransaction]:
+    results = [_results(blocks) for blocks in branches]
+    for key in sorted(set().union(*results)):
+        receipts = [own.get(key) for own in results]
+        # A receipt's place in its block is no part of its result.
+        outcomes = {receipt and (receipt.code, receipt.postings) for receipt in receipts}
+        if len(outcomes) > 1:
+            yield DisputedTransaction(*key, tuple(it.code if it else None for it in receipts))

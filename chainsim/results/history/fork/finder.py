@@ -1,0 +1,165 @@
+"""Builds the ``Fork`` of a run, during it or at its end."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from string import ascii_uppercase
+from typing import Final
+
+from msgspec import UNSET, UnsetType
+from msgspec.structs import replace
+
+from chainsim.checks.suite import CheckSuite
+from chainsim.results.history.fork.divergences import Divergences
+from chainsim.results.history.fork.tree import BlockTree, Hashes, fitting
+from chainsim.results.history.validator_logs import Logs
+from chainsim.results.values.fork import Branch, Fork, Signers
+from chainsim.results.values.summary import MisbehaviourLine
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Executed, Installed
+from chainsim.trace.unsafe_quorum import unsafe_quorum
+from scenarios.schema import Scenario, ledger_nodes
+
+
+class ForkFinder:
+    """Follows the blocks of a run, and builds its ``Fork`` on request."""
+
+    def __init__(
+        self,
+        scenario: Scenario,
+        suite: CheckSuite,
+        logs: Logs,
+        divergences: Divergences,
+        on_switch: Callable[[], None],
+    ) -> None:
+        """``on_switch`` is called whenever the run's chain has become another branch."""
+        self.tree: Final = BlockTree(suite.cluster.context.honest)
+        self.logs: Final = logs
+        self._scenario: Final = scenario
+        self._suite: Final = suite
+        self._divergences: Final = divergences
+        self._nodes: Final = [node.id for node in ledger_nodes(scenario)]
+        self._nodes.extend(sorted(self.tree.honest.difference(self._nodes)))  # real newcomers
+        suite.cluster.context.roster.on_join.append(self._nodes.append)
+        self._on_switch: Final = on_switch
+        self._tolerated_lead = 1
+        """The number of blocks by which a rival may be ahead of the chain during the run."""
+
+    def listen(self, recorder: Recorder) -> None:
+        """Subscribes to the trace. A fork is described as it stood when the run was sealed, like
+        the other results. If there is none by then, one may still arise while the run settles."""
+        self.tree.is_sealed = recorder.sealed
+        if self.tree.split_height() is None:
+            recorder.subscribe(Executed, self._on_executed)
+            recorder.subscribe(Installed, self.tree.on_installed)
+            self.logs.listen(recorder)
+
+    def _on_executed(self, record: Executed) -> None:
+        tree = self.tree
+        tree.on_executed(record)
+        is_rival = record.header_hash in tree.followed.rivals
+        if is_rival and record.sequence > len(tree.chain) + self._tolerated_lead:
+            # Live views must not stay on a dead branch. But each switch audits the chain again
+            # from genesis, so branches that take turns in the lead must cause only a few.
+            self._tolerated_lead *= 2
+            self.follow_longest()
+
+    def follow_longest(self) -> None:
+        """Makes the run's chain the longest branch, unless the measured run is over."""
+        if self.tree.follow_longest():
+            self._on_switch()
+
+    def fork(self) -> Fork | None:
+        """The fork so far, or None. Calling it doesn't change the run."""
+        tree, split = self.tree, self.tree.split_height()
+        if split is not None:
+            unsafe = unsafe_quorum([self.logs.epochs.at(split)])
+            return replace(self._fork_in(tree, split), unsafe_quorum=unsafe)
+        tree = tree.as_held(self._divergences.blocks, self._divergences.tips)
+        if (split := tree.split_height()) is None:
+            return None
+        # A diverged ledger is a fork only for as long as running validators disagree.
+        running, chains = self._suite.cluster.connectivity.running, tree.branches(split)
+        held = [it for it in self._branches(tree, split, chains) if running & set(it.validators)]
+        if len(held) < 2:
+            return None
+        # The run's chain has the correct blocks, which some branches may share for a while.
+        fork = self._fork_in(tree, split)
+        correct = (
+            it for it in fork.branches if self._divergences.tips.keys().isdisjoint(it.validators)
+        )
+        measured = tuple(it.name for it in correct)
+        return replace(fork, inquiry="diverged", measured=measured, too_few_signers=self._too_few())
+
+    def _too_few(self) -> Signers | UnsetType:
+        """Counts the signers of a correct checkpoint, if they are no quorum. No two diverged
+        validators sign the same checkpoint, and one that has noticed its error signs none."""
+        cluster, divergences = self._suite.cluster, self._divergences
+        if cluster.context.protocol.opaque:  # Raft's validators don't compare their states
+            return UNSET
+        committee = cluster.connectivity.committee
+        diverged = {*divergences.tips, *cluster.connectivity.diverged}
+        able = cluster.connectivity.running.intersection(committee.ids) - diverged
+        # A validator that is a quorum by itself makes even a wrong checkpoint stable.
+        if committee.quorum == 1 or len(able) >= committee.quorum:
+            return UNSET
+        return Signers(len(able), committee.quorum)
+
+    def _fork_in(self, tree: BlockTree, split: int) -> Fork:
+        from chainsim.results.history.fork.differences import differences_of
+
+        chains = tree.branches(split)
+        branches = tuple(self._branches(tree, split, chains))
+        placed = {node for branch in branches for node in branch.validators}
+        rivals = {chain[split] for chain in chains if split in chain}
+        named = dict(zip(branches, chains, strict=True))
+        self._suite.catch_up()  # so that the books know all accounts and series
+        assert self._suite.audit is not None
+        proofs = self.logs.investigate().findings.proofs if self.logs.are_kept else ()
+        has_forensics = self._suite.cluster.context.protocol.forensics is not None
+        return Fork(
+            height=split,
+            at_us=sorted(tree.first_seen_us[hash_] for hash_ in rivals)[1],
+            branches=branches,
+            on_no_branch=tuple(it for it in self._nodes if it in tree.honest - placed),
+            not_compared=tuple(it for it in self._nodes if it not in tree.honest | placed),
+            measured=_measured(tree, named),
+            differences=differences_of(tree, split, named, self._suite.audit.books, self._scenario),
+            inquiry="done"
+            if self.logs.are_kept
+            else "no-logs"
+            if has_forensics
+            else "no-forensics",
+            culprits=tuple(dict.fromkeys(proof.culprit for proof in proofs)),
+            proofs=tuple(
+                MisbehaviourLine(node=it.culprit, kind=it.kind, evidence="") for it in proofs
+            ),
+        )
+
+    def _branches(self, tree: BlockTree, split: int, chains: list[Hashes]) -> Iterator[Branch]:
+        now = {id_: fitting(tree.chain_to(tip, split), chains) for id_, tip in tree.tips.items()}
+        before = [
+            (id_, fitting(tree.chain_to(tip, split), chains)) for id_, tip in tree.former_tips
+        ]
+        for index, chain in enumerate(chains):
+            holders = [node for node in self._nodes if now.get(node) == [index]]
+            former_holders = [node for node in self._nodes if (node, [index]) in before]
+            height = max(chain)
+            lap, letter = divmod(index, len(ascii_uppercase))
+            yield Branch(
+                name=ascii_uppercase[letter] * (lap + 1),
+                validators=tuple(holders),
+                height=height,
+                abandoned_by=tuple(node for node in former_holders if node not in holders),
+                behind=tuple(node for node in holders if tree.tips[node].height < height),
+            )
+
+
+def _measured(tree: BlockTree, chains: dict[Branch, Hashes]) -> tuple[str, ...]:
+    """The name of the branch on which the run's chain ends; none if it ends before the split."""
+    if tree.chain:
+        last = tree.chain[-1]
+        for branch, hashes in chains.items():
+            if hashes.get(last.header.height) == last.header.hash:
+                return (branch.name,)
+    return ()

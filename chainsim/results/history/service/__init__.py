@@ -1,0 +1,1 @@
+"""Finds the service periods. Start at ``tracker``, which defines them."""

@@ -1,0 +1,174 @@
+"""Records each party's periods without service, as ``Availability.obstacles`` judges them.
+
+It also knows whose wait says something of the service as a whole. Such a *witness* is running and
+has no obstacle of its own, and waits for a request that no censors single out.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Final
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.results.history.service.censors import Censors
+from chainsim.results.values.service.periods import (
+    OUTAGE_STATES,
+    Absence,
+    ClientDowntime,
+    Service,
+    spans_of,
+)
+from chainsim.results.values.service.triggers import Trigger
+from chainsim.results.values.spans import NEVER_US, Membership, Spans
+from chainsim.results.values.summary import MAX_CLIENTS
+from chainsim.trace.availability import Availability
+from chainsim.trace.entry_access import Loss, Obstacle
+from consensus.types import NodeId
+
+_Change = tuple[Obstacle | None, Trigger | None]
+
+
+class Absences:
+    """The absences of each client. One that is down or blocked loses all of that time. One that is
+    only degraded may still be served, so it loses the time that it waits for late results."""
+
+    def __init__(
+        self,
+        availability: Availability,
+        cluster: ClusterState,
+        users: Collection[NodeId],
+        late_us: int,
+        censors: Censors,
+    ) -> None:
+        """``users`` have business in the plan. With fewer than two, all clients stand in."""
+        self._availability: Final = availability
+        self._requests: Final = cluster.requests
+        self.censors: Final = censors
+        self._late_us: Final = late_us
+        self.users: Final = set(users if len(users) > 1 else availability.clients)
+        self._back_off_us: Final = (
+            cluster.context.client_retry_us + cluster.context.link_recovery_us
+        )
+        self.now: Mapping[NodeId, Obstacle] = {}
+        self.blocks_all = False
+        """Whether no user can get a result, and that is not the trouble of one party."""
+        self._changes: Final = defaultdict[NodeId, dict[int, _Change]](dict)
+        """The changes of each client's obstacle by time. Of one instant, only the last counts."""
+        self._blocked: Final = Membership()
+        self._singled_out: Final = Membership()
+        self._apart: Final = Membership()
+        """The clients whose own links or machines keep them from being witnesses."""
+        self._answered_us: Final[dict[NodeId, int]] = {}
+        self._late_waits: Final[dict[NodeId, list[tuple[int, int]]]] = {}
+
+    def update(self, at_us: int, trigger: Trigger | None) -> None:
+        """Take account of a change in the availability."""
+        now = self._availability
+        before, self.now = self.now, now.obstacles()
+        for client in {*before, *self.now}:
+            if before.get(client) != self.now.get(client):
+                self._changes[client][at_us] = self.now.get(client), trigger
+        self._blocked.update(at_us, now.blocked)
+        self._singled_out.update(at_us, now.singled_out.union(now.lagging))
+        apart = now.blocked | now.singled_out
+        is_shared = self.users <= apart and (len(self.users) > 1 or not now.singled_out)
+        self.blocks_all = is_shared and bool(now.blocked) and self.users <= now.blocked
+        if is_shared:
+            apart = frozenset() if self.blocks_all else now.blocked
+        self._apart.update(at_us, apart.union(now.lagging))
+
+    def shared_obstacle(self) -> tuple[frozenset[Loss], dict[NodeId, str]]:
+        """The losses and the entry nodes that keep all users from a result, if any do."""
+        users = sorted(self.users) if self.blocks_all else []
+        losses = frozenset[Loss]().union(*(self._availability.losses[user] for user in users))
+        return losses, dict(sorted(it for user in users for it in self.now[user].entry_nodes))
+
+    def answered(self, node: NodeId, sent_us: int, at_us: int) -> None:
+        """Record a client's result."""
+        self._answered_us[node] = at_us
+        if at_us - sent_us > self._late_us:
+            self._late_waits.setdefault(node, []).append((sent_us, at_us))
+
+    def witnessed_us(self, at_us: int) -> int:
+        """The first time from ``at_us`` on at which a witness waits, if nothing changes. After its
+        own fault, a client is a witness once it has had a result, or the time to send again."""
+        first_us = NEVER_US
+        for node in (node for node in self._requests.sent if node not in self._availability.down):
+            if self.censors.explain_wait(node):
+                continue
+            left_us = self._apart.left_us(node)
+            if left_us < max(at_us - self._back_off_us, self._answered_us.get(node, 0)):
+                return at_us
+            first_us = min(first_us, left_us + self._back_off_us)
+        return first_us
+
+    def are_some(self, nodes: Collection[NodeId]) -> bool:
+        """Whether ``nodes`` are clients, but not all users."""
+        are_clients = bool(nodes) and all(node in self._availability.clients for node in nodes)
+        return are_clients and not self.users.issubset(nodes)
+
+    def was_singled_out(self, node: NodeId, since_us: int) -> bool:
+        """Whether a fault has singled out a client at any time since ``since_us``."""
+        return self._singled_out.left_us(node) >= since_us
+
+    def read(self, service: Service) -> dict[NodeId, list[Absence]]:
+        """Each client's absences, in order. A wait in an outage or overload is not its own."""
+        served, now_us = ~service.of_network.spans("saturated", *OUTAGE_STATES), service.length_us
+        return {node: [*self._of(node, now_us, served)] for node in sorted(self._changes)}
+
+    def _of(self, node: NodeId, now_us: int, served: Spans) -> Iterator[Absence]:
+        oldest_us = next(iter(self._requests.sent.get(node, {}).values()), now_us)
+        waits = Spans.merged((*self._late_waits.get(node, ()), (oldest_us, now_us)))
+        obstacle, from_us, began_by = None, 0, None
+        for at_us, (later, trigger) in (*self._changes[node].items(), (NEVER_US, (None, None))):
+            if later == obstacle:
+                continue
+            if obstacle and obstacle.kind != "degraded":
+                yield Absence(from_us, at_us, *obstacle, began_by, trigger)
+            elif obstacle:
+                parts = waits.between(from_us, at_us)
+                late = Spans(part for part in parts if part[1] - part[0] > self._late_us)
+                yield from (Absence(*part, *obstacle) for part in late & served)
+            obstacle, from_us, began_by = later, at_us, trigger
+
+    def added_to(self, service: Service, absences: Mapping[NodeId, Sequence[Absence]]) -> Service:
+        """The service periods together with the totals of the clients that lost most time."""
+        totals = [_total(node, own, service) for node, own in absences.items()]
+        totals.sort(key=lambda client: (-client.down_us - client.cut_off_us, client.id))
+        clients = tuple(each for each in totals[:MAX_CLIENTS] if each.down_us or each.cut_off_us)
+        both = {}
+        for node, own in absences.items():
+            if spans := spans_of(own, "down", "paused") & self._blocked.spans(node):
+                both[node] = [*spans.between(0, service.length_us)]
+        return replace(service, clients=clients, down_and_cut_off=both or UNSET)
+
+
+def _total(node: NodeId, absences: Sequence[Absence], service: Service) -> ClientDowntime:
+    # While no party can be served, an outage of the service stands for all that are cut off.
+    told = Spans((it.from_us, it.until_us) for it in service.periods if it.rules_out_service)
+    cut_off = spans_of(absences, "cut-off", "entry", "degraded") & ~told
+    # The time that entry nodes cost is told as a loss beyond all outages.
+    served = ~service.spans(*OUTAGE_STATES)
+    entry_us, harms_us = 0, Counter[tuple[NodeId, str]]()
+    for absence in (absence for absence in absences if absence.entry_nodes):
+        if lost_us := served.within(absence.from_us, min(absence.until_us, service.length_us)):
+            entry_us += lost_us
+            harms_us.update(dict.fromkeys(absence.entry_nodes, lost_us))
+    return ClientDowntime(
+        id=node,
+        down_us=spans_of(absences, "down", "paused").within(0, service.length_us),
+        cut_off_us=cut_off.within(0, service.length_us),
+        entry_us=entry_us or UNSET,
+        entry_nodes=dict(sorted(harms_us, key=harms_us.__getitem__)) or UNSET,
+        absences=tuple(
+            replace(it, until_us=service.length_us, is_over=False)
+            if it.until_us == NEVER_US
+            else it
+            for it in absences
+            if it.kind != "degraded"
+        ),
+    )

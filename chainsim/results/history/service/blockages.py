@@ -1,0 +1,159 @@
+"""Finds the periods in which faults rule out any service, whether or not work waits."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Collection, Iterator, Mapping
+from itertools import chain, pairwise
+from operator import attrgetter
+from typing import Final, NamedTuple
+
+from chainsim.checks.context import CheckContext
+from chainsim.results.values.service.periods import Period, State, append_uncovered
+from chainsim.results.values.service.reasons import Kind, Reason
+from chainsim.trace.entry_access import Loss
+from chainsim.trace.inability import Inability
+from chainsim.trace.quorums import Link, disconnected, unbridged, voters
+from chainsim.trace.records import Hindered
+from chainsim.trace.voting import Voting
+from consensus.types import NodeId
+
+MAX_FLAPS: Final = 20_000
+"""The most changes of flapping links that are tracked while the faults stay the same. Beyond that
+the links count as lossy, and an outage shows only if requests wait."""
+
+
+class _Conditions(NamedTuple):
+    """The state of the links and validators that begins at ``since_us``. It shows which faults
+    cause a blockage in that period."""
+
+    since_us: int
+    links: Hindered
+    running: frozenset[NodeId]
+    """The members that can vote."""
+    obstacles: frozenset[Loss]
+
+    def causes(self, reason: Reason) -> Iterator[int]:
+        """The indexes of the faults that stop messages whose loss is the ``reason``."""
+        for index, types, links in self.links.losses:
+            if reason.kind == "clients-cut-off":
+                needed = {link for name, link in self.obstacles if not types or name in types}
+                if not needed.isdisjoint(links):
+                    yield index
+            elif (not types or reason.subject in types) and any(
+                map(self.running.issuperset, links)
+            ):
+                yield index
+
+
+class Blockages:
+    """The periods in which no quorum of validators could exchange votes, or a message type that
+    every block needs, or in which all users were cut off."""
+
+    def __init__(self, context: CheckContext) -> None:
+        self._gossip: Final = context.conduct.relays
+        self._protocol: Final = context.protocol
+        self._committee = context.committee
+        self.out: Mapping[NodeId, Inability] = dict.fromkeys(self._committee.ids, Inability.DOWN)
+        self._links = Hindered(0, "", (), (), 0, 0)
+        self._relays: Collection[NodeId] = ()
+        self._blocks_all = False
+        self._entry_states: Mapping[NodeId, str] = {}
+        self._since_us = 0
+        self._conditions: Final[list[_Conditions]] = []
+        self._periods: Final[list[Period]] = []
+        self._reasons: dict[tuple[bool, ...], tuple[State, Reason] | None] = {}
+        """Caches the blockage, if there is one, by which flapping links are down."""
+        self._untraced: Final[list[tuple[int, tuple[NodeId, ...]]]] = []
+        """From each change on, the untraced validators on which the quorum depends."""
+        self.working: frozenset[NodeId] = frozenset()
+        """The members that take part while all flapping links are up; empty without a quorum."""
+
+    def change(
+        self, at_us: int, now: Voting, obstacles: frozenset[Loss], entry: Mapping[NodeId, str]
+    ) -> None:
+        """Record which validators can vote from now on, and what cuts off all users."""
+        append_uncovered(self._periods, self._pending(at_us))
+        self._committee, self.out, self.working = now.committee, now.out, now.working
+        self._links, self._blocks_all = now.links, bool(obstacles)
+        self._entry_states = entry
+        self._relays = now.relays
+        running = frozenset(now.committee.ids).difference(now.out)
+        self._conditions.append(_Conditions(at_us, now.links, running, obstacles))
+        self._since_us, self._reasons = at_us, {}
+        is_certain = len(now.working - now.untraced) >= now.committee.quorum
+        self._untraced.append((at_us, () if is_certain else (*sorted(now.working & now.untraced),)))
+
+    def periods(self, until_us: int) -> list[Period]:
+        """All blockages up to ``until_us``, which is at or after the last change."""
+        return append_uncovered([*self._periods], self._pending(until_us))
+
+    def causes(self, period: Period) -> tuple[int, ...]:
+        """The indexes of the faults on links that cause a period, if it is a blockage."""
+        if period.reason.kind not in ("links-cut", "messages-lost", "clients-cut-off"):
+            return ()
+        since = attrgetter("since_us")
+        first = max(0, bisect_right(self._conditions, period.from_us, key=since) - 1)
+        during = self._conditions[first : bisect_left(self._conditions, period.until_us, key=since)]
+        return tuple(sorted({index for each in during for index in each.causes(period.reason)}))
+
+    def unknown(self, until_us: int) -> list[Period]:
+        """The periods in which a quorum depended on untraced validators."""
+        return [
+            Period("unknown", from_us, end_us, reason=Reason("untraced", nodes))
+            for (from_us, nodes), (end_us, _) in pairwise([*self._untraced, (until_us, ())])
+            if nodes
+        ]
+
+    def first(self, from_us: int, now_us: int) -> Period | None:
+        """The first blockage that lasted until ``from_us`` or later."""
+        index = bisect_left(self._periods, from_us, key=lambda period: period.until_us)
+        periods = chain(self._periods[index : index + 1], self._pending(now_us, from_us - 1))
+        return next(periods, None)
+
+    def _pending(self, until_us: int, from_us: int = 0) -> Iterator[Period]:
+        at_us, flapping = max(from_us, self._since_us), self._links.flapping
+        flaps = sum(2 * (until_us - self._since_us) // (it.down_us + it.up_us) for it in flapping)
+        is_steady = not self.working or not self._reason((True,) * len(flapping))
+        if is_steady or flaps > MAX_FLAPS:
+            flapping = ()
+        while at_us < until_us:
+            next_us = min((until_us, *(it.next_change_us(at_us) for it in flapping)))
+            if blockage := self._reason(tuple(it.is_down(at_us) for it in flapping)):
+                yield Period(blockage[0], at_us, next_us, reason=blockage[1])
+            at_us = next_us
+
+    def _reason(self, down: tuple[bool, ...]) -> tuple[State, Reason] | None:
+        if down not in self._reasons:
+            flapped = (it.links for it, off in zip(self._links.flapping, down, strict=False) if off)
+            self._reasons[down] = self._explain(self._links.dead().union(*flapped))
+        return self._reasons[down]
+
+    def _cut_off(self, cut: frozenset[Link]) -> dict[NodeId, Inability]:
+        """The running members that ``cut`` parts from the rest; none if it singles out no side."""
+        committee = self._committee
+        alive = [node for node in committee.ids if node not in self.out]
+        rule = committee.quorum, committee.fault_model
+        apart = disconnected(committee.ids, alive, cut, *rule, gossip=self._gossip)
+        return apart if set(apart.values()) == {Inability.CUT_OFF} else {}
+
+    def _explain(self, cut: frozenset[Link]) -> tuple[State, Reason] | None:
+        cut = unbridged(cut, self._relays)
+        if not (members := voters(self._committee, self.out, cut, gossip=self._gossip)):
+            are_enough = self._committee.n - len(self.out) >= self._committee.quorum
+            kind: Kind = "links-cut" if are_enough else "validators-out"
+            out = {**self.out, **self._cut_off(cut)}
+            states = tuple(why.words for why in out.values())
+            return "no-quorum", Reason(kind, tuple(out), states=states)
+        for phase, name in enumerate(self._protocol.needed if self._links.dropped else ()):
+            dropped = (links for types, links in self._links.dropped if not types or name in types)
+            lost = unbridged(cut.union(*dropped), members) if self._gossip else cut.union(*dropped)
+            # Some member must send its proposal to a quorum, and some member must collect votes.
+            lost = lost if phase else frozenset((to, sender) for sender, to in lost)
+            heard = (sum((sender, to) not in lost for sender in members) for to in members)
+            if max(heard) < self._committee.quorum:
+                return "stalled", Reason("messages-lost", subject=name)
+        if not self._blocks_all:
+            return None
+        nodes = self._entry_states
+        return "stalled", Reason("clients-cut-off", tuple(nodes), states=tuple(nodes.values()))

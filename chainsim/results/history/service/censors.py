@@ -1,0 +1,134 @@
+"""Tells which open requests Byzantine validators are keeping out of the ledger now.
+
+Up to f censors only cost a change of leader, which stops the service for all. More of them can keep
+a request out for good while they serve all others, so its wait says nothing about the service.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from functools import cache
+from typing import Final, NamedTuple
+
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.results.history.request_log import RequestLog
+from chainsim.trace.voting import Voting
+from consensus.types import NodeId
+from nodes.block import Block
+from scenarios.faults import Fault
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.plan.censoring import opposes, picks_own_victim, stops_all
+
+
+class KeptOut(NamedTuple):
+    """An open request, and the validators that keep it out."""
+
+    party: str
+    type: str
+    sent_us: int
+    by: tuple[NodeId, ...]
+
+
+class Censors:
+    """Matches the open requests with the censoring faults that are active."""
+
+    def __init__(
+        self, cluster: ClusterState, log: RequestLog, voting: Voting, fault: Callable[[int], Fault]
+    ) -> None:
+        self._requests: Final = cluster.requests
+        self._context: Final = cluster.context
+        self._log: Final = log
+        self._voting: Final = voting
+        self._fault: Final = fault
+        self._victims: Final[dict[int, NodeId]] = {}
+        """The client that each fault without a filter has picked."""
+        self._spent: Final[set[int]] = set()
+        """The faults that held a payment only for a fork, and have let one pass."""
+        self._has_steered = False
+        """Whether a coalition could choose the leader at any time since the last block."""
+        self._stops_all: Final = cache(self._aims_at_all_business)
+
+    def on_request(self, client: NodeId) -> None:
+        for index, fault in self._active():
+            if picks_own_victim(fault):
+                self._victims.setdefault(index, client)
+
+    def on_block(self, block: Block) -> None:
+        for index, fault in self._active():
+            targets = (fault.selects(receipt.client, receipt.type) for receipt in block.receipts)
+            if fault.traits.CONFLICTS and any(targets):
+                self._spent.add(index)
+        self._has_steered = False
+        self.on_fault()
+
+    def on_fault(self) -> None:
+        for index, members in self._voting.hit.items():
+            fault = self._fault(index)
+            takes_lead = isinstance(fault, ByzantineFault) and fault.traits.TAKES_LEAD
+            if takes_lead and len(members) > self._voting.committee.f:
+                self._has_steered = True
+
+    def of(self, client: NodeId, number: int) -> dict[NodeId, int]:
+        """The running nodes that ignore an open request, each with the index of its fault."""
+        row, voting = self._log.sent(client, number), self._voting
+        if row is None or row.step is None or row.batch or not self._context.plan:
+            return {}
+        step, censors = self._context.plan[row.step], dict[NodeId, int]()
+        for index, fault in self._active():
+            if picks_own_victim(fault) and self._victims.get(index) != client:
+                continue
+            members = voting.hit[index]
+            if opposes(fault, members, step, voting.committee.quorum):
+                censors.update((node, index) for node in members if not voting.failure(node))
+        return censors
+
+    def singles_out(self, client: NodeId, number: int) -> bool:
+        """Whether more than f validators keep a request out, and let other business pass."""
+        censors = self.of(client, number)
+        is_beyond_f = len(censors) > self._voting.committee.f
+        return is_beyond_f and not any(map(self._stops_all, censors.values()))
+
+    def is_selective(self, index: int) -> bool:
+        """Whether a fault censors some requests, and lets other business pass."""
+        fault = self._fault(index)
+        censors = isinstance(fault, ByzantineFault) and fault.traits.CENSORS
+        return censors and not self._stops_all(index)
+
+    def explain_wait(self, client: NodeId) -> bool:
+        """Whether censors single out each open request of a waiting client."""
+        if not any(self._active()):
+            return False
+        return all(self.singles_out(client, number) for number in self._requests.sent[client])
+
+    def explain_view_change(self) -> bool:
+        """Whether the validators may be between leaders although a fresh request would be served:
+        a coalition has led them there, or they wait only for requests that are singled out."""
+        waiting = self._requests.sent
+        return self._has_steered or (bool(waiting) and all(map(self.explain_wait, waiting)))
+
+    def kept_out(self) -> Iterator[KeptOut]:
+        """The open requests whose censors are more than f, or lead, or are the entry node."""
+        if not any(self._active()):
+            return
+        history = self._log.history
+        for client, requests in self._requests.sent.items():
+            gatekeepers = {history.leads[-1].node, *self._context.entry_nodes.get(client, ())}
+            for number, sent_us in requests.items():
+                censors, row = tuple(self.of(client, number)), self._log.sent(client, number)
+                if len(censors) <= self._voting.committee.f:
+                    censors = tuple(node for node in censors if node in gatekeepers)
+                if censors and row and row.step is not None:
+                    step = self._context.plan[row.step]
+                    yield KeptOut(step.party, step.type, sent_us, censors)
+
+    def _active(self) -> Iterator[tuple[int, ByzantineFault]]:
+        for index in self._voting.hit:
+            fault = self._fault(index)
+            is_spent = index in self._spent
+            if isinstance(fault, ByzantineFault) and fault.traits.CENSORS and not is_spent:
+                yield index, fault
+
+    def _aims_at_all_business(self, index: int) -> bool:
+        fault = self._fault(index)
+        assert isinstance(fault, ByzantineFault)
+        return stops_all(fault, self._context.plan, self._context.clients.values())

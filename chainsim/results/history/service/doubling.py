@@ -1,0 +1,142 @@
+"""Finds the parts of outages in which validators only wait for time-outs that have doubled.
+
+A time-out doubles with each view that fails, so it can outlast the fault that made the views fail.
+The trace doesn't record a timer's length, but the protocol's rules and the expiries show it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from itertools import groupby
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.results.history.run_history import History
+from chainsim.results.values.service.periods import OUTAGE_STATES, Period
+from chainsim.results.values.service.reasons import Reason
+from chainsim.results.values.spans import NEVER_US, Spans
+from chainsim.trace.records import Reached
+from chainsim.trace.voting import Voting
+from consensus.causes import cause_of
+from consensus.types import NodeId
+
+DEGRADING: Final = ("mangle", "link", "slow", "slow-fsync", "byzantine")
+"""The kinds of fault that may stop the service without a blockage to show it."""
+
+
+class _Wait(NamedTuple):
+    """The time for which one validator's timer ran."""
+
+    from_us: int
+    until_us: int
+    timeout_us: int
+    has_expired: bool = False
+
+
+class Doubling:
+    """Follows the timers of the honest validators from one view to the next."""
+
+    def __init__(self, cluster: ClusterState, history: History, voting: Voting) -> None:
+        self._cluster: Final = cluster
+        self._context: Final = cluster.context
+        self._history: Final = history
+        self._voting: Final = voting
+        self._ordinary_us: Final = 2 * cluster.bounds.timeout_us
+        """A change of leader may take this long without any doubling: one time-out to give up on
+        the leader, and one for its successor."""
+        self._running: Final[dict[NodeId, _Wait]] = {}
+        self._ended: Final[list[_Wait]] = []
+        """The waits of working members for time-outs beyond the ordinary."""
+
+    def on_view(self, record: Reached) -> None:
+        """A validator leaves or enters a view, which restarts its timer."""
+        node, at_us, protocol = record.node, record.at_us, self._context.protocol
+        if protocol.opaque or node not in self._context.honest:
+            return
+        allowed = self._cluster.validators[node].timeouts
+        last = self._running.get(node, _Wait(0, 0, self._cluster.bounds.timeout_us))
+        cause = cause_of(record.cause)
+        if cause and cause.is_timeout:
+            length_us = min(allowed.longest_at(at_us - 1), at_us - last.from_us)
+            last = _Wait(at_us - length_us, at_us, length_us, has_expired=True)
+        if last.timeout_us > self._ordinary_us and node in self._voting.working:
+            self._ended.append(last._replace(until_us=min(last.until_us, at_us)))
+        next_us = allowed.longest_at(at_us)
+        if not protocol.rounds:
+            # A round's number gives its time-out, whereas PBFT's rules give only a bound.
+            next_us = min(next_us, 2 * last.timeout_us if last.has_expired else last.timeout_us)
+        self._running[node] = _Wait(at_us, at_us + next_us, next_us)
+
+    def parts(self, periods: Sequence[Period]) -> Iterator[Period]:
+        """The parts of a run's periods that doubled time-outs explain, with that as the reason."""
+        blocked_until = {it.until_us for it in periods if it.rules_out_service}
+        served_from = {it.from_us for it in periods if it.state not in OUTAGE_STATES}
+        for could_serve, group in groupby(periods, _could_serve):
+            stop = list(group)
+            if could_serve and stop[-1].until_us - stop[0].from_us > self._ordinary_us:
+                yield from self._explained(stop, blocked_until, served_from)
+
+    def _explained(
+        self, stop: list[Period], blocked_until: Collection[int], served_from: Collection[int]
+    ) -> Iterator[Period]:
+        """``stop`` is a part of an outage throughout which a quorum could vote."""
+        from_us, until_us = stop[0].from_us, stop[-1].until_us
+        waits = self._waits(from_us, until_us)
+        expiries_us = [it.until_us for it in waits if it.has_expired and it.until_us <= until_us]
+        faults = [it for it in self._history.faults if it.from_us < until_us]
+        ends_us = [it.until_us for it in faults if it.until_us and from_us < it.until_us < until_us]
+        back_us = from_us if from_us in blocked_until else min(ends_us, default=NEVER_US)
+        # An earlier outage may have doubled the very first time-out of this one.
+        ordinary_end_us = from_us + self._ordinary_us
+        if any(wait.has_expired and wait.from_us <= ordinary_end_us for wait in waits):
+            back_us = min(back_us, ordinary_end_us)
+        for fault in faults:
+            # Views that fail under such a fault may fail because of it, unless service resumes.
+            end_us = fault.until_us or NEVER_US
+            is_suspect = end_us < until_us or until_us not in served_from
+            has_failures = any(max(back_us, fault.from_us) < us < end_us for us in expiries_us)
+            if fault.kind in DEGRADING and is_suspect and has_failures:
+                back_us = end_us
+        # A timer that merely runs while validators reconnect or catch up is not to blame.
+        last_us = max((*expiries_us, *ends_us), default=from_us)
+        if until_us in served_from and until_us - last_us > self._ordinary_us:
+            until_us = last_us
+        waits = self._waits(back_us, until_us)
+        if not waits or until_us - back_us <= self._ordinary_us:
+            return
+        timed = Spans.merged((it.from_us, it.until_us) for it in waits)
+        if 2 * timed.within(back_us, until_us) < until_us - back_us:
+            return
+        if until_us in served_from:  # a validator that is ahead of the others has held nothing up
+            waits = [wait for wait in waits if wait.has_expired] or waits
+        longest = max(waits, key=lambda it: min(it.until_us, until_us) - max(it.from_us, back_us))
+        for period in stop:
+            span = max(period.from_us, back_us), min(period.until_us, until_us)
+            if span[0] < span[1]:
+                yield Period(period.state, *span, reason=self._reason(period, longest.timeout_us))
+
+    def _waits(self, from_us: int, until_us: int) -> list[_Wait]:
+        return [
+            wait
+            for wait in (*self._ended, *self._running.values())
+            if wait.timeout_us > self._ordinary_us
+            and max(from_us, wait.from_us) < min(until_us, wait.until_us)
+        ]
+
+    def _reason(self, period: Period, timeout_us: int) -> Reason:
+        conduct, reason = self._context.conduct, period.reason
+        if reason.kind not in ("rounds-apart", "next-round"):  # these say why a timer is needed
+            reason = Reason("doubled-timeout")
+        cap = ""
+        # Validators that don't join a later round early may never meet under a cap.
+        if conduct.joins_early and conduct.max_timeout_us is None:
+            has_rounds = self._context.protocol.rounds
+            cap = "consensus.qbft.max_round_timeout" if has_rounds else "consensus.max_view_timeout"
+        return replace(reason, timeout_us=timeout_us, cap=cap)
+
+
+def _could_serve(period: Period) -> bool:
+    is_blocked = period.rules_out_service or period.reason.kind == "day-not-opened"
+    return period.state in OUTAGE_STATES and not is_blocked

@@ -1,0 +1,45 @@
+"""Tells a planned change of leader from a forced one, and explains why a change took long."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.results.history.run_history import History
+from chainsim.results.values.service.reasons import Reason
+from consensus.leader_timeout import leader_timeout
+from scenarios.faults import traits_of
+from scenarios.faults.clock import ClockFault
+
+
+def is_planned(cluster: ClusterState, history: History, waits_since_us: int | None) -> bool:
+    """Whether the latest leader took its turn: it has the next term, and got it too soon after its
+    last decision, or after the start of the previous term, for a time-out to have expired.
+
+    A Byzantine protocol may rest between requests, so its time-out starts no sooner than the
+    current wait for results, which began at ``waits_since_us``.
+    """
+    before, lead = history.leads[-2:]
+    if lead.view != before.view + 1:
+        return False
+    faults = (it for it in cluster.faults.values() if it.active and lead.node in it.nodes)
+    if any(issubclass(traits_of(it.kind), ClockFault) for it in faults):
+        return False  # its time-out may have expired early
+    timeout = leader_timeout(cluster.context.protocol, cluster.context.parameters)
+    since_us = max(before.at_us, history.decided_us.get(lead.node, 0))
+    if cluster.context.protocol.fault_model == "byzantine":
+        since_us = max(since_us, waits_since_us or 0)
+    return lead.at_us - since_us < timeout.length_us
+
+
+def explained(
+    reason: Reason, cluster: ClusterState, history: History, since_us: int, until_us: int
+) -> Reason:
+    """Adds to the ``reason`` for a leader change the number of failed elections, and whether the
+    disks of a quorum were too slow for the time-out."""
+    context, committee = cluster.context, history.committee
+    timeout = leader_timeout(context.protocol, context.parameters)
+    writes_us = [cluster.bounds.queue_us(it, "disk", since_us, until_us) for it in committee.ids]
+    is_outlasted = timeout.outlasted_by(0, sorted(writes_us)[committee.quorum - 1])
+    failed = history.failed_elections(since_us, until_us)
+    return replace(reason, elections=failed, outlasted_us=timeout.length_us if is_outlasted else 0)

@@ -1,0 +1,300 @@
+"""Finds the outages that only waiting shows, such as a change of leader or a stall.
+
+A *gap* is a time in which work waits and no request becomes final. Work waits while a witness (see
+``absences``) has an open request, or the validators are replacing their leader. They also show it
+afterwards: by giving up on a leader, by a long election, or by executing a block prepared long ago.
+
+A failed leader or a blockage does not always cause the gap around it, since a block may be under
+way already. It certainly does if it still blocks a request after the next block was due. Otherwise
+the gap must be longer than any that the slowest link could explain.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.results.history.request_log import Agreement, RequestLog
+from chainsim.results.history.service.absences import Absences
+from chainsim.results.history.service.blockages import Blockages
+from chainsim.results.history.service.elections import explained, is_planned
+from chainsim.results.history.service.saturation import Saturation
+from chainsim.results.values.service.periods import Period, append_uncovered, overlay
+from chainsim.results.values.service.reasons import Kind, Reason
+from chainsim.results.values.spans import NEVER_US
+from chainsim.trace.inability import Inability
+from chainsim.trace.records import Reached
+from chainsim.trace.voting import Voting
+from consensus.types import NodeId
+from nodes.block import Block
+from scenarios.support.rng import PPM
+
+
+class Gaps:
+    """Follows the current gap, and keeps the outages of the earlier ones."""
+
+    def __init__(
+        self,
+        cluster: ClusterState,
+        log: RequestLog,
+        voting: Voting,
+        blockages: Blockages,
+        absences: Absences,
+        saturation: Saturation,
+    ) -> None:
+        self._cluster: Final = cluster
+        self._context: Final = cluster.context
+        self._history: Final = log.history
+        self._voting: Final = voting
+        self._blockages: Final = blockages
+        self._absences: Final = absences
+        self._saturation: Final = saturation
+        self._interval_us: Final = cluster.context.parameters.block_interval_us
+        self._timeout_us: Final = cluster.context.parameters.request_timeout_us
+        self._needed_us: Final = cluster.bounds.needed_timeout_us(cluster.bounds.conditions((), 0))
+        """The longest time between results in a healthy network without load or loss."""
+        self.served_us: Final = [0]
+        """The time of each result, and of each block with requests."""
+        self._ended: Final[list[Period]] = []
+        self._since_us = self._due_us = NEVER_US
+        """The start of the current gap, and when its next block was due."""
+        self._parent_us: int | None = None if self._context.protocol.opaque else 0
+        """When the last block was proposed, if the protocol shows that."""
+        self._replaced: Reason | None = None
+        """Why the leader is being replaced in the current gap, if it is."""
+        self._blocked_us = 0
+        """The last time at which a request waited without a working leader or without a quorum."""
+        self._led_us = NEVER_US
+        """When the leader was elected, if that was in the current gap and it still works."""
+        self._regrouped_us = 0
+        """When the working members last changed; terms before that may be those of outsiders."""
+        self._rejoined_us = 0
+        """When members last joined a quorum with a working leader. Their time-outs ran outside."""
+        self._returned_in_one_round = False
+        """Whether a quorum shared a round when it was last restored."""
+
+    def outages(self, now_us: int) -> list[Period]:
+        """The sorted outages up to ``now_us``."""
+        is_blocked = self._blame_leader() and self._absences.witnessed_us(now_us) == now_us
+        return append_uncovered(
+            [*self._ended], self._outages(now_us, now_us if is_blocked else self._blocked_us)
+        )
+
+    # Events
+
+    def update(self, at_us: int) -> None:
+        """Begin or end the gap, according to the work that waits now."""
+        is_changing = self._voting.is_changing and not self._absences.censors.explain_view_change()
+        since_us = at_us if is_changing else self._absences.witnessed_us(at_us)
+        if since_us == NEVER_US:
+            self._end(at_us)
+        self._begin(since_us)
+
+    def on_result(self, at_us: int) -> None:
+        self._end(at_us)
+        self.served_us.append(at_us)
+        self.update(at_us)
+
+    def on_block(self, at_us: int, block: Block | None, agreement: Agreement) -> None:
+        """If a block was proposed on time, update when the next one is due. If it was also decided
+        in its first round, stop blaming a leader for the current gap."""
+        if self._since_us > at_us and (agreement.prepared_us or at_us) < at_us - self._needed_us:
+            self._begin(max(agreement.prepared_us or 0, self.served_us[-1]))
+        self._parent_us = parent_us = agreement.proposed_us
+        if parent_us is not None and parent_us - self._interval_us <= self._since_us <= at_us:
+            if self._context.protocol.rounds and block and not block.certificate.view:
+                self._replaced = None
+            if not self._replaced:
+                self._due_us = self._next_block_us(self._since_us)
+        if block and block.batch.requests:
+            self.served_us.append(at_us)
+        self.update(at_us)
+
+    def on_election(self, record: Reached) -> None:
+        at_us, lead = record.at_us, self._history.leads[-1]
+        if (lead.at_us, lead.node) != (at_us, record.node):
+            return
+        waits_since_us = self._since_us if self._since_us <= at_us else None
+        was_led = self._history.leads[-2].node in self._blockages.working and not self._replaced
+        if was_led and is_planned(self._cluster, self._history, waits_since_us):
+            return
+        self._end_term(at_us)
+        called_us = self._history.terms.get(self._history.leads[-2].view + 1, at_us)
+        if at_us - called_us > self._saturation.late_us:
+            self._begin(max(called_us, self.served_us[-1], self._regrouped_us))
+        before = self._history.leader_before(at_us)
+        self._blame_leader(before)
+        self._note_blocked(at_us)
+        if self._since_us <= at_us:
+            lost = Reason("term-lost", (before,)) if before else Reason("first-election")
+            self._replaced, self._led_us = self._replaced or lost, at_us
+        self.update(at_us)
+
+    def on_view_left(self, record: Reached) -> None:
+        """Validators give up on a leader after a request has waited for a time-out, which is longer
+        if they were stalled before. That request's client may have left since."""
+        at_us = record.at_us
+        asked_us = self._cluster.requests.unordered_since(self._absences.censors.singles_out)
+        if self._voting.is_changing and asked_us is not None:
+            timeouts, served_us = self._cluster.validators[record.node].timeouts, self.served_us[-1]
+            was_stalled = self._ended and self._ended[-1].until_us > served_us
+            waited_us = timeouts.longest_at(at_us - 1) if was_stalled else self._timeout_us
+            since_us = max(asked_us, served_us, at_us - waited_us - self._timeout_us)
+            self._begin(max(since_us, self._rejoined_us))
+        if record.node in self._context.honest and self._blame_leader():
+            self._note_blocked(at_us)
+
+    def on_view_entered(self, record: Reached) -> None:
+        if self._blame_leader(self._history.leader_before(record.at_us)):
+            self._note_blocked(record.at_us)
+
+    def on_change(self, at_us: int) -> None:
+        """Pass a change of the members, their processes or the links on to the blockages."""
+        before = self._blockages.working
+        if self._blame_leader() or not before:
+            self._note_blocked(at_us)
+        self._blockages.change(at_us, self._voting, *self._absences.shared_obstacle())
+        working = self._blockages.working
+        if working != before:
+            self._regrouped_us = at_us
+        if before < working and self._history.leads[-1].node in before:
+            self._rejoined_us = at_us
+        if working and not before:
+            rounds = Counter(self._cluster.validators[node].view for node in working)
+            quorum = self._voting.committee.quorum
+            self._returned_in_one_round = max(rounds.values()) >= quorum
+        if self._history.elected and working and self._history.elected not in working:
+            self._end_term(at_us)
+
+    # The current gap
+
+    def _begin(self, since_us: int) -> None:
+        if since_us < self._since_us:
+            self._since_us, self._due_us = since_us, self._next_block_us(since_us)
+
+    def _end(self, at_us: int) -> None:
+        append_uncovered(self._ended, self._outages(at_us, self._blocked_us))
+        self._since_us = self._due_us = self._led_us = NEVER_US
+        self._replaced = None
+
+    def _end_term(self, at_us: int) -> None:
+        """When a leader's term ends, record any stall in it separately from the leader change."""
+        if self._stall(self._led_us, self._led_us + self._interval_us, at_us):
+            self._end(at_us)
+            self._since_us, self._due_us = at_us - self._interval_us, at_us
+        self._led_us = NEVER_US
+
+    def _next_block_us(self, since_us: int) -> int:
+        """When a block is due for work that has waited since ``since_us``. Leaders count the block
+        interval from the last proposal."""
+        interval_us = self._interval_us
+        if self._parent_us is None:
+            return since_us + interval_us
+        delay_us = self._context.conduct.block_delay_us(interval_us, since_us - self._parent_us)
+        return min(max(since_us, self._parent_us + delay_us), since_us + interval_us)
+
+    def _blame_leader(self, leader: NodeId | None = None) -> bool:
+        """If the leader is unable to work while a quorum is able, record it as the reason for the
+        current gap, unless that has a reason already. Return whether it is to blame."""
+        leader = self._history.leads[-1].node if leader is None else leader
+        working = self._blockages.working
+        if self._since_us == NEVER_US or not working or not leader:
+            return False
+        if leader not in working:
+            state = self._blockages.out.get(leader, Inability.CUT_OFF).words
+            reason = Reason("leader-out", (leader,), states=(state,))
+        elif self._voting.is_changing:
+            reason = Reason("leader-abandoned", (leader,))
+        else:
+            return False
+        self._replaced = self._replaced or reason
+        return True
+
+    def _note_blocked(self, at_us: int) -> None:
+        is_abandoned = self._replaced is not None and self._replaced.kind == "leader-abandoned"
+        if is_abandoned and self._absences.censors.explain_view_change():
+            return  # the next leader may be ready, so only a long wait shows an outage
+        if self._absences.witnessed_us(at_us) == at_us:
+            self._blocked_us = at_us
+
+    # The outages in a gap
+
+    def _outages(self, until_us: int, blocked_us: int) -> list[Period]:
+        """Splits the current gap at its first blockage, and where a new leader stalls."""
+        since_us, due_us = self._since_us, self._due_us
+        explained_us = 0 if blocked_us > due_us else self._needed_us - self._interval_us
+        if until_us - due_us <= explained_us:
+            return []
+        if blockage := self._blockages.first(since_us, until_us):
+            from_us = max(due_us, blockage.from_us)
+            parts = self._stall(since_us, due_us, from_us, self._replaced)
+            recovery = self._recovery(blockage, from_us, until_us)
+            return parts + overlay(recovery, self._stall_after(blockage, from_us, until_us))
+        stall = self._stall(self._led_us, self._led_us + self._interval_us, until_us)
+        if stall and (change := self._stall(since_us, due_us, stall[0].from_us, self._replaced)):
+            return change + stall
+        return self._stall(since_us, due_us, until_us, self._replaced)
+
+    def _recovery(self, blockage: Period, from_us: int, until_us: int) -> list[Period]:
+        """The outage from the start of a blockage until service resumes."""
+        conduct = self._context.conduct
+        kind: Kind = "unexplained" if self._context.protocol.opaque else "recovering"
+        if blockage.reason.kind == "clients-cut-off":
+            kind = "reconnecting" if self._context.link_recovery_us else kind
+        elif not (conduct.joins_early and conduct.resends):
+            can_meet = conduct.joins_early or self._returned_in_one_round
+            kind = "next-round" if can_meet and not conduct.resends else "rounds-apart"
+        elif self._replaced and blockage.state == "no-quorum":
+            reason = self._replaced
+            if reason.kind == "leader-out" and reason.nodes[0] in self._blockages.working:
+                reason = Reason("leader-abandoned", reason.nodes)  # it is back with the quorum
+            return self._stall(self._since_us, from_us, until_us, reason)
+        return [Period("stalled", from_us, until_us, reason=Reason(kind))]
+
+    def _stall_after(self, blockage: Period, from_us: int, until_us: int) -> list[Period]:
+        """The stall of an opaque protocol that has got back its quorum, and any leader it had."""
+        since_us, leader = max(from_us, blockage.until_us), self._history.elected
+        if self._led_us != NEVER_US:
+            since_us = max(since_us, self._led_us)
+        elif leader and leader not in self._blockages.working:
+            return []
+        stall = self._stall(since_us, since_us, until_us) if self._context.protocol.opaque else []
+        return [period for period in stall if period.state == "stalled"]
+
+    def _stall(
+        self, since_us: int, due_us: int, until_us: int, replaced: Reason | None = None
+    ) -> list[Period]:
+        """The outage in a wait without a blockage; none if normal delays explain the wait."""
+        cluster, bounds, late_us = self._cluster, self._cluster.bounds, self._saturation.late_us
+        length_us = until_us - since_us
+        if until_us <= due_us:
+            return []
+        if replaced or (length_us > late_us and self._history.failed_elections(since_us, until_us)):
+            reason = replaced or Reason("elections")
+            reason = explained(reason, cluster, self._history, since_us, until_us)
+            return [Period("changing-leader", due_us, until_us, reason=reason)]
+        # Only work that was queued early counts: retransmissions can fill queues in a deadlock.
+        working = self._blockages.working
+        conditions = bounds.conditions(working, since_us, since_us + late_us, shared=True)
+        # Ordered links report lost messages as delays, which excuse only a few retransmissions.
+        excess_us = max(0, bounds.queue_us("", "link", since_us, since_us + late_us) - late_us)
+        conditions = conditions._replace(step_us=conditions.step_us - excess_us)
+        allowed_us = max(late_us, bounds.needed_timeout_us(conditions)) + self._timeout_us
+        if conditions.delivery_ppm < PPM:
+            allowed_us = conditions.with_loss(allowed_us + bounds.repair_us)
+        if length_us <= allowed_us:
+            return []
+        fault_us, recovery_us = cluster.last_fault_us, self._context.link_recovery_us
+        is_empty = cluster.empty_blocks > 1 and cluster.filled_us <= since_us
+        if fault_us and recovery_us and until_us <= fault_us + recovery_us + allowed_us:
+            reason = Reason("reconnecting")
+        elif is_empty and cluster.is_growing(since_us, until_us):
+            reason = Reason("empty-blocks")
+        elif full := self._saturation.queue(since_us, until_us, late_us):
+            reason = replace(full, kind="queue-stuck")
+        else:
+            reason = Reason("unanswered" if self._voting.untraced else "unexplained")
+        return [Period("stalled", due_us, until_us, reason=reason)]

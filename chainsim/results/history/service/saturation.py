@@ -1,0 +1,107 @@
+"""Finds the periods in which requests were late because a resource or a limit was exhausted."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections import Counter
+from collections.abc import Iterable
+from typing import Final
+
+from chainsim.results.values.service.periods import Period
+from chainsim.results.values.service.reasons import Reason
+from chainsim.trace.records import Delayed
+
+QUEUES: Final = {
+    "cpu": "CPU",
+    "requests": "CPU",
+    "link": "link",
+    "downlink": "downlink",
+    "disk": "disk",
+}
+DELAY_SHARE: Final = 4
+"""A queue explains a request's latency if its delay is at least the latency divided by this."""
+
+
+class Saturation:
+    """Tracks when requests were slow to complete, and which exhausted resource explains it."""
+
+    def __init__(self, late_us: int, block_interval_us: int = 0) -> None:
+        self._block_interval_us: Final = block_interval_us
+        self.late_us: Final = late_us
+        """The waiting time after which a request counts as late."""
+        self.height = 0
+        """The last block that was accounted for."""
+        self._late: Final[list[tuple[int, int]]] = []
+        self._delays: Final[list[Delayed]] = []
+        self._blocks: Final[list[tuple[int, int]]] = []
+        """(time, full blocks so far) for each block."""
+        self._limits: Final[list[str]] = []
+        """The parameter that limited each full block."""
+        self._results: Final[list[tuple[int, int, bool, bool]]] = []
+        """(time, latency since sending, whether it mostly waited to be sent, whether its client
+        had a fault of its own) of late requests."""
+
+    def delayed(self, record: Delayed) -> None:
+        if record.node:  # a blocked connection is no saturated resource
+            self._delays.append(record)
+
+    def block(self, at_us: int, height: int, limit: str) -> None:
+        """Record a block; ``limit`` names the setting that capped its size, or is empty."""
+        self.height = height
+        if limit:
+            self._limits.append(limit)
+        self._blocks.append((at_us, len(self._limits)))
+
+    def result(self, at_us: int, waited_us: int, latency_us: int, *, is_own: bool = False) -> None:
+        """Record a late result: ``waited_us`` since it was due, ``latency_us`` since sending.
+        ``is_own`` says that a fault singled out its client meanwhile."""
+        _add(self._late, at_us - waited_us + self.late_us, at_us)
+        self._results.append((at_us, latency_us, waited_us > 2 * latency_us, is_own))
+
+    def late(self, now_us: int, open_us: int) -> Iterable[Period]:
+        """The periods in which a request was late; ``open_us`` is the oldest open one's age."""
+        spans = [*self._late]
+        if open_us > self.late_us:
+            _add(spans, now_us - open_us + self.late_us, now_us)
+        return (Period("saturated", *span) for span in spans)
+
+    def reason(self, period: Period) -> Reason | None:
+        """The resource or limit that made requests late in this period; None if none did."""
+        from_us, until_us = period.from_us, period.until_us
+        results = self._results[
+            bisect_left(self._results, (from_us,)) : bisect_left(self._results, (until_us + 1,))
+        ]
+        latency_us = min(self.late_us, max((it[1] for it in results), default=self.late_us))
+        # A client's own fault fills its window and blocks the connections to it.
+        is_own = 2 * sum(it[3] for it in results) > len(results)
+        is_held_back = 2 * sum(it[2] for it in results) > len(results)
+        # If requests, once sent, mostly wait for the block interval, no queue is holding them up.
+        is_prompt = 2 * sum(it[1] <= 2 * self._block_interval_us for it in results) > len(results)
+        queue = self.queue(from_us - self.late_us, until_us, latency_us, links=not is_own)
+        if queue and not (is_held_back and is_prompt):
+            return queue
+        first, last = (bisect_left(self._blocks, (at_us,)) for at_us in (from_us, until_us))
+        if last - first > 1:
+            limits = self._limits[self._blocks[first][1] : self._blocks[last - 1][1]]
+            if 2 * len(limits) >= last - first - 1:
+                return Reason("blocks-full", subject=Counter(limits).most_common(1)[0][0])
+        return Reason("windows-full") if is_held_back and not is_own else None
+
+    def queue(
+        self, from_us: int, until_us: int, latency_us: int, *, links: bool = True
+    ) -> Reason | None:
+        """The slowest queue of a period and its node, if it explains ``latency_us``."""
+        first = bisect_left(self._delays, from_us, key=lambda it: it.at_us)
+        last = bisect_right(self._delays, until_us, key=lambda it: it.at_us)
+        delays = (it for it in self._delays[first:last] if links or it.queue != "link")
+        worst = max(delays, key=lambda it: it.delay_us, default=None)
+        if worst is None or DELAY_SHARE * worst.delay_us < latency_us:
+            return None
+        return Reason("queue-full", (worst.node,), subject=QUEUES[worst.queue])
+
+
+def _add(spans: list[tuple[int, int]], from_us: int, until_us: int) -> None:
+    """Append an interval that ends after all ``spans``, merging it with those that it overlaps."""
+    while spans and spans[-1][1] >= from_us:
+        from_us = min(from_us, spans.pop()[0])
+    spans.append((from_us, until_us))

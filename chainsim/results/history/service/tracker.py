@@ -1,0 +1,320 @@
+"""Builds the service periods from the trace of a run.
+
+The service is down while no party with business in the plan could get a fresh transaction final
+under that day's date, even from a healthy machine. Three things show that: faults that rule it out
+(``blockages``), work that waits in vain (``gaps``), and a day that is not opened in time.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from datetime import date
+from typing import Final
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.results.history.request_log import RequestLog, RequestRow
+from chainsim.results.history.service.absences import Absences
+from chainsim.results.history.service.blockages import Blockages
+from chainsim.results.history.service.censors import Censors
+from chainsim.results.history.service.doubling import DEGRADING, Doubling
+from chainsim.results.history.service.gaps import Gaps
+from chainsim.results.history.service.saturation import Saturation
+from chainsim.results.values.service.periods import (
+    OUTAGE_STATES,
+    Absence,
+    Period,
+    Service,
+    append_uncovered,
+    overlay,
+    uncovered,
+)
+from chainsim.results.values.service.reasons import Reason
+from chainsim.results.values.service.triggers import Trigger, trigger_of
+from chainsim.results.values.service.voters import VoterLog
+from chainsim.results.values.spans import NEVER_US, Membership, Spans
+from chainsim.trace import records
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Executed, Reached
+from consensus.declaration import LEADER_ELECTED
+from consensus.types import NodeId
+from nodes.byzantine import is_users
+from nodes.ledger.transactions import DayOpen, decode_body
+from scenarios.calendar.opening_hours import OpeningHours
+from scenarios.faults import Fault
+from scenarios.faults.byzantine import ByzantineFault
+
+
+class ServiceTracker:
+    """Builds a run's service periods. Subscribe it after ``cluster``, ``log`` and the history."""
+
+    def __init__(
+        self,
+        cluster: ClusterState,
+        log: RequestLog,
+        fault: Callable[[int], Fault],
+        hours: OpeningHours | None,
+        users: Collection[NodeId],
+        days: Mapping[date, tuple[int, int]],
+        lengthened_from_us: int | None,
+    ) -> None:
+        """``fault`` looks up a scenario's fault by its index. ``users`` are the clients with
+        business in the plan, and ``days`` the opening hours of the days that it opens."""
+        self.hours: Final = hours
+        self._lengthened_from_us: Final = lengthened_from_us
+        self._fault: Final = fault
+        self._days: Final = days
+        self._opened: Final[list[tuple[date, int, str]]] = []
+        """Each day that the ledger has opened, with the time and the party that opened it."""
+        self._cluster: Final = cluster
+        self._context: Final = cluster.context
+        self._log: Final = log
+        self._history: Final = log.history
+        self._availability: Final = cluster.context.availability(fault)
+        self.voting: Final = self._availability.voting
+        self.voting.tracks_newcomers = True
+        self._voters: Final = VoterLog(self.voting)
+        self._revision = 0
+        """The revision of ``_availability`` that the periods have taken account of."""
+        bounds, parameters = cluster.bounds, cluster.context.parameters
+        needed_us = bounds.needed_timeout_us(bounds.conditions((), 0))
+        late_us = max(needed_us, parameters.answer_us)
+        self.late_us: Final = late_us
+        """The waiting time after which a request counts as late."""
+        self._blockages: Final = Blockages(self._context)
+        self._saturation: Final = Saturation(late_us, parameters.block_interval_us)
+        self.censors: Final = Censors(cluster, log, self.voting, fault)
+        self.absences: Final = Absences(self._availability, cluster, users, late_us, self.censors)
+        self._trigger: Trigger | None = None
+        self._barriers: tuple[object, ...] = ()
+        """The state of all that can rule out service."""
+        self._triggers: Final[dict[int, Trigger | None]] = {}
+        """The event that caused each change of that state, by time."""
+        self.sidelined: Final = Membership()
+        """The validators that are down, can't vote or are cut off."""
+        self._gaps: Final = Gaps(
+            cluster, log, self.voting, self._blockages, self.absences, self._saturation
+        )
+        self._doubling: Final = Doubling(cluster, log.history, self.voting)
+        self.untraced: Final = self.voting.untraced
+        """Validators that may be running, though no trace shows it, until they next boot."""
+        self.inferred: Final[list[Period]] = []
+        """Sorted periods that ``collect`` derives from waits whose ends no client recorded."""
+
+    def listen(self, recorder: Recorder) -> None:
+        subscribe, gaps = recorder.subscribe, self._gaps
+        self._cluster.outage_since_us = self._outage_since_us
+        self._cluster.censors_of = self.censors.of
+        subscribe(records.Submitted, lambda record: self.censors.on_request(record.node))
+        for kind in (records.Submitted, records.Refused):
+            subscribe(kind, lambda record: gaps.update(record.at_us))
+        subscribe(records.Final, self._on_final)
+        subscribe(records.Delayed, self._on_delay)
+        subscribe(Reached, gaps.on_view_entered, ("new-view-entered", "epoch-entered"))
+        self._availability.subscribe(recorder, self._follow)  # the view that ends is judged first
+        subscribe(records.FaultChanged, lambda _: self.censors.on_fault())
+        subscribe(Executed, self._on_block)
+        subscribe(Reached, gaps.on_view_left, ("view-change-started",))
+        subscribe(Reached, self._doubling.on_view, ("view-change-started", "new-view-entered"))
+        subscribe(Reached, gaps.on_election, (LEADER_ELECTED,))
+
+    def read(self, now_us: int, end_us: int = 0, traffic_us: int = 0) -> Service:
+        """The service periods up to ``now_us``. After a run that ended early, the last state is
+        extended to ``traffic_us``, or to ``end_us`` if the quorum is lost."""
+        until_us = max(now_us, min(traffic_us, end_us) if self._blockages.working else end_us)
+        blockages, gaps = self._blockages.periods(until_us), self._gaps.outages(now_us)
+        stalls = append_uncovered([], self._whole_stalls(uncovered(gaps, blockages), until_us))
+        outages = overlay(overlay(stalls, gaps), blockages)
+        saturated = list(self._saturated(now_us, outages))
+        unopened = append_uncovered([], self._unopened(until_us))
+        periods = [Period("serving", 0, until_us)]
+        for layer in (self.inferred, self._blockages.unknown(until_us), saturated, unopened):
+            periods = overlay(periods, layer)
+        periods = append_uncovered([], overlay(periods, outages))
+        periods = append_uncovered([], overlay(periods, list(self._doubling.parts(periods))))
+        periods = self._without_start_up(periods)
+        service = Service(tuple(periods), hours=self.hours or UNSET, voters=self._voters.read())
+        if self._lengthened_from_us and self._lengthened_from_us < until_us:
+            service = replace(service, lengthened_from_us=self._lengthened_from_us)
+        absences = self.absences.read(service)
+        service = replace(service, periods=self._with_faults(periods, absences))
+        service = replace(service, presumed_us=self._presumed_us(service) or UNSET)
+        return self.absences.added_to(service, absences)
+
+    def with_resumption(self, service: Service) -> Service:
+        """Marks the last outage of a run as over, if the run stopped because it was."""
+        end_us, down = service.length_us, service.spans(*OUTAGE_STATES)
+        if end_us - 1 in down and end_us not in self.read(end_us + 1).spans(*OUTAGE_STATES):
+            return replace(service, resumed_us=end_us)
+        return service
+
+    def _without_start_up(self, periods: list[Period]) -> list[Period]:
+        """Counts an ordinary first election as service: a real network holds it before it opens."""
+        start_up = [
+            Period("serving", outage.from_us, outage.until_us)
+            for outage in Service(tuple(periods)).outages()
+            if outage.is_start_up(self._history.faults)
+        ]
+        return append_uncovered([], overlay(periods, start_up))
+
+    def _outage_since_us(self, now_us: int) -> int:
+        outages = self.read(now_us).of_network.outages()
+        return outages[-1].from_us if outages and not outages[-1].is_over else now_us
+
+    def _unopened(self, until_us: int) -> Iterator[Period]:
+        """The opening hours that passed before the ledger opened their day."""
+        for day, (opens_us, closes_us) in self._days.items():
+            index = bisect_left(self._opened, (day,))
+            end_us = min(closes_us, until_us, *(us for _, us, _ in self._opened[index : index + 1]))
+            if end_us - opens_us > self.late_us:
+                reason = Reason("day-not-opened", subject=str(day))
+                yield Period("stalled", opens_us, end_us, reason=reason)
+
+    def _whole_stalls(self, stalls: Iterable[Period], until_us: int) -> Iterator[Period]:
+        """Extends each long stall over the fault that caused it, whether or not work waited.
+
+        A stall shows only while a request waits, but an earlier request would have waited too.
+        The cause is the last fault to begin before the stall, of those that had to end before
+        anything was served. A short stall is left alone: a correct protocol may wait that long.
+        """
+        served_us, long_us = self._gaps.served_us, self._cluster.bounds.shortest_us
+        for stall in (period for period in stalls if period.length_us > long_us):
+            index = bisect_right(served_us, stall.from_us)
+            resumed_us = served_us[index] if index < len(served_us) else NEVER_US
+            for fault in reversed(self._history.faults):
+                end_us = fault.until_us or NEVER_US
+                covers = fault.from_us <= stall.from_us < end_us - long_us and end_us <= resumed_us
+                if covers and fault.kind in DEGRADING and not self.absences.are_some(fault.nodes):
+                    if self.censors.is_selective(fault.index) or self._is_users(fault.index):
+                        break  # it may have done no harm until this request was sent
+                    # The last result proves that the service worked until then.
+                    from_us = max(self._last_onset_us(stall), served_us[index - 1])
+                    yield replace(stall, from_us=from_us, until_us=min(end_us, until_us))
+                    break
+
+    def _last_onset_us(self, stall: Period) -> int:
+        """The latest start of the network's faults that were active when a stall began. The
+        earlier ones may have been tolerated until then."""
+        return max(
+            fault.from_us
+            for fault in self._history.faults
+            if fault.from_us <= stall.from_us < (fault.until_us or NEVER_US)
+            and not self.absences.are_some(fault.nodes)
+        )
+
+    def _is_users(self, index: int) -> bool:
+        fault = self._fault(index)
+        return isinstance(fault, ByzantineFault) and is_users(fault.behaviour)
+
+    def _presumed_us(self, service: Service) -> int:
+        """The time that counts as served under users' attacks, whose effects are not declared."""
+        attacks = Spans.merged(
+            (fault.from_us, fault.until_us or NEVER_US)
+            for fault in self._history.faults
+            if fault.kind == "byzantine" and self._is_users(fault.index)
+        )
+        return sum(service.counted_us(*span) for span in attacks & service.spans("serving"))
+
+    def _with_faults(
+        self, periods: list[Period], absences: Mapping[NodeId, Sequence[Absence]]
+    ) -> tuple[Period, ...]:
+        """Adds to each reason the faults that were active in its period, on its nodes if any."""
+        times: dict[tuple[int, frozenset[NodeId]], list[tuple[int, int]]] = {}
+        for line in self._history.faults:
+            span = line.from_us, NEVER_US if line.until_us is None else line.until_us
+            times.setdefault((line.index, frozenset(line.nodes)), []).append(span)
+        active = {fault: Spans.merged(spans) for fault, spans in times.items()}
+
+        def completed(period: Period) -> Period:
+            named = period.reason.nodes
+            faults = {
+                index
+                for (index, nodes), spans in active.items()
+                if spans.within(period.from_us, period.until_us)
+                and not (named and nodes and nodes.isdisjoint(named))
+            }
+            cut_by = self._blockages.causes(period)
+            if period.reason.kind == "links-cut":
+                faults.update(cut_by)  # a partition may name only the other side
+            reason = replace(period.reason, faults=tuple(sorted(faults)), cut_by=cut_by)
+            return replace(period, reason=replace(reason, ended_by=self._remedy(period, absences)))
+
+        return tuple(each if each.state == "serving" else completed(each) for each in periods)
+
+    def _remedy(
+        self, period: Period, absences: Mapping[NodeId, Sequence[Absence]]
+    ) -> Trigger | None:
+        """The event that ended a blockage, or the last absence of the party that opens the days."""
+        remedy = self._triggers.get(period.until_us) if period.rules_out_service else None
+        if period.reason.kind == "day-not-opened" and self._opened:
+            for client, own in absences.items():
+                if self._context.clients[client] == self._opened[-1][2]:
+                    ended = [it for it in own if period.from_us < it.until_us <= period.until_us]
+                    remedy = ended[-1].ended_by if ended else None
+        return remedy if remedy and remedy.kind != "fault" else None
+
+    def _saturated(self, now_us: int, outages: list[Period]) -> Iterable[Period]:
+        sent = self._cluster.requests.sent.items()
+        oldest = (self._log.sent(node, next(iter(open_))) for node, open_ in sent)
+        apart = self._availability.singled_out | self._availability.down
+        waits = (self._waited_us(it, now_us) for it in oldest if it and it.client not in apart)
+        for period in uncovered(self._saturation.late(now_us, max(waits, default=0)), outages):
+            is_long = period.length_us >= self._context.parameters.request_timeout_us
+            if is_long and (cause := self._saturation.reason(period)):
+                yield Period("saturated", period.from_us, period.until_us, reason=cause)
+
+    def _waited_us(self, row: RequestRow, now_us: int) -> int:
+        """The time for which a request has waited, not counting its client's downtime."""
+        since_us = row.offered_us or row.due_us
+        return now_us - since_us - self._history.downtime(row.client).within(since_us, now_us)
+
+    def _on_delay(self, record: records.Delayed) -> None:
+        if record.node not in self._availability.singled_out:
+            self._saturation.delayed(record)
+
+    def _on_final(self, record: records.Final) -> None:
+        if record.node not in self._context.clients:
+            return
+        self.absences.answered(record.node, record.at_us - record.latency_us, record.at_us)
+        self._gaps.on_result(record.at_us)
+        row = self._log.sent(record.node, record.number)
+        if row is not None and record.at_us - row.due_us > self.late_us:
+            waited_us = self._waited_us(row, record.at_us)
+            if waited_us > self.late_us:
+                is_own = self.absences.was_singled_out(record.node, row.due_us)
+                self._saturation.result(record.at_us, waited_us, record.latency_us, is_own=is_own)
+
+    def _on_block(self, record: Executed) -> None:
+        if record.sequence <= self._saturation.height or record.sequence != self._cluster.top:
+            return
+        block = record.block
+        limit = self._context.block_limit(block.batch) if block else ""
+        self._saturation.block(record.at_us, record.sequence, limit)
+        if block:
+            self.censors.on_block(block)
+        self._gaps.on_block(record.at_us, block, self._log.batches[record.batch_digest])
+        if block and self._days:
+            for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+                is_opening = receipt.type == "DAY_OPEN" and receipt.code == "OK"
+                if is_opening and isinstance(body := decode_body(request.operation), DayOpen):
+                    self._opened.append((body.date, record.at_us, request.sender))
+
+    def _follow(self, record: records.Record) -> None:
+        self._trigger = trigger_of(record, self._trigger)
+        is_late_boot = record.node in self.absences.now and isinstance(record, records.NodeChanged)
+        if not (self._availability.follow(record) or is_late_boot):
+            return
+        self.absences.update(record.at_us, self._trigger)
+        now = self.voting
+        barriers = bool(now.working), self.absences.blocks_all, now.links.dropped
+        if barriers != self._barriers:
+            self._barriers, self._triggers[record.at_us] = barriers, self._trigger
+        if self._revision != self._availability.revision or isinstance(record, records.Hindered):
+            self._revision = self._availability.revision
+            self._voters.update(record.at_us)
+            self.sidelined.update(record.at_us, self._availability.sidelined())
+            self._gaps.on_change(record.at_us)
+        self._gaps.update(record.at_us)

@@ -1,0 +1,151 @@
+"""Collects the logs of a run's honest validators, in which forensics finds forks and proofs."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import Any, Final, Self
+
+import msgspec
+
+from chainsim.checks.context import CheckContext
+from chainsim.results.history.evidence import Origin
+from chainsim.results.values.spans import NEVER_US
+from chainsim.results.values.summary import MisbehaviourLine
+from chainsim.simulation.world import World
+from chainsim.trace.epochs import Epochs
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Executed, Reached
+from consensus.crypto import Scheme
+from consensus.evidence import Rules
+from consensus.forensics import Findings, Forensics, Log, investigate
+from consensus.messages import Certificate
+from consensus.protocol import PROTOCOLS
+from consensus.types import Committee, NodeId
+from nodes.validator import Validator
+
+_Decisions = dict[tuple[int, bytes], tuple[int, Certificate]]
+"""(sequence, digest) -> (decision time in microseconds, commit certificate)"""
+
+
+class Investigation(msgspec.Struct, frozen=True, kw_only=True):
+    """The forks and proofs found in a run, with the context needed to write evidence files."""
+
+    findings: Findings
+    honest: tuple[NodeId, ...]
+    """The validators whose logs were read."""
+    f: int
+    origin: Origin
+    interrupted: bool = False
+    divergence: str = ""
+    """Description of where the replay diverged from the recording; empty if it didn't."""
+    recorded: tuple[MisbehaviourLine, ...] = ()
+    """If the replay diverged: the stored proofs of misbehaviour that it did not find again."""
+
+
+class Logs:
+    """The decisions and forensic records of the validators that are still honest."""
+
+    def __init__(
+        self, world: World, context: CheckContext, epochs: Epochs, scheme: Scheme, protocol: str
+    ) -> None:
+        self._protocol: Final = protocol
+        self._world: Final = world
+        self._context: Final = context
+        self._scheme: Final = scheme
+        self.epochs: Final = epochs
+        self._decisions: Final[dict[NodeId, _Decisions]] = defaultdict(dict)
+        self._records: Final[dict[NodeId, list[tuple[int, Any]]]] = defaultdict(list)
+        # A flaw in the hooks of a user's protocol must not end a plain run.
+        self._has_hooks: Final = protocol in PROTOCOLS and context.protocol.forensics is not None
+        reboots = any(fault.REBOOTS for fault in context.faults)
+        may_forget = reboots and not context.conduct.remembers_votes
+        may_contradict = may_forget or context.expects_byzantine
+        self.are_kept = self._has_hooks and bool(context.faults) and may_contradict
+        """Logs cost time and memory, so a run keeps them only if it may need them."""
+
+    def expect_faults(self) -> None:
+        """Prepares for faults that are added during the run; a proof may need earlier votes."""
+        if self._has_hooks:
+            self.keep()
+
+    def keep(self) -> Self:
+        """Keeps the logs even if no fault calls for them. Call it before the run."""
+        if not self.are_kept:
+            self.are_kept = True
+            self.listen(self._world.recorder)
+        return self
+
+    def listen(self, recorder: Recorder) -> None:
+        if self.are_kept:
+            recorder.subscribe(Executed, self._executed)
+            recorder.subscribe(Reached, self._reached)
+
+    def origin(self) -> Origin:
+        """The chain parameters and keys needed to verify the run's messages as evidence."""
+        return Origin(
+            chain=self._context.chain,
+            committees=self._committees(),
+            window=self._context.parameters.window,
+            scheme=self._scheme,
+            protocol=self._protocol,
+        )
+
+    def _committees(self) -> dict[int, Committee]:
+        """The committee of each epoch that a running honest validator can prove (rule 29)."""
+        if self._world.KIND == "processes":  # the nodes have exited: use their chain
+            return {committee.epoch: committee for committee in self.epochs.all()}
+        known = {0: self._context.committee}
+        for host in self._world.validators:
+            node = host.node
+            if host.id not in self._context.honest or not isinstance(node, Validator):
+                continue
+            for certified in node.full.states_since(0):
+                state = certified.state
+                known.setdefault(state.epoch, known[0].successor(state.epoch, state.members))
+        return known
+
+    def investigate(self, before_us: int = NEVER_US) -> Investigation:
+        """The forks and proofs in the logs up to ``before_us``."""
+        origin = self.origin()
+
+        def rules_of(epoch: int) -> Rules | None:
+            return origin.rules(epoch) if epoch in origin.committees else None
+
+        members = (id_ for committee in self.epochs.all() for id_ in committee.ids)
+        honest = {id_: self._decisions[id_] for id_ in members if id_ in self._context.honest}
+        logs = (
+            Log(
+                node=id_,
+                decisions=tuple(one for at_us, one in decisions.values() if at_us < before_us),
+                records=tuple(one for at_us, one in self._records[id_] if at_us < before_us),
+            )
+            for id_, decisions in honest.items()
+        )
+        findings = investigate(logs, rules_of, self._forensics)
+        f = self._context.committee.f
+        return Investigation(findings=findings, honest=tuple(honest), f=f, origin=origin)
+
+    @property
+    def _forensics(self) -> Forensics:
+        assert self._context.protocol.forensics is not None
+        return self._context.protocol.forensics
+
+    def _executed(self, record: Executed) -> None:
+        if record.block is not None:
+            self._decided(record, record.block.certificate)
+
+    def _reached(self, record: Reached) -> None:
+        running = self._world.network.hosts[record.node].node
+        if record.node not in self._context.honest or not isinstance(running, Validator):
+            return
+        where = record.event, record.view, record.sequence
+        recalled = self._forensics.recall(running.replica, *where)
+        if isinstance(recalled, Certificate):
+            self._decided(record, recalled)
+        elif recalled is not None:
+            self._records[record.node].append((record.at_us, recalled))
+
+    def _decided(self, record: Executed | Reached, certificate: Certificate) -> None:
+        if record.node in self._context.honest:
+            key = (certificate.sequence, certificate.digest)
+            self._decisions[record.node].setdefault(key, (record.at_us, certificate))

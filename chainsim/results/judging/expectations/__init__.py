@@ -1,0 +1,131 @@
+"""Compares a run with its scenario's ``[expect]``: a line for each demand, and the exit code.
+
+Every line says what it covered, so that a reader sees when it was met by an empty run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Iterator, Sequence
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.checks.base import CheckResult
+from chainsim.results.judging.expectations import (
+    advisory,
+    balances,
+    bounds,
+    ledger,
+    placement,
+    properties,
+    verbs,
+)
+from chainsim.results.judging.expectations.bounds import metric_wanted
+from chainsim.results.judging.expectations.facts import Facts, excused, unjudged
+from chainsim.results.judging.expectations.ledger import receipts_wanted
+from chainsim.results.judging.outcome import SAFETY_KINDS
+from chainsim.results.values.checks import OF_WORKLOAD
+from chainsim.results.values.summary import CheckLine, ExpectationLine, Subject
+from chainsim.support.exit_codes import ExitCode, decisive
+from scenarios.schema import Scenario
+from scenarios.tables.expect_spec import Expect, stated
+
+__all__ = ["Facts", "evaluate", "exit_code", "metric_wanted", "receipts_wanted", "tolerated"]
+
+
+def evaluate(scenario: Scenario, facts: Facts) -> tuple[ExpectationLine, ...]:
+    """Compare a run with its scenario's expectations: one row per assertion or ``expect_code``.
+    In an interrupted run, only a violation has a verdict: more time could change all others."""
+    expect = scenario.expect
+    rows = _judged(scenario, facts, _RULES.keys() - OF_WORKLOAD)
+    # A refusal is expected if either table names it.
+    steps = _judged(replace(scenario, expect=expect.with_advisory()), facts, OF_WORKLOAD)
+    if expect.set_aside is not None:
+        steps = [excused(row) for row in steps]
+    return (*rows, *steps, *_advisory(scenario, facts))
+
+
+def _advisory(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    expect = scenario.expect
+    if expect.advisory is None:
+        if expect.set_aside:  # Up to release 0.14.0, a saved scenario kept only the keys' names.
+            yield advisory.set_aside_line(expect.set_aside, "not judged after a change by hand")
+        return
+    values = stated(expect.advisory)
+    as_file = replace(scenario, expect=Expect(beside=expect.beside, **values))
+    as_file, rows = advisory.without_invalid(as_file, facts)
+    # Refusals are judged with the steps, and events by their check.
+    rows += _judged(as_file, facts, values.keys() - {"refusals", "sometimes"})
+    yield from map(excused, filter(advisory.is_of_business, rows))
+    yield from advisory.set_aside(list(values), rows, facts)
+
+
+def _judged(scenario: Scenario, facts: Facts, subjects: Container[str]) -> list[ExpectationLine]:
+    is_broken = {"safety": facts.violated, "liveness": facts.stalled}
+    rows = []
+    for subject, rule in _RULES.items():
+        if subject not in subjects:
+            continue
+        is_open = facts.interrupted and not is_broken.get(subject)
+        for row in rule(scenario, facts):
+            judged = unjudged(row, "the run was interrupted") if is_open and row.asked else row
+            rows.append(replace(judged, subject=subject))
+    return rows
+
+
+def tolerated(check: CheckResult | CheckLine, expect: Expect) -> bool:
+    """Whether the scenario expects or ignores that this property is broken."""
+    if check.kind in SAFETY_KINDS:
+        return expect.safety != "holds"
+    return check.kind == "liveness" and expect.liveness != "recovers"
+
+
+def exit_code(scenario: Scenario, facts: Facts, rows: Sequence[ExpectationLine]) -> ExitCode:
+    """The exit code of a run (docs/reference/commands.md)."""
+    expect = scenario.expect
+    codes = []
+    if facts.interrupted:
+        codes.append(ExitCode.INTERRUPTED)
+    if facts.violated and expect.safety == "holds":
+        codes.append(ExitCode.SAFETY)
+    if facts.stalled and expect.liveness == "recovers":
+        codes.append(ExitCode.LIVENESS)
+    if not all(row.ok for row in rows):
+        codes.append(ExitCode.EXPECTATION)
+    return decisive(codes)
+
+
+def _halting(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    for group in scenario.expect.halt_alone_never:
+        yield placement.alone(scenario, "halt", group, facts.committees)
+
+
+def _forking(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    for group in scenario.expect.fork_alone_never or ():
+        yield placement.alone(scenario, "fork", group, facts.committees)
+
+
+def _downtime(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    if facts.downtime is not None and (bound := scenario.expect.max_downtime_per_year) is not None:
+        yield placement.downtime_within(facts.downtime, bound)
+
+
+_RULES: Final[dict[Subject, Callable[[Scenario, Facts], Iterator[ExpectationLine]]]] = {
+    "safety": properties.safety,
+    "liveness": properties.liveness,
+    "min_height": bounds.min_height,
+    "max_view_changes": bounds.max_view_changes,
+    "finality_p99": bounds.finality_p99,
+    "obligations": ledger.obligations,
+    "culprits": properties.culprits,
+    "sometimes": properties.sometimes,
+    "halt_alone_never": _halting,
+    "fork_alone_never": _forking,
+    "max_downtime_per_year": _downtime,
+    "receipts": ledger.receipts,
+    "balance": balances.balances,
+    "metric": bounds.metrics,
+    "verb": verbs.outcomes,
+    "step": ledger.steps,
+    "refusals": ledger.refusals,
+}

@@ -1,0 +1,66 @@
+"""Sorts the expectations that a change by hand has moved to ``expect.advisory``.
+
+Those about business must hold whatever happens to the network, so a miss of one denies the run its
+green verdict. The others describe the unchanged network, and one line names those that were missed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.results.judging.expectations.facts import Facts, line
+from chainsim.results.values.summary import ExpectationLine
+from scenarios.schema import Scenario
+from scenarios.tables.expect_spec import LISTS
+from scenarios.validation.expect import expect_problems
+
+_OF_BUSINESS: Final = (*LISTS, "obligations", "refusals")
+_NETWORK_FIGURES: Final = (
+    *("view", "view_changes", "view_changes_attempted", "height", "proven_height"),
+    *("messages_sent", "messages_delivered", "messages_dropped"),
+)
+_NETWORK_LIMITS: Final = {f"metric {name}" for name in _NETWORK_FIGURES}
+
+
+def is_of_business(row: ExpectationLine) -> bool:
+    """Whether a line is about business, as all limits are but on views, heights and messages."""
+    return row.subject in _OF_BUSINESS and row.name not in _NETWORK_LIMITS
+
+
+def without_invalid(scenario: Scenario, facts: Facts) -> tuple[Scenario, list[ExpectationLine]]:
+    """The scenario without the entries that can't be judged, and an unmet line for each. Loading
+    lets them pass, because the change itself may have removed an account that they name."""
+    errors = list(expect_problems(scenario, facts.genesis))
+    expect, unmet = scenario.expect, []
+    for key in LISTS:
+        valid = []
+        for index, entry in enumerate(getattr(expect, key)):
+            path = f"expect.{key}[{index}]"
+            if problem := next((it.message for it in errors if it.path.startswith(path)), ""):
+                unmet.append(replace(line(path, False, "a valid entry", problem, ""), subject=key))
+            else:
+                valid.append(entry)
+        expect = replace(expect, **{key: tuple(valid)})
+    return replace(scenario, expect=expect), unmet
+
+
+def set_aside(
+    keys: Sequence[str], rows: Sequence[ExpectationLine], facts: Facts
+) -> list[ExpectationLine]:
+    """The line, if any, for those of the advisory ``keys`` and ``rows`` that are not business."""
+    others = [row for row in rows if not is_of_business(row)]
+    names = [key for key in keys if key not in _OF_BUSINESS]
+    names += (row.title for row in others if row.subject == "metric")
+    missed = [check.missed_advisory for check in facts.checks if check.missed_advisory]
+    missed += (row.title for row in others if not row.ok)
+    got = f"missed {', '.join(missed)}" if missed else "none missed"
+    return [replace(set_aside_line(names, got), missed_keys=tuple(missed))] if names else []
+
+
+def set_aside_line(names: Sequence[str], got: str) -> ExpectationLine:
+    """The line that stands for all expectations with these names."""
+    row = line("set aside", True, ", ".join(names), got, "")
+    return replace(row, applicable=False, subject="set_aside")

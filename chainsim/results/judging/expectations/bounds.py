@@ -1,0 +1,168 @@
+"""The expectations that bound a figure. An unknown figure meets no bound."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from decimal import Decimal
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.results.judging.expectations.coverage import harm_left_out, of_asset, of_figure
+from chainsim.results.judging.expectations.facts import Facts, line
+from chainsim.results.values.measured import Measured
+from chainsim.results.values.money.figures import money_figure
+from chainsim.results.values.money.totals import Settlements
+from chainsim.results.values.summary import ExpectationLine, Shown
+from scenarios.market.genesis import decimals_of
+from scenarios.schema import Scenario
+from scenarios.tables.expect_spec import ExpectMetric
+from scenarios.tables.metrics import ESCAPED, METRICS, Unit, comparable, shown
+from scenarios.values.money import parse_amount
+from scenarios.values.units import show_duration
+
+_MISSES: Final[dict[Unit, tuple[str, str]]] = {
+    "count": ("few", "many"),
+    "duration": ("short", "long"),
+    "rate": ("low", "high"),
+    "share": ("low", "high"),
+    "money": ("little", "much"),
+}
+"""The words for a value below its bound, and for one above it."""
+_OF_OUTAGES: Final = ("longest_recovery", "time_down")
+"""The figures that are only a lower bound while an outage goes on."""
+
+
+def min_height(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """Bounds the height of the agreed chain from below."""
+    if (bound := scenario.expect.min_height) is not None:
+        height, covered = facts.count("height"), of_figure("height", scenario, facts)
+        readable = Shown(f"at least {bound:,}", _readable(facts.figures["height"], ">=", bound))
+        verdict = line(
+            "min_height", height >= bound, f"at least {bound}", height, covered, readable
+        )
+        yield facts.unless_early(verdict)
+
+
+def max_view_changes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """Bounds the number of views that were entered after the first."""
+    if (bound := scenario.expect.max_view_changes) is not None:
+        changes, covered = facts.count("view_changes"), of_figure("view_changes", scenario, facts)
+        readable = Shown(f"at most {bound}", _readable(facts.figures["view_changes"], "<=", bound))
+        yield line(
+            "max_view_changes", changes <= bound, readable.wanted, changes, covered, readable
+        )
+
+
+def finality_p99(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """Bounds the 99th percentile of finality, with the waits that are still open."""
+    if (bound := scenario.expect.finality_p99) is not None:
+        ok, got, words = _compared(
+            facts.figures.get("finality_p99"), "<=", bound, missing="nothing became final"
+        )
+        covered = of_figure("finality_p99", scenario, facts)
+        wanted = f"at most {show_duration(bound)}"
+        verdict = line("finality_p99", ok, wanted, got, covered, Shown(wanted, words))
+        is_exceeded = _is_exceeded(facts.figures.get("finality_p99"), "<=", bound)
+        yield verdict if is_exceeded else facts.unless_early(verdict)
+
+
+def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """A line for each ``[[expect.metric]]``."""
+    for metric in scenario.expect.metric:
+        figure, bound = _figure_and_bound(metric, scenario, facts.figures, facts.money)
+        if figure and figure.asset:
+            covered = of_asset(figure.asset, facts)
+        else:
+            covered = of_figure(metric.name, scenario, facts)
+        verdict = replace(limit_line(metric, scenario, facts.figures, facts.money), covered=covered)
+        left_out = (
+            harm_left_out(metric.name, figure.asset, facts) if figure and figure.asset else ""
+        )
+        if verdict.ok and left_out:
+            note = f"the limit on {verdict.title} doesn't cover {left_out}"
+            verdict = replace(verdict, note=note)
+        yield verdict if _is_exceeded(figure, metric.op, bound) else facts.unless_early(verdict)
+
+
+def limit_line(
+    metric: ExpectMetric, scenario: Scenario, figures: Mapping[str, Measured], money: Settlements
+) -> ExpectationLine:
+    """The verdict on a valid limit, by the figures that a run has so far."""
+    figure, bound = _figure_and_bound(metric, scenario, figures, money)
+    ok, got, words = _compared(figure, metric.op, bound)
+    wanted, readable = f"{metric.op} {metric.value}", Shown(metric_wanted(metric), words)
+    return line(f"metric {metric.name}", ok, wanted, got, "", readable)
+
+
+def _is_exceeded(figure: Measured | None, sign: str, bound: int) -> bool:
+    """Whether what has happened so far breaks an upper limit. Rates and shares don't accumulate,
+    so they say nothing before the end."""
+    if figure is None or figure.metric.unit in ("rate", "share") or sign.startswith(">"):
+        return False
+    return figure.value >= bound if sign == "<" else figure.value > bound
+
+
+def _figure_and_bound(
+    metric: ExpectMetric, scenario: Scenario, figures: Mapping[str, Measured], money: Settlements
+) -> tuple[Measured | None, int]:
+    if METRICS[metric.name].unit == "money":
+        amount = parse_amount(metric.value, decimals_of(scenario))
+        return money_figure(metric.name, money, amount.asset), amount.minor
+    bound = comparable(metric.name, metric.value)
+    assert bound is not None, "the loader has validated the bound"
+    return figures.get(metric.name), bound
+
+
+def metric_wanted(metric: ExpectMetric) -> str:
+    """The bound on a metric, for people: ``>= 10,000`` or ``< 2s``."""
+    if METRICS[metric.name].unit == "share" and isinstance(metric.value, int):
+        return f"{metric.op} {_exact_percent(metric.value)}"
+    return f"{metric.op} {metric.value:{',' if isinstance(metric.value, int) else ''}}"
+
+
+def _exact_percent(ppm: int) -> str:
+    """A share without rounding, because limits such as 99.999 % depend on the last digit."""
+    return f"{Decimal(ppm) / 10_000} %"
+
+
+def _compared(
+    figure: Measured | None, sign: str, bound: int, missing: str = "nothing measured"
+) -> tuple[bool, str, str]:
+    """Whether a metric certainly satisfies a bound, and its value for programs and for people."""
+    if figure is None:
+        return False, missing, missing
+    got = _measured(figure, figure.value, bound)
+    if figure.at_most is not None and figure.meets(sign, bound):
+        got += f" to {_measured(figure, figure.at_most, bound)}"
+    elif figure.at_least:
+        got = f"at least {got}"
+    return figure.meets(sign, bound), got, _readable(figure, sign, bound)
+
+
+def _readable(figure: Measured, sign: str, bound: int) -> str:
+    """A rounded figure, with the margin by which it misses a bound if that is known."""
+    unit, excess = figure.metric.unit, figure.value - bound
+    rounded = _exact_percent if unit == "share" else figure.format
+    prefix, value = "at least " * figure.at_least, rounded(figure.value)
+    if figure.meets(sign, bound):
+        return prefix + value if figure.at_most is None else f"{value} to {rounded(figure.at_most)}"
+    may_still_meet = excess < 0 or (excess == 0 and sign != "<")
+    if figure.at_least and figure.at_most is None and may_still_meet and figure.name != ESCAPED:
+        reason = "an outage is still going on, so " if figure.name in _OF_OUTAGES else ""
+        return f"{prefix}{value}; {reason}the figure is not yet known"
+    if not (excess and bound) or (figure.at_least and excess < 0):
+        return prefix + value
+    return (
+        f"{prefix}{value}, which is {prefix}{rounded(abs(excess))} too {_MISSES[unit][excess > 0]}"
+    )
+
+
+def _measured(figure: Measured, value: int, bound: int) -> str:
+    """Format a metric's value, unrounded if rounding would make it look equal to ``bound``."""
+    rounded = figure.format
+    if figure.metric.unit in ("count", "share"):
+        return str(value)
+    if value != bound and rounded(value) == rounded(bound):
+        return shown(figure.name, value)
+    return rounded(value)

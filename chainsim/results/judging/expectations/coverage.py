@@ -1,0 +1,187 @@
+"""Says what a figure was measured on, and what it leaves out, for the line of its expectation."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+from functools import partial
+from typing import Final
+
+from chainsim.results.judging.expectations.facts import Facts
+from chainsim.results.values.money.figures import valued_assets
+from chainsim.results.values.money.obligations import BREACHES, FAILURES
+from chainsim.results.values.window import stated_window
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import long_duration, plural
+from scenarios.schema import Scenario, light_observers
+from scenarios.tables.metrics import ESCAPED
+
+ALL_SETTLEMENTS: Final = "final_by_value_date_ppm"
+"""The figure that covers every row of the table of settlements."""
+_NEVER_DUE: Final = ("void", "unplanned")
+
+
+def of_figure(name: str, scenario: Scenario, facts: Facts) -> str:
+    """What the figure ``name`` covered in this run."""
+    return _COVERAGE.get(name, _whole_run)(scenario, facts)
+
+
+def of_asset(asset: str, facts: Facts) -> str:
+    """The scope of a figure of money, and the assets that it leaves out for lack of a rate."""
+    from chainsim.results.wording import money as wording
+
+    harm = facts.money.harm(asset)
+    covered = f"{wording.rounded(facts.money, harm.value_due if harm else 0, asset)} that was due"
+    if others := [other for other in valued_assets(facts.money) if other != asset]:
+        covered += f", but not the settlements in {listed(first_few(others))}"
+    return covered
+
+
+def harm_left_out(name: str, asset: str, facts: Facts) -> str:
+    """The harm that the figure of money ``name`` in ``asset`` doesn't count; empty without any."""
+    from chainsim.results.tables.requests.held_back import overtaking_move
+    from chainsim.results.wording import money as wording
+
+    def shown(amounts: dict[str, int]) -> str:
+        others = (it for it in amounts if it != asset and amounts[it])
+        return listed(first_few(wording.rounded(facts.money, amounts[it], it) for it in others))
+
+    harms, parts = facts.money.total_harm, []
+    if failed := shown({harm.asset: harm.value_unsettled for harm in harms}):
+        parts.append(f"{failed} that failed")
+    if escaped := shown({harm.asset: harm.value_escaped or 0 for harm in harms}):
+        parts.append(f"{escaped} that escaped")
+    if name == ESCAPED and facts.requests and (move := overtaking_move(facts.requests)):
+        parts.append(f"the holdings that {move.party} moved ahead of an order")
+    return ", or ".join(parts)
+
+
+def of_obligations(_scenario: Scenario, facts: Facts) -> str:
+    """The number of obligations, and of the settlements that were due and are none."""
+    owed = plural(sum(facts.obligations.counts.values()), "obligation")
+    due = (row for row in facts.settlements if row.outcome not in _NEVER_DUE)
+    others = sum(len(row.amounts) for row in due if not row.is_owed)
+    return owed + (f", but not {plural(others, 'other settlement')}" if others else "")
+
+
+def other_breaches(facts: Facts) -> str:
+    """Counts the late and failed settlements that are no obligations; empty if there are none."""
+    counts = Counter[str]()
+    for row in facts.settlements:
+        if not row.is_owed and row.outcome in BREACHES:
+            counts["failed" if row.outcome in FAILURES else "late"] += len(row.amounts)
+    if not counts.total():
+        return ""
+    rows = " and ".join(f"{count:,} {outcome}" for outcome, count in sorted(counts.items()))
+    others = "transfer or other row" if counts.total() == 1 else "transfers or other rows"
+    return f"not covered: {rows} {others}, for which there is the metric {ALL_SETTLEMENTS}"
+
+
+def _whole_run(_scenario: Scenario, facts: Facts) -> str:
+    return f"a run of {long_duration(facts.count('virtual_time'))}"
+
+
+def _transactions(_scenario: Scenario, facts: Facts) -> str:
+    offered, final = facts.count("transactions_offered"), facts.count("transactions_final")
+    lacking = f", {offered - final:,} of them without a result" if offered > final else ""
+    return plural(offered, "transaction") + lacking
+
+
+def _finality(_scenario: Scenario, facts: Facts) -> str:
+    timed = facts.count("transactions_final") + facts.count("transactions_open")
+    timed -= facts.count("transactions_never_sent")
+    left_out = facts.count("transactions_offered") - timed
+    lacking = f", but not {left_out:,} never sent or given up" if left_out > 0 else ""
+    return f"{plural(timed, 'transaction')}{lacking}; users' own downtime doesn't count"
+
+
+def _service(scenario: Scenario, facts: Facts, *, is_in_hours: bool = True) -> str:
+    if facts.requests is None:
+        return _whole_run(scenario, facts)
+    service = facts.requests.service
+    if service.lengthened_from_us and is_in_hours:
+        return stated_window(service)
+    if service.hours and is_in_hours:
+        return f"{long_duration(service.counted_us(0, service.length_us))} of opening hours"
+    return f"{long_duration(service.length_us)}, idle time included"
+
+
+def _settlements(_scenario: Scenario, facts: Facts) -> str:
+    counts = facts.value_date
+    parts = {
+        "late": counts.late,
+        "failed": counts.refused + counts.unsettled,
+        "still open": counts.waiting,
+    }
+    missed = (f"{count:,} {outcome}" for outcome, count in parts.items() if count)
+    return ", ".join((plural(counts.total + counts.waiting, "settlement"), *missed))
+
+
+def _payments(_scenario: Scenario, facts: Facts) -> str:
+    if missed := facts.value_date.missed_close:
+        return f"{plural(missed.requested, 'payment')}, but no coupon or trade"
+    return "this figure needs calendar.hours"
+
+
+def _of_kind(kind: str, _scenario: Scenario, facts: Facts) -> str:
+    rows = (row for row in facts.settlements if row.kind == kind and row.outcome != "void")
+    return plural(sum(len(row.amounts) for row in rows), kind)
+
+
+def _check(name: str, _scenario: Scenario, facts: Facts) -> str:
+    is_judged = any(check.name == name and check.judged for check in facts.checks)
+    return f"the check {name}" + ("" if is_judged else " had nothing to judge")
+
+
+def _views(_scenario: Scenario, facts: Facts) -> str:
+    attempts = facts.count("view_changes_attempted") - facts.count("view_changes")
+    lacking = f", but not {plural(attempts, 'failed attempt')}" if attempts > 0 else ""
+    return f"views that were entered{lacking}"
+
+
+def _blocks(_scenario: Scenario, facts: Facts) -> str:
+    final = plural(facts.count("transactions_final"), "final transaction")
+    return f"all blocks, empty ones included, with {final}"
+
+
+def _main_workload(_scenario: Scenario, _facts: Facts) -> str:
+    return "only the workload with the most transactions"
+
+
+def _observers(scenario: Scenario, _facts: Facts) -> str:
+    return plural(len(light_observers(scenario)), "light observer")
+
+
+def _baseline(scenario: Scenario, _facts: Facts) -> str:
+    return f"the workload with and without {plural(len(scenario.faults), 'fault')}"
+
+
+_FIGURES: Final[dict[Callable[[Scenario, Facts], str], tuple[str, ...]]] = {
+    _transactions: (
+        *("transactions_offered", "transactions_submitted", "transactions_final"),
+        *("transactions_failed", "transactions_open", "transactions_in_outages"),
+        *("transactions_never_sent", "transactions_held", "longest_wait"),
+        *("submit_to_final_p50", "submit_to_final_p99", "offered_rate", "sent_rate", "final_rate"),
+    ),
+    _main_workload: ("main_offered_rate", "main_final_rate"),
+    _finality: ("finality_p50", "finality_p99", "finality_max", "finality_mean"),
+    _service: ("uptime_ppm", "time_down", "time_slow", "time_no_quorum", "availability_ppm"),
+    partial(_service, is_in_hours=False): ("longest_recovery",),
+    _settlements: (ALL_SETTLEMENTS,),
+    _payments: ("payments_missed_close",),
+    of_obligations: (
+        *("obligations_unpaid", "obligations_failed", "obligations_late"),
+        *("obligations_delayed", "obligation_delay_max"),
+    ),
+    partial(_of_kind, "coupon"): ("late_coupon_days",),
+    partial(_of_kind, "trade"): ("dvp_settled",),
+    partial(_check, "agreement"): ("reverted_blocks",),
+    partial(_check, "delivery-versus-payment"): ("half_settled_dvps", "stranded_reservations"),
+    partial(_check, "authority"): ("unlicensed_acts",),
+    _views: ("view_changes",),
+    _blocks: ("height",),
+    _observers: ("receipts_proven", "balances_proven", "proven_height"),
+    _baseline: ("beside_throughput_ppm", "beside_finality_p50_ppm", "beside_finality_p99_ppm"),
+}
+"""The figures that each description applies to; all others cover the whole run."""
+_COVERAGE: Final = {name: describe for describe, names in _FIGURES.items() for name in names}

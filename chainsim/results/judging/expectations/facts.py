@@ -1,0 +1,172 @@
+"""The results of a run that its expectations are compared with."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from typing import Final
+
+import msgspec
+
+from chainsim.checks.base import CheckResult
+from chainsim.results.figures.downtime.yearly import Downtime
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.judging.outcome import SAFETY_KINDS
+from chainsim.results.tables.requests.root_causes import Roots
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.values.fork import Fork
+from chainsim.results.values.measured import Measured
+from chainsim.results.values.money.obligations import Obligations, ValueDate
+from chainsim.results.values.money.totals import Settlements
+from chainsim.results.values.service.periods import OUTAGE_STATES
+from chainsim.results.values.summary import ExpectationLine, Shown
+from consensus.lazy import lazy
+from consensus.types import Committee
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import Account
+from scenarios.schema import Scenario, last_planned_us
+from scenarios.verbs.names import Names
+from scenarios.workload import Submission
+
+NOT_DUE: Final = "not due yet"
+
+
+class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
+    """The results of a run that its expectations are compared with; times in microseconds."""
+
+    checks: tuple[CheckResult, ...]
+    figures: Mapping[str, Measured]
+    culprits: Sequence[str] = ()
+    fork: Fork | None = None
+    receipts: Iterable[Receipt]
+    """The receipts of the agreed chain, in order."""
+    submissions: Sequence[tuple[Submission, int]]
+    """Every planned submission with its request number."""
+    committees: Sequence[Committee]
+    """The committee of each epoch, in order."""
+    balance: Callable[[str, str, str], int]
+    """(account, asset, partition) -> minor units at the end."""
+    obligations: Obligations = Obligations()
+    downtime: Downtime | None = None
+    """The expected downtime per year; computed only if the scenario bounds it."""
+    requests: Requests | None = None
+    """The table of requests, which shows the steps that were held or delayed."""
+    settlements: Sequence[Movement] = ()
+    """The table of settlements: the obligations, and the rows that were only requested."""
+    value_date: ValueDate = ValueDate()
+    parties: Collection[str] = ()
+    """The parties that the ledger has at the end."""
+    accounts: Mapping[str, Account] = {}
+    """The accounts that the ledger has at the end."""
+    genesis: Genesis | None = None
+    names: Callable[[], Names] | None = None
+    """Returns the names that verbs know. That plans all verbs again, so call it only if needed."""
+    interrupted: bool = False
+    money: Settlements = Settlements()
+    """The figures of money in every asset; ``figures`` has those in the home currency."""
+    ahead: frozenset[str] = frozenset()
+    """The parts of the plan that lie after the time of judging; see ``planned_ahead``."""
+    is_mid_run: bool = False
+    """Whether a test judges the run before the end of its duration."""
+
+    @lazy
+    def roots(self) -> Roots:
+        """The root causes of the steps that did not succeed."""
+        assert self.requests is not None
+        return Roots(self.requests)
+
+    @lazy
+    def _is_advancing(self) -> bool:
+        """Whether the run goes on, and nothing shows that its open steps are stuck."""
+        requests = self.requests
+        if not self.is_mid_run or self.stalled or requests is None:
+            return False
+        now_us = requests.end_us - 1
+        if now_us in requests.service.spans(*OUTAGE_STATES):
+            return False
+        away = {node for node, spans in requests.away.items() if now_us in spans}
+        # A step can wait for an absent node without a certain link, so some request must be moving.
+        senders = {row.client for row in requests.open if row.offered_us is not None}
+        return not away or bool(senders - away)
+
+    def is_under_way(self, row: RequestRow) -> bool:
+        """Whether an unfinished step only needs more time. As for any open request, the checks of
+        liveness decide when the network has taken too long."""
+        return self._is_advancing and self.roots.of(row).kind != "absent"
+
+    def with_steps_under_way(self) -> Facts:
+        """The same facts, with the verbs and judged steps that are under way in ``ahead``."""
+        ahead = set(self.ahead)
+        for row in self.requests.open if self.requests and self.is_mid_run else ():
+            if row.plan and (row.plan.verb or row.plan.expect_code) and self.is_under_way(row):
+                ahead.add(row.type)
+        return msgspec.structs.replace(self, ahead=frozenset(ahead))
+
+    def unless_early(self, expectation: ExpectationLine) -> ExpectationLine:
+        """The line, but without a verdict if it is unmet and the rest of the plan may meet it."""
+        return unjudged(expectation, NOT_DUE) if self.ahead and not expectation.ok else expectation
+
+    def results(self) -> Iterator[Receipt]:
+        """The receipts, with only one for a request that was decided more than once."""
+        return (it for it in self.receipts if not (self.requests and self.requests.is_copy(it)))
+
+    def count(self, name: str) -> int:
+        """The value of a figure that every run has, such as ``height``."""
+        return self.figures[name].value
+
+    @property
+    def violated(self) -> bool:
+        """Whether a safety property (of consensus or of money) is broken."""
+        return any(not check.ok for check in self.checks if check.kind in SAFETY_KINDS)
+
+    @property
+    def stalled(self) -> bool:
+        """Whether a liveness property is broken."""
+        return any(not check.ok for check in self.checks if check.kind == "liveness")
+
+
+def planned_ahead(scenario: Scenario, plan: Sequence[Submission], now_us: int) -> frozenset[str]:
+    """The types of the steps, and the kinds of the faults, that are still to come at ``now_us``.
+    There are some only if a test judges its run half-way, or has saved it then."""
+    last_us = last_planned_us(scenario)
+    if now_us >= last_us:
+        return frozenset()
+    ahead = {step.type for step in plan if now_us < step.at_us <= last_us}
+    for fault in scenario.faults:
+        begins_us = fault.begins_us() or 0
+        changes_us = begins_us, begins_us + (fault.length_us() or 0), fault.until or 0
+        if any(now_us < at_us <= last_us for at_us in changes_us):
+            ahead.add(fault.kind)
+    return frozenset(ahead)
+
+
+def line(
+    name: str, ok: bool, wanted: object, got: object, covered: str, readable: Shown | None = None
+) -> ExpectationLine:
+    """The line of one expectation; it keeps ``readable`` only where that differs."""
+    plain = ExpectationLine(name=name, ok=ok, wanted=str(wanted), got=str(got), covered=covered)
+    is_plain = readable is None or readable == plain.shown
+    return plain if is_plain else msgspec.structs.replace(plain, readable=readable)
+
+
+def excused(expectation: ExpectationLine) -> ExpectationLine:
+    """The same line, but a miss gives only a warning, and doesn't fail the run."""
+    if expectation.ok:
+        return expectation
+    return msgspec.structs.replace(expectation, ok=True, missed=True)
+
+
+def unjudged(expectation: ExpectationLine, reason: str) -> ExpectationLine:
+    """The same line without a verdict: it is neither met nor unmet."""
+    return msgspec.structs.replace(
+        expectation,
+        ok=True,
+        applicable=False,
+        got=reason,
+        covered="",
+        readable=msgspec.UNSET,
+        missed=msgspec.UNSET,
+        note=msgspec.UNSET,
+        remarks=msgspec.UNSET,
+    )

@@ -1,0 +1,153 @@
+"""The expectations about what the ledger did: obligations, receipts, steps and refusals."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import Final
+
+import msgspec
+
+from chainsim.results.judging.expectations import coverage
+from chainsim.results.judging.expectations.facts import Facts, line
+from chainsim.results.judging.refusals import refused_steps
+from chainsim.results.values.summary import ExpectationLine, Shown
+from chainsim.results.wording import obligations as row_wording
+from chainsim.support.text.quantities import plural
+from chainsim.support.text.receipts import Refusals
+from consensus.protocol import is_external
+from nodes.ledger.transactions import TYPES
+from nodes.ledger.values.codes import E_CALENDAR, OK
+from scenarios.errors import did_you_mean
+from scenarios.schema import Scenario
+from scenarios.tables.expect_spec import ExpectReceipts
+from scenarios.workload import Submission
+from scenarios.workload.script import Script
+
+_HELD: Final = "was held for earlier steps; wait = false sends it at its time"
+
+
+def obligations(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """Judges only obligations, but also counts the other settlements that were late or failed."""
+    if wanted := scenario.expect.obligations:
+        owed = facts.obligations
+        missed, got = owed.count("unpaid", "failed"), row_wording.counts(owed) or "none due"
+        if wanted == "on-time":
+            missed += owed.count("late")
+        elif lost := owed.never_binding:
+            missed -= lost
+            got += f"; {lost:,} never became binding, which only on-time forbids"
+        if others := coverage.other_breaches(facts):
+            got += f"; {others}"
+        yield line("obligations", not missed, wanted, got, coverage.of_obligations(scenario, facts))
+
+
+def receipts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """Counts receipts. The pipe allows a request to be decided twice, so its copies don't count.
+    Other protocols filter replayed requests, and a scenario can bound those that get through."""
+    if not scenario.expect.receipts:
+        return
+    may_repeat = is_external(scenario.consensus.protocol)
+    decided = facts.results() if may_repeat else facts.receipts
+    counts = Counter((receipt.type, receipt.client, receipt.code) for receipt in decided)
+    senders = {sender for _, sender, _ in counts}
+    senders.update(facts.parties, (step.party for step, _ in facts.submissions))
+    for wanted in scenario.expect.receipts:
+        by_code = Counter[str]()
+        for (type_name, sender, code), count in counts.items():
+            if type_name == wanted.tx and wanted.sender in (None, sender):
+                by_code[code] += count
+        count, why = by_code[wanted.code], ""
+        ok = _is_within(wanted, count)
+        held = () if ok else _held_steps(scenario, facts)
+        if wanted.sender is not None and wanted.sender not in senders:
+            hint = did_you_mean(wanted.sender, filter(None, senders))
+            ok, why = False, f' (unknown sender "{wanted.sender}"{hint})'
+        elif any(it.type == wanted.tx and wanted.sender in (None, it.party) for it in held):
+            why = f" (such a step {_HELD})"
+        of_sender = f" of {wanted.sender}" if wanted.sender is not None else ""
+        verdict = line(
+            f"receipts {wanted.tx} {wanted.code}{of_sender}",
+            ok,
+            receipts_wanted(wanted, separator=""),
+            f"{count}{why}",
+            plural(by_code.total(), f"{wanted.tx} receipt") + of_sender,
+            Shown(receipts_wanted(wanted), f"{count:,}{why}"),
+        )
+        # A fault may send transactions of any type.
+        may_follow = any(name == wanted.tx or name not in TYPES.values() for name in facts.ahead)
+        is_short = count < (wanted.count or wanted.min or 0)
+        yield facts.unless_early(verdict) if is_short and may_follow else verdict
+
+
+def _held_steps(scenario: Scenario, facts: Facts) -> Iterator[Submission]:
+    """The steps of scripts that were due, but had to wait before their clients got them."""
+    for row in facts.requests.rows if facts.requests else ():
+        is_scripted = row.workload is not None and type(scenario.workload[row.workload]) is Script
+        if row.plan and is_scripted and row.offered_us != row.due_us:
+            yield row.plan
+
+
+def _is_within(wanted: ExpectReceipts, count: int) -> bool:
+    if wanted.count is not None:
+        return count == wanted.count
+    return (wanted.min or 0) <= count and (wanted.max is None or count <= wanted.max)
+
+
+def receipts_wanted(wanted: ExpectReceipts, separator: str = ",") -> str:
+    """The expected number of receipts, as text with a ``separator`` of thousands."""
+    if wanted.count is not None:
+        return f"{wanted.count:{separator}}"
+    bounds = [("at least", wanted.min), ("at most", wanted.max)]
+    return ", ".join(f"{words} {bound:{separator}}" for words, bound in bounds if bound is not None)
+
+
+def steps(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """Compares each submission's ``expect_code`` with its receipt."""
+    asked = {
+        (s.party, number): s for s, number in facts.submissions if s.expect_code and not s.verb
+    }
+    if not asked:
+        return
+    receipt_of = {
+        key: receipt
+        for receipt in facts.results()
+        if (key := (receipt.client, receipt.number)) in asked
+    }
+    details = Refusals(scenario, ())
+    held = {step.path for step in _held_steps(scenario, facts)}
+    planned = facts.requests.planned if facts.requests else ()
+    rows = {(row.plan.party, row.number or -row.ticket): row for row in planned if row.plan}
+    for key, submission in asked.items():
+        receipt = receipt_of.get(key)
+        got = receipt.code if receipt else "no receipt"
+        if receipt and got == E_CALENDAR != submission.expect_code:
+            got += f" ({receipt.detail})"  # the scenario is incomplete: say what to add
+        elif receipt and receipt.detail and got != submission.expect_code:
+            remedy = details.upgrade(receipt.detail, submission)
+            if remedy := remedy or details.of_roles(receipt.detail, submission):
+                got += f" ({remedy})"
+        if got != submission.expect_code and submission.path in held:
+            got += f" (the step {_HELD})"
+        name = f"{submission.path} {submission.type} of {submission.party}"
+        verdict = line(name, got == submission.expect_code, submission.expect_code, got, "")
+        state = facts.requests.outcome(rows[key]) if key in rows and facts.requests else None
+        is_open = state in ("open", "held") and receipt is None
+        if state == "not-due" or (is_open and facts.is_under_way(rows[key])):
+            verdict = facts.unless_early(verdict)
+        elif key in rows and not verdict.ok and got != OK:
+            verdict = msgspec.structs.replace(verdict, root_cause=facts.roots.of(rows[key]))
+        yield verdict
+
+
+def refusals(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """A line for each group of unexpected refusals, or one that says that ``named`` is met."""
+    refused = facts.count("transactions_failed")
+    unexpected: list[ExpectationLine] = []
+    if refused:
+        unexpected += refused_steps(scenario, facts.submissions, facts.results(), facts.requests)
+    yield from unexpected
+    if scenario.expect.refusals == "named" and not unexpected:
+        results = plural(facts.count("transactions_final"), "final transaction")
+        covered = f"{results}, {refused:,} of them refused"
+        yield line("refusals", True, "named", "no unexpected refusal", covered)

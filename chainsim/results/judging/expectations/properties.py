@@ -1,0 +1,95 @@
+"""The expectations that rest on the checks: safety, liveness, culprits and events."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+
+from chainsim.checks.sometimes import NOT_APPLICABLE, hidden_events
+from chainsim.results.judging.expectations.facts import NOT_DUE, Facts, line, unjudged
+from chainsim.results.judging.outcome import SAFETY_KINDS
+from chainsim.results.values.summary import IGNORED, ExpectationLine
+from chainsim.support.text.quantities import plural
+from scenarios.schema import Scenario, declared
+from scenarios.values.units import show_duration
+
+
+def safety(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """Judges the checks of safety and of money together."""
+    judged = any(check.judged for check in facts.checks if check.kind in SAFETY_KINDS)
+    got = "violated" if facts.violated else "holds" if judged else "not judged"
+    wanted = scenario.expect.safety
+    if wanted == "holds" and not judged and facts.count("height") == 0:
+        return  # there was nothing to check
+    verdict = line("safety", wanted in (got, IGNORED), wanted, got, _checks(facts, SAFETY_KINDS))
+    yield verdict if facts.violated else facts.unless_early(verdict)
+
+
+def liveness(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """Without a verdict on liveness, only a scenario that asks for more than the default gets a
+    line."""
+    expect, wanted = scenario.expect, str(scenario.expect.liveness)
+    checks = [check for check in facts.checks if check.kind == "liveness"]
+    # The other liveness checks don't show that requests are served.
+    progress = [check for check in checks if check.name == "liveness"] or checks
+    judged = facts.stalled or any(check.judged for check in progress)
+    got = "stalls" if facts.stalled else "recovers" if judged else "not judged"
+    covered = _checks(facts, ("liveness",))
+    if judged and not facts.stalled:
+        covered += f" on {_sent(facts)}"
+    if expect.within is not None and expect.liveness == "recovers":
+        wanted += f" within {show_duration(expect.within)}"
+        covered += "; waits count from the last start or end of a fault" if scenario.faults else ""
+    verdict = line("liveness", expect.liveness in (got, IGNORED), wanted, got, covered)
+    if judged or expect.liveness != "recovers":
+        yield verdict if facts.stalled else facts.unless_early(verdict)
+    elif expect.within is not None:
+        yield unjudged(verdict, got)
+
+
+def _checks(facts: Facts, kinds: Collection[str]) -> str:
+    """Names the failed checks of some kinds, or else counts those that have a verdict."""
+    checks = [check for check in facts.checks if check.kind in kinds]
+    if failed := [check.name for check in checks if not check.ok]:
+        return f"failed: {', '.join(failed)}"
+    return f"{sum(check.judged for check in checks)} of {plural(len(checks), 'check')} judged"
+
+
+def _sent(facts: Facts) -> str:
+    sent = facts.count("transactions_submitted")
+    unsent = facts.count("transactions_offered") - sent
+    return plural(sent, "transaction") + (f", but not {unsent:,} unsent" if unsent > 0 else "")
+
+
+def culprits(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """Compares the validators against which the run has evidence with the expected ones."""
+    if scenario.expect.culprits is not None:
+        wanted, got = sorted(set(scenario.expect.culprits)), sorted(set(facts.culprits))
+        # Scenarios from before runs named a fork's culprits list only the others, and still pass.
+        if got != wanted:
+            got = sorted({*facts.culprits, *(facts.fork.culprits if facts.fork else ())})
+        covered = "only misbehaviour that signed messages prove"
+        if declared(scenario).opaque:
+            covered = "the protocol shows no votes that could prove misbehaviour"
+        verdict = line("culprits", got == wanted, _names(wanted), _names(got), covered)
+        yield facts.unless_early(verdict) if set(got) < set(wanted) else verdict
+
+
+def _names(names: Sequence[str]) -> str:
+    return ", ".join(names) or "nobody"
+
+
+def sometimes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """A line for the events that the protocol shows, and one for those that it hides."""
+    hidden = hidden_events(scenario.expect.sometimes, declared(scenario))
+    if names := [name for name in scenario.expect.sometimes if name not in hidden]:
+        coverage = [check for check in facts.checks if check.kind == "coverage"]
+        got = ", ".join(f"no {name}" for check in coverage for name in check.unseen)
+        ok = all(check.ok for check in coverage)
+        covered = "at least once, at any node"
+        verdict = line("sometimes", ok, _names(names), got or _names(names), covered)
+        is_awaited = any(check.name == "sometimes" and not check.judged for check in coverage)
+        yield unjudged(verdict, NOT_DUE) if facts.ahead and is_awaited else verdict
+    if hidden:
+        yield ExpectationLine(
+            name="sometimes", ok=True, wanted=_names(hidden), got=NOT_APPLICABLE, applicable=False
+        )

@@ -1,0 +1,220 @@
+"""Compares the outcome of each verb with what its scenario expects."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.judging.expectations.facts import NOT_DUE, Facts, excused, line, unjudged
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.values.checks import StepResult
+from chainsim.results.values.summary import IGNORED, ExpectationLine
+from chainsim.results.wording.fork import scope
+from chainsim.support.text.amounts import scenario_units
+from chainsim.support.text.receipts import Refusals
+from chainsim.support.text.refusals import limit_in, refusal
+from chainsim.support.text.verbs import (
+    remark,
+    remarks,
+    shortfall,
+    stop_reason,
+    unfinished_change,
+    with_unit,
+)
+from nodes.ledger.conventions.currencies import Units
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import Receipt
+from scenarios.schema import Scenario, is_cut
+from scenarios.values.client_ids import party_of
+from scenarios.verbs.outcome import Stop, VerbOutcome, judge, with_changes, with_seat
+from scenarios.verbs.spec import ANY_CODE, NEEDLESS, Leftover, PlannedVerb
+from scenarios.workload import Submission
+
+
+class _Verbs:
+    """The verbs of a run, which are judged by the receipts of the agreed chain."""
+
+    def __init__(self, requests: Requests) -> None:
+        self.steps: Final[dict[PlannedVerb, list[RequestRow]]] = defaultdict(list)
+        for row in requests.planned:
+            if row.plan and row.plan.verb:
+                self.steps[row.plan.verb].append(row)
+        self._stops: Final = requests.stops
+        self._seats: Final = requests.seats
+        self._leftovers: Final = requests.leftovers
+        self._clean_up: Final[dict[int | None, list[RequestRow]]] = defaultdict(list)
+        for row in requests.rows if self.steps else ():
+            if row.cleans_up is not None:
+                self._clean_up[row.cleans_up].append(row)
+
+    def outcome(self, verb: PlannedVerb, receipts: dict[tuple[str, int], Receipt]) -> VerbOutcome:
+        """The outcome of a verb, given the receipts by sender and request number."""
+
+        def receipt_of(row: RequestRow) -> Receipt | None:
+            return receipts.get((party_of(row.client), row.number))
+
+        rows, stop = self.steps[verb], None
+        clean_up: list[Receipt] = []
+        leftovers: list[Leftover] = []
+        for position, row in enumerate(rows):
+            clean_up += filter(None, map(receipt_of, self._clean_up.get(row.step, ())))
+            leftovers += self._leftovers.get(row.step, ())
+            if stop is None and row.step is not None and row.step in self._stops:
+                stop = Stop(position, self._stops[row.step])
+        skipped = {position for position, row in enumerate(rows) if row.reason == NEEDLESS}
+        own_receipts = [receipt_of(row) for row in rows]
+        outcome = judge(own_receipts, clean_up, stop, skipped, verb.purchase)
+        outcome, last = replace(outcome, leftovers=tuple(leftovers)), rows[-1].step
+        outcome = with_seat(outcome, verb.spec, None if last is None else self._seats.get(last))
+        operations = [plan.operation for plan in _plans(rows)]
+        return with_changes(outcome, verb.spec, own_receipts, operations)
+
+    def other_ending(
+        self, verb: PlannedVerb, receipts: dict[tuple[str, int], Receipt], code: str
+    ) -> tuple[RequestRow, str] | None:
+        """A transaction of a move that neither succeeded nor ended with ``code``, and its own code,
+        which is empty without a result. Only the first refusal is the outcome of a move."""
+        ended = set[str]()
+        for row in self.steps[verb]:
+            if not (row.plan and row.plan.lane) or row.reason == NEEDLESS:
+                continue
+            customer = row.plan.lane.customer
+            receipt = receipts.get((party_of(row.client), row.number))
+            own = receipt.code if receipt else ""
+            if not own and row.step is not None:
+                own = self._stops.get(row.step, "")
+            if own == code:
+                ended.add(customer)  # Its remaining transactions may never be sent.
+            elif own != OK and (own or customer not in ended):
+                return row, own
+        return None
+
+
+def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """A line for each verb."""
+    if facts.requests is None or not (verbs := _Verbs(facts.requests)).steps:
+        return
+    receipts = {(receipt.client, receipt.number): receipt for receipt in facts.results()}
+    details = Refusals(scenario, (step for step, _ in facts.submissions if step.verb))
+    units, now_us = scenario_units(scenario), facts.requests.end_us
+    for verb, rows in verbs.steps.items():
+        judged = verb.first if verb.first and not verb.is_conflict else verb
+        outcome = verbs.outcome(judged, receipts)
+        wanted = verb.spec.expect_code or OK
+        if wanted == ANY_CODE:
+            wanted = OK if outcome.ok else IGNORED
+        step = _plans(verbs.steps[judged])[outcome.position]
+        row = verbs.steps[judged][outcome.position]
+        code, why = _result(outcome, judged, step, details, units)
+        if not (outcome.code or outcome.receipt) and verb.spec.admit in facts.requests.candidates:
+            why = f"{verb.spec.admit} was still a candidate, whose seat had not been voted"
+        # Another branch may have executed a step that the measured one lacks.
+        got = f"{code} {scope(facts.fork)}" if facts.fork and not outcome.code else code
+        got += f" ({why})" if why else ""
+        if not outcome.ok and (root := facts.roots.of(row)).kind == "absent":
+            got += f", after {root.party} had become absent"
+        if outcome.code not in ("", OK) and verb.spec.expect_code is None:
+            got += f'; if that is intended, add expect_code = "{outcome.code}"'
+        covered = remark(outcome, judged, units) if outcome.ok else ""
+        text, place = with_unit(verb.spec, units), verb.spec.origin or _plans(rows)[0].path
+        result = line(f"{text} ({place})", wanted in (outcome.code, IGNORED), wanted, got, covered)
+        result = replace(result, remarks=tuple(remarks(outcome, judged, units)) or UNSET)
+        is_open = not outcome.code and outcome.receipt is None
+        # A change of seats has its last receipt before it takes effect.
+        is_unfinished = is_open or (not outcome.code and verb.is_governance)
+        # A user may save at any moment, but a test must save after the steps that are due.
+        may_be_open = step.at_us > scenario.duration or scenario.expect.set_aside is not None
+        # A user may also quit before a typed verb has a result, or after going back to before it.
+        was_left = facts.interrupted and wanted == IGNORED
+        if is_open and (was_left or (is_cut(scenario) and may_be_open)):
+            result = unjudged(result, "the run ends before its result")
+        elif is_unfinished and not result.ok and facts.is_under_way(row):
+            result = unjudged(result, NOT_DUE if row.offered_us is None else "under way")
+        elif rows[0].due_us > now_us or (is_open and step.at_us > now_us):
+            result = facts.unless_early(result)
+        if not result.ok:
+            ending = StepResult(text, place, code, _predicate(outcome, wanted), why)
+            clause = _clause(ending)
+            if facts.fork:
+                clause = f"{scope(facts.fork)}, {clause}"
+            result = replace(result, clause=clause, step=ending)
+            if not outcome.ok:
+                result = replace(result, root_cause=facts.roots.of(row))
+        elif result.asked and wanted != OK:
+            other = verbs.other_ending(judged, receipts, wanted)
+            if other is not None:
+                result = _with_other_ending(result, *other, text, place, facts)
+        yield result
+
+
+def _with_other_ending(
+    result: ExpectationLine, row: RequestRow, code: str, text: str, place: str, facts: Facts
+) -> ExpectationLine:
+    """The line of a move that has its expected refusal, but also failed otherwise at ``row``."""
+    assert row.plan
+    assert row.plan.lane
+    if not code and facts.is_under_way(row):
+        return unjudged(result, "under way")
+    why = refusal(code) if code else f"a request of {row.plan.party} was not executed"
+    predicate = f"also failed for {row.plan.lane.customer}"
+    ending = StepResult(text, place, code or "no result", predicate, why)
+    got = f"{result.got}; it {predicate} ({ending.code})"
+    return excused(replace(result, ok=False, got=got, clause=_clause(ending), step=ending))
+
+
+def _clause(ending: StepResult) -> str:
+    return f'the step "{ending.text}" {ending.fate()} ({ending.code}; {ending.source})'
+
+
+def failed_issues(requests: Requests, chain: Iterable[Receipt]) -> tuple[str, ...]:
+    """The ids of the offers and auctions whose ``issue`` step has not succeeded."""
+    verbs = _Verbs(requests)
+    issues = [verb for verb in verbs.steps if verb.purchase]
+    if not issues:  # Most runs need no further pass over the chain.
+        return ()
+    receipts = {(it.client, it.number): it for it in chain if not requests.is_copy(it)}
+    return tuple(verb.id for verb in issues if not verbs.outcome(verb, receipts).ok)
+
+
+def _predicate(outcome: VerbOutcome, wanted: str) -> str:
+    """The predicate of a sentence on a verb with an unexpected outcome."""
+    words = "succeeded" if outcome.ok else "failed" if outcome.code else "did not finish"
+    if wanted != OK:
+        words = f"was meant to fail with {wanted}, but {words}"
+    return words
+
+
+def _plans(rows: Sequence[RequestRow]) -> list[Submission]:
+    return [row.plan for row in rows if row.plan]
+
+
+def _result(
+    outcome: VerbOutcome, verb: PlannedVerb, step: Submission, details: Refusals, units: Units
+) -> tuple[str, str]:
+    """The code of an outcome, and the reason of a failure and what it has left."""
+    code, reason = outcome.code, ""
+    if outcome.ok:
+        return OK, ""
+    if outcome.receipt is None and code:
+        reason = stop_reason(outcome, verb, step)
+    elif outcome.receipt is None and step.type == "VALIDATOR_UPDATE":
+        code = "no result"
+        reason = f"it still waited for an earlier step, its proposer {step.party}, or a quorum"
+    elif outcome.receipt is None:
+        code, reason = "no result", f"a request of {step.party} was not executed"
+    elif not code and verb.is_governance:
+        code, reason = "no result", unfinished_change(verb)
+    elif not code:
+        code = "no delivery"
+    elif outcome.delivered is not None:
+        reason = shortfall(outcome, verb, units)
+    elif outcome.receipt.code == OK:
+        reason = f"nothing was delivered, since {refusal(code)}"
+    else:
+        reason = refusal(code, details.readable(outcome.detail, step), limit_in(outcome.detail))
+    return code, "; ".join(filter(None, (reason, remark(outcome, verb, units))))

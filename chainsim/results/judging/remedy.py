@@ -1,0 +1,359 @@
+"""Judges one setting against another by total harm, for ``compare`` and for stress tests.
+
+A change helps if the unsettled value, the late value, the mean delay or the overnight credit falls,
+and none of them rises. Differences of up to 1 % don't count, nor does a second of delay. Figures
+and assets are never weighed against each other: if some fall and others rise, that is a trade-off.
+The same figures count again for the urgent payments alone, whose harm the totals could hide.
+Value that escapes an order of an authority counts as a further figure. Value that an order rightly
+blocks is neither harm nor delay.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from fractions import Fraction
+from typing import Final, Literal
+
+import msgspec
+
+from chainsim.results.values.money.totals import TotalHarm
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import long_duration, seconds
+
+Harm = Sequence[TotalHarm]
+"""The total harm in each unit of valuation, the home currency first; empty if it is unknown."""
+Figure = Literal[
+    "value_unsettled", "value_settled_late", "mean_delay", "overnight_credit", "value_escaped"
+]
+Verdict = Literal["helps", "worse", "no-difference", "trade-off", "unknown"]
+ShowAmount = Callable[[int, str], str]
+"""Formats minor units of an asset."""
+
+TOLERANCE: Final = Fraction(1, 100)
+DELAY_TOLERANCE_US: Final = 1_000_000
+MAX_SHIFTS: Final = 3
+"""The number of falls, and of rises, that get a sentence."""
+
+ALL_REPAID: Final = "no credit stays overnight"
+NOUNS: Final[dict[Figure, str]] = {
+    "value_unsettled": "unsettled value",
+    "value_settled_late": "late value",
+    "value_escaped": "escaped value",
+    "mean_delay": "mean delay",
+    "overnight_credit": "overnight credit",
+}
+_HEADLINES: Final[dict[Verdict, str]] = {
+    "helps": "{} helped",
+    "worse": "{} made it worse",
+    "no-difference": "{} made no notable difference to unsettled value, late value or delay",
+    "trade-off": "{} is a trade-off",
+    "unknown": "it is unknown whether {} helped",
+}
+
+
+class Shift(msgspec.Struct, frozen=True, kw_only=True):
+    """One figure under both settings, in minor units of its asset or in microseconds."""
+
+    figure: Figure
+    asset: str
+    before: int
+    after: int
+    before_at_least: bool
+    after_at_least: bool
+    is_urgent: bool = False
+    """Whether the figure covers only the urgent payments."""
+
+
+class Judgement(msgspec.Struct, frozen=True, kw_only=True):
+    """The verdict on a change, and the figures behind it."""
+
+    verdict: Verdict
+    improved: tuple[Shift, ...] = ()
+    worsened: tuple[Shift, ...] = ()
+    offset: tuple[Shift, ...] = ()
+    """Changes of the late value that count for neither side, because the unsettled value changed
+    by as much in the other direction."""
+    assets: tuple[str, ...] = ()
+    """The assets that were compared; empty if the harm under a setting is unknown."""
+    is_final: bool = True
+    """False if settlements were still open under a setting, or had unknown amounts."""
+    has_delay: bool = True
+    """False if the delay is unknown, as in runs up to release 0.7.0."""
+    overnight: dict[str, int] = {}
+    """The credit that stays overnight after the change, by asset, whether or not it changed."""
+    repays_credit: bool = False
+    """Whether banks have credit after the change, and none of it stays overnight."""
+
+
+def average(outages: Sequence[Harm]) -> tuple[TotalHarm, ...]:
+    """The mean harm of one setting over equally weighted outages. It is unknown if that of any
+    outage is, because leaving one out could hide the worst."""
+    if not all(outages):
+        return ()
+    return tuple(
+        _mean_harm([_in_asset(outage, asset) for outage in outages]) for asset in _assets(outages)
+    )
+
+
+def _mean_harm(harms: Sequence[TotalHarm]) -> TotalHarm:
+    asset = harms[0].asset
+    delays_us = [harm.mean_delay_us for harm in harms if harm.mean_delay_us is not None]
+    urgent = [harm.urgent or TotalHarm(asset=asset) for harm in harms]
+    has_orders = any(harm.unblocked for harm in harms)
+    return TotalHarm(
+        asset=asset,
+        unblocked=_mean_harm(unblocked(harms)) if has_orders else msgspec.UNSET,
+        value_due=_mean([harm.value_due for harm in harms]),
+        value_unsettled=_mean([harm.value_unsettled for harm in harms]),
+        value_settled_late=_mean([harm.value_settled_late for harm in harms]),
+        overnight_credit=_mean([harm.overnight_credit for harm in harms]),
+        value_escaped=_mean([harm.value_escaped or 0 for harm in harms]) or msgspec.UNSET,
+        has_credit=True if has_credit(harms) else msgspec.UNSET,
+        credit_at_least=any(harm.credit_at_least for harm in harms) or msgspec.UNSET,
+        mean_delay_us=_mean(delays_us) if delays_us else None,
+        at_least=any(harm.at_least for harm in harms),
+        delay_at_least=any(harm.delay_at_least for harm in harms),
+        urgent=_mean_harm(urgent) if any(harm.urgent for harm in harms) else msgspec.UNSET,
+    )
+
+
+def unblocked(harm: Harm) -> Harm:
+    """The harm without the rows that orders of authorities were meant to stop."""
+    return [part.unblocked or part for part in harm]
+
+
+def has_credit(harm: Harm) -> bool:
+    """Whether a bank had intraday credit in any asset."""
+    return any(part.has_credit for part in harm)
+
+
+def _mean(values: Sequence[int]) -> int:
+    return round(Fraction(sum(values), len(values)))
+
+
+def _assets(harms: Sequence[Harm]) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(part.asset for harm in harms for part in harm))
+
+
+def _in_asset(harm: Harm, asset: str) -> TotalHarm:
+    return next((part for part in harm if part.asset == asset), TotalHarm(asset=asset))
+
+
+def judge(before: Harm, after: Harm) -> Judgement:
+    """Judges the change from ``before`` to ``after``. Both must cover the same outages, in
+    scenarios that end at the same time: what never settles counts as delayed until that end."""
+    if not (before and after):
+        return Judgement(verdict="unknown")
+    before, after = unblocked(before), unblocked(after)
+    assets = _assets([before, after])
+    improved: list[Shift] = []
+    worsened: list[Shift] = []
+    offset: list[Shift] = []
+    for old, new, is_urgent in _pairs(before, after):
+        for shift in _shifts(old, new, is_urgent=is_urgent):
+            if not _is_notable(shift, shift.after - shift.before) or _is_unproven(shift):
+                continue
+            if shift.figure == "value_settled_late" and _is_offset(shift, old, new):
+                offset.append(shift)
+            elif shift.after < shift.before:
+                improved.append(shift)
+            else:
+                worsened.append(shift)
+
+    # What is still open can only add to the harm of its own side. It could undo a gain of that
+    # side, but not a loss.
+    open_before = {harm.asset for harm in before if harm.at_least}
+    open_after = {harm.asset for harm in after if harm.at_least}
+    has_gain = any(shift.asset not in open_after for shift in improved)
+    has_loss = any(shift.asset not in open_before for shift in worsened)
+    is_final = not (open_before or open_after)
+    has_delay = _has_delay(before) and _has_delay(after)
+    may_owe = any(harm.overnight_credit or harm.credit_at_least for harm in after)
+    verdict: Verdict = "unknown"
+    if has_gain and has_loss:
+        verdict = "trade-off"
+    elif has_gain and not (worsened or open_after):
+        verdict = "helps"
+    elif has_loss and not (improved or open_before):
+        verdict = "worse"
+    elif is_final and has_delay:
+        verdict = "no-difference"
+    return Judgement(
+        verdict=verdict,
+        improved=tuple(improved),
+        worsened=tuple(worsened),
+        offset=tuple(offset),
+        assets=assets,
+        is_final=is_final,
+        has_delay=has_delay,
+        overnight={harm.asset: harm.overnight_credit for harm in after if harm.overnight_credit},
+        repays_credit=has_credit(after) and not may_owe,
+    )
+
+
+def _pairs(before: Harm, after: Harm) -> Iterator[tuple[TotalHarm, TotalHarm, bool]]:
+    """Yield the harms to compare, and whether they cover only urgent payments."""
+    for asset in _assets([before, after]):
+        old = _in_asset(before, asset)
+        new = _in_asset(after, asset)
+        yield old, new, False
+        if old.urgent and new.urgent:
+            # Marking more payments as urgent raises their figures without harming anyone.
+            less, more = sorted((old.urgent.value_due, new.urgent.value_due))
+            if more - less <= TOLERANCE * less:
+                yield old.urgent, new.urgent, True
+
+
+def _has_delay(harm: Harm) -> bool:
+    return any(part.mean_delay_us is not None for part in harm)
+
+
+def figures(harm: TotalHarm) -> dict[Figure, tuple[int, bool]]:
+    """Each known figure, with whether it is a lower bound."""
+    known: dict[Figure, tuple[int, bool]] = {
+        "value_escaped": (harm.value_escaped or 0, False),
+        "value_unsettled": (harm.value_unsettled, harm.at_least),
+        "value_settled_late": (harm.value_settled_late, harm.at_least),
+        "overnight_credit": (harm.overnight_credit, bool(harm.credit_at_least)),
+    }
+    if harm.mean_delay_us is not None:
+        known["mean_delay"] = (harm.mean_delay_us, harm.delay_at_least)
+    return known
+
+
+def _shifts(old: TotalHarm, new: TotalHarm, *, is_urgent: bool) -> Iterator[Shift]:
+    later = figures(new)
+    for figure, (before, before_at_least) in figures(old).items():
+        if figure in later:
+            after, after_at_least = later[figure]
+            yield Shift(
+                figure=figure,
+                asset=old.asset,
+                before=before,
+                after=after,
+                before_at_least=before_at_least,
+                after_at_least=after_at_least,
+                is_urgent=is_urgent,
+            )
+
+
+def _is_notable(shift: Shift, difference: int) -> bool:
+    if shift.figure == "mean_delay" and abs(difference) <= DELAY_TOLERANCE_US:
+        return False
+    # The smaller value is the base, so that swapping the settings mirrors the verdict.
+    return abs(difference) > TOLERANCE * min(shift.before, shift.after)
+
+
+def _is_unproven(shift: Shift) -> bool:
+    """Whether the smaller of two overnight debts is a lower bound, while the larger is exact."""
+    if shift.figure != "overnight_credit" or shift.before_at_least == shift.after_at_least:
+        return False
+    return shift.after_at_least if shift.after < shift.before else shift.before_at_least
+
+
+def _is_offset(late: Shift, old: TotalHarm, new: TotalHarm) -> bool:
+    """Whether value only moved between late and unsettled. Late is better than never, so a longer
+    outage gets no credit for making late payments fail, and a remedy no blame for the reverse."""
+    rise = late.after - late.before
+    joint_rise = rise + new.value_unsettled - old.value_unsettled
+    # The tolerance also applies to the value that moved, since averages round each figure.
+    is_rounding = abs(joint_rise) <= TOLERANCE * abs(rise)
+    return rise * joint_rise < 0 or is_rounding or not _is_notable(late, joint_rise)
+
+
+def clauses(judgement: Judgement, show: ShowAmount, subject: str = "the change") -> list[str]:
+    """The verdict on ``subject``, and then its reasons. ``prose.sentences`` joins them."""
+    words = [_HEADLINES[judgement.verdict].format(subject)]
+    if not judgement.assets:
+        return [*words, "the harm of at least one run is unknown"]
+    if judgement.verdict == "unknown" and not judgement.is_final:
+        words.append("some settlements were still open at the end, or have unknown amounts")
+    sides = list(map(_telling, (judgement.improved, judgement.worsened, judgement.offset)))
+    shifts = [shift for side in sides for shift in side]
+    shown = []
+    for side in sides:
+        # Money comes before delays, which would otherwise crowd out a second currency.
+        shown += sorted(side, key=lambda shift: shift.figure == "mean_delay")[:MAX_SHIFTS]
+    words += [_shift(shift, show, names_asset=len(judgement.assets) > 1) for shift in shown]
+    stated = {shift.asset for shift in shown if shift.figure == "overnight_credit"}
+    for asset, minor in judgement.overnight.items():
+        if asset not in stated:
+            words.append(f"{show(minor, asset)} of credit stays overnight")
+    if judgement.repays_credit:
+        words.append(ALL_REPAID)
+    if judgement.offset:
+        words.append("that change in late value doesn't count, because late is better than never")
+    if rest := [shift.asset for shift in shifts if shift not in shown]:
+        words.append(f"more figures changed in {listed(list(dict.fromkeys(rest)))}")
+    if not judgement.has_delay:
+        words.append("the mean delay was not recorded, so only values are compared")
+    return words
+
+
+def _telling(side: Sequence[Shift]) -> list[Shift]:
+    """Leave out each figure of urgent payments that only moves with its total."""
+    totals = {(shift.figure, shift.asset) for shift in side if not shift.is_urgent}
+    return [
+        shift for shift in side if not (shift.is_urgent and (shift.figure, shift.asset) in totals)
+    ]
+
+
+def _shift(shift: Shift, show: ShowAmount, *, names_asset: bool) -> str:
+    noun = NOUNS[shift.figure]
+    if shift.is_urgent:
+        noun += " of urgent payments"
+    if shift.figure == "mean_delay":
+        if names_asset:
+            noun += f" in {shift.asset}"
+        before, after = map(_delay, (shift.before, shift.after))
+        if before == after:  # both were rounded to the same minute
+            before, after = map(exact_delay, (shift.before, shift.after))
+    else:
+        before = show(shift.before, shift.asset)
+        after = show(shift.after, shift.asset)
+    verb = "fell" if shift.after < shift.before else "rose"
+    before = bounded(before, shift.before_at_least)
+    return f"the {noun} {verb} from {before} to {bounded(after, shift.after_at_least)}"
+
+
+def _delay(us: int) -> str:
+    """Like ``long_duration``, but a fall from 5 min to 181 s would look like a rise."""
+    minutes = (us + 500_000) // 60_000_000
+    return exact_delay(us) if minutes < 5 else long_duration(us)
+
+
+def exact_delay(us: int) -> str:
+    """A delay to the second, ``1 h 2 min 5 s``, which hides no difference that counts."""
+    minutes, rest = divmod((us + 500_000) // 1_000_000, 60)
+    if not minutes:
+        return seconds(us)
+    parts = zip((*divmod(minutes, 60), rest), ("h", "min", "s"), strict=True)
+    return " ".join(f"{count} {unit}" for count, unit in parts if count)
+
+
+def bounded(text: str, at_least: bool) -> str:
+    """A quantity, marked if it is only a lower bound."""
+    return f"at least {text}" if at_least else text
+
+
+def losses(harm: Harm, show: ShowAmount, show_delay: Callable[[int], str] = _delay) -> str:
+    """One setting's losses: ``5.00 EUR unsettled and a mean delay of at least 2 h``. It is empty
+    if nothing is unsettled, late or owed overnight, and the mean delay is at most a second."""
+    words = []
+    for part in unblocked(harm):
+        for value, state in (
+            (part.value_unsettled, "unsettled"),
+            (part.value_settled_late, "late"),
+        ):
+            if value:
+                words.append(f"{bounded(show(value, part.asset), part.at_least)} {state}")
+        if part.value_escaped:
+            words.append(f"{show(part.value_escaped, part.asset)} escaped")
+        if part.overnight_credit:
+            debt = bounded(show(part.overnight_credit, part.asset), bool(part.credit_at_least))
+            words.append(f"{debt} of overnight credit")
+        if part.mean_delay_us and part.mean_delay_us > DELAY_TOLERANCE_US:
+            delay = bounded(show_delay(part.mean_delay_us), part.delay_at_least)
+            asset = f" in {part.asset}" if len(harm) > 1 else ""
+            words.append(f"a mean delay of {delay}{asset}")
+    return listed(words)

@@ -1,1 +1,0 @@
-"""The figures of a run: their formulas, and the tables and periods that they are read from."""

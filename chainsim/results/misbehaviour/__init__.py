@@ -1,1 +1,0 @@
-"""Measures what Byzantine validators did, and keeps the proofs of it."""

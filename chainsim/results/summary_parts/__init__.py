@@ -1,1 +1,0 @@
-"""The typed values of which a run's ``summary`` consists."""

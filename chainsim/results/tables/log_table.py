@@ -1,0 +1,196 @@
+"""The outcome of each row of a replayed log, under the log's own references."""
+
+from __future__ import annotations
+
+import heapq
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.run_tables import Tables
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.values.money.market import LogDelay, LogDelays
+from chainsim.support.text.receipts import Refusals
+from nodes.block import Block
+from nodes.ledger.transactions import DvpPropose, PaymentQueue, Transfer, decode_body
+from nodes.ledger.values.codes import OK
+from scenarios.schema import Scenario
+from scenarios.values.money import parse_amount
+from scenarios.values.units import CLOCK_DAY_US, MINUTE_US
+from scenarios.workload import Submission
+from scenarios.workload.log import Log, LogRow
+
+MAX_NAMED: Final = 5
+"""The number of delayed rows, and of unsettled rows, that a summary names."""
+
+
+class LogLine(msgspec.Struct, frozen=True):
+    """One row of the ``log`` table. Amounts are minor units, times virtual microseconds."""
+
+    workload: int
+    reference: str
+    date: str
+    time: str
+    source: str
+    """The payer's account, or the seller's securities account."""
+    target: str
+    amount: int | None
+    currency: str
+    quantity: int | None
+    series: str
+    outcome: str = "skipped"
+    """settled, refused, failed (expired or cancelled), waiting, or skipped."""
+    reason: str = ""
+    due_us: int | None = None
+    settled_us: int | None = None
+    ledger_id: str = ""
+    """The id of a queued payment or trade."""
+    height: int | None = None
+    """The block of the row's last transaction, or of the one that was refused."""
+    position: int | None = None
+    delay_us: int | None = None
+    """From the row's time to its settlement; for a later settlement date, from that day's start."""
+    delay_minutes: float | None = None
+    """The same delay on the log's clock, where ``calendar.day`` is 24 hours."""
+
+
+def log_lines(scenario: Scenario, tables: Tables, chain: Iterable[Block]) -> Iterator[LogLine]:
+    """Yield a line for each row of the scenario's logs, in the order of the files."""
+    logs = {n: it for n, it in enumerate(scenario.workload) if isinstance(it, Log)}
+    if not logs:
+        return
+    sent: dict[tuple[int | None, int | None], list[RequestRow]] = {}
+    for request_row in tables.requests.planned:
+        if plan := request_row.plan:
+            sent.setdefault((plan.workload, plan.row), []).append(request_row)
+    refusals = Refusals(scenario, ())
+    receipts: dict[bytes, tuple[int, int, str, str]] = {}
+    for block in chain:
+        executed = zip(block.batch.requests, block.receipts, strict=False)
+        for position, (request, receipt) in enumerate(executed):
+            found = (block.header.height, position, receipt.code, receipt.detail)
+            if not tables.requests.is_copy(receipt):
+                receipts.setdefault(request.digest, found)
+    batches = {it.plan.origin.step: it for it in tables.settlements.rows if it.plan.origin}
+    day_us = scenario.calendar.day
+    for number, log in logs.items():
+        for index, row in enumerate(log.rows):
+            steps = sent.pop((number, index), [])
+            line = _as_written(number, row, row.date or scenario.calendar.start)
+            if steps and steps[0].plan:
+                line, start_us = _as_sent(line, steps[0].plan, day_us)
+                line = _judged(line, steps, receipts, batches[steps[0].step], refusals)
+                if line.settled_us is not None:
+                    delay_us = max(0, line.settled_us - start_us)
+                    minutes = round(delay_us * CLOCK_DAY_US / (day_us * MINUTE_US), 3)
+                    line = replace(line, delay_us=delay_us, delay_minutes=minutes)
+            yield line
+
+
+def log_delays(lines: Iterable[LogLine], day_us: int) -> LogDelays | None:
+    """Summarise the delays of the rows that were replayed; None if there are none."""
+
+    def named(line: LogLine) -> LogDelay:
+        return LogDelay(
+            reference=line.reference,
+            date=line.date,
+            time=line.time,
+            source=line.source,
+            target=line.target,
+            outcome=line.outcome,
+            clock_delay_us=line.delay_us and line.delay_us * CLOCK_DAY_US // day_us,
+        )
+
+    rows = settled = delayed = 0
+    longest: list[tuple[int, int, LogLine]] = []
+    unsettled: list[LogDelay] = []
+    dates = set[str]()
+    for rows, line in enumerate((it for it in lines if it.outcome != "skipped"), 1):
+        dates.add(line.date)
+        settled += line.outcome == "settled"
+        if line.delay_us is not None:
+            delayed += line.delay_us * CLOCK_DAY_US > MINUTE_US * day_us
+            push = heapq.heappush if len(longest) < MAX_NAMED else heapq.heappushpop
+            push(longest, (line.delay_us, -rows, line))
+        elif line.outcome != "settled" and len(unsettled) < MAX_NAMED:
+            unsettled.append(named(line))
+    if not rows:
+        return None
+    worst = tuple(named(line) for _, _, line in sorted(longest, reverse=True))
+    return LogDelays(
+        rows=rows,
+        settled=settled,
+        delayed=delayed,
+        longest=worst,
+        unsettled=tuple(unsettled),
+        days=len(dates),
+    )
+
+
+def _as_written(workload: int, row: LogRow, day: object) -> LogLine:
+    cash, face = (parse_amount(text) if text else None for text in (row.amount, row.quantity))
+    return LogLine(
+        workload,
+        row.reference,
+        str(day),
+        row.time,
+        row.from_,
+        row.to,
+        cash.minor if cash else None,
+        cash.asset if cash else "",
+        face.minor if face else None,
+        face.asset if face else "",
+    )
+
+
+def _as_sent(line: LogLine, first: Submission, day_us: int) -> tuple[LogLine, int]:
+    """Complete a log row with the accounts, id and amount of the first transaction sent for it.
+
+    Also return the earliest time at which the row may settle.
+    """
+    start_us = first.at_us
+    body = decode_body(first.operation)
+    if isinstance(body, DvpPropose):
+        cash = body.payment.amount
+        line = replace(line, amount=cash.amount, currency=cash.asset)
+        source, target, id_ = body.delivery.source, body.delivery.target, body.id
+        if body.settlement_date:  # the deadline is the end of that day
+            start_us = max(start_us, body.deadline_us - day_us)
+    else:
+        assert isinstance(body, Transfer | PaymentQueue)
+        source, target, id_ = body.source, body.target, getattr(body, "id", "")
+    return replace(line, source=source, target=target, ledger_id=id_, due_us=first.at_us), start_us
+
+
+def _judged(
+    line: LogLine,
+    steps: list[RequestRow],
+    receipts: dict[bytes, tuple[int, int, str, str]],
+    batch: Movement,
+    refusals: Refusals,
+) -> LogLine:
+    """Complete a log row from its row of the table of settlements, and from its receipts."""
+    height = position = None
+    for order in steps:
+        if order.digest not in receipts:
+            if order.refused_us is not None:
+                return replace(line, outcome="refused", reason="the client gave it up")
+            return replace(line, outcome="waiting", reason="not in a block")
+        height, position, code, detail = receipts[order.digest]
+        if code != OK and order.plan:
+            reason = ": ".join(filter(None, (code, refusals.readable(detail, order.plan))))
+            return replace(line, outcome="refused", reason=reason, height=height, position=position)
+    outcome, reason = "failed" if batch.settled_us is None else "settled", batch.reason
+    if batch.ended_us is None:
+        outcome, reason = "waiting", "in the ledger's queue"
+    return replace(
+        line,
+        outcome=outcome,
+        reason=reason,
+        settled_us=batch.settled_us,
+        height=height,
+        position=position,
+    )

@@ -1,0 +1,1 @@
+"""The table of requests: each transaction's wait, and what held it back or made it fail."""

@@ -1,0 +1,104 @@
+"""Finds the leader, coalition or entry node that kept a request waiting by censoring it."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache, partial
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.values.service.periods import spans_of
+from chainsim.results.values.spans import NEVER_US, Spans
+from consensus.types import NodeId
+from scenarios.faults import Fault
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.plan.censoring import opposes, picks_own_victim
+from scenarios.workload import Submission
+
+
+class _Censor(NamedTuple):
+    """A validator, the requests that it drops, and the times at which it did so."""
+
+    node: NodeId
+    fault: int
+    drops: Callable[[Submission], bool]
+    active: Spans
+    leading: Spans
+    """The part of ``active`` in which it was the leader, or stands for its whole coalition."""
+    is_allied: bool
+
+
+class Censorship:
+    """The periods of a run in which a censoring validator led a quorum."""
+
+    def __init__(self, requests: Requests, faults: Sequence[Fault]) -> None:
+        self._censors: Final = list(_censors(requests, faults))
+        self.allied: Final = frozenset(it.node for it in self._censors if it.is_allied)
+        """The censors that act for a coalition."""
+        # A client whose entry node censors it is only degraded, and that time is what counts here.
+        self._away: Final = {
+            client: spans_of(own, "down", "paused", "cut-off", "entry")
+            for client, own in requests.absences.items()
+        }
+        self._sent_through: Final = cache(requests.history.sent_through)
+
+    def of(
+        self, row: RequestRow, from_us: int, until_us: int, fault: int | None = None
+    ) -> Counter[NodeId]:
+        """For each leader or entry node, the part of an interval in which it censored a request.
+        That includes the change of view that replaced a leader, but not the time in which the
+        client was away. ``fault`` limits the answer to the fault with that index."""
+        found = Counter[NodeId]()
+        if not self._censors or row.plan is None:
+            return found
+        until_us = min(until_us, row.executed_us or NEVER_US)
+        # A client whose entry node censors it is absent, so its later steps are never even sent.
+        due = max(from_us, row.due_us), until_us
+        sent = max(from_us, NEVER_US if row.sent_us is None else row.sent_us), until_us
+        present = ~self._away.get(row.client, Spans()).between(*due)
+        for it in self._censors:
+            if fault in (None, it.fault) and it.drops(row.plan):
+                entering = self._sent_through(row.client, it.node).between(*due) & it.active
+                censored = it.leading.between(*sent) | entering
+                found[it.node] += (censored & present).within(*due)
+        return +found
+
+
+def _censors(requests: Requests, faults: Sequence[Fault]) -> Iterator[_Censor]:
+    history, by_index = requests.history, dict(enumerate(faults))
+    for period in history.faults:
+        fault = by_index.get(period.index)
+        if not isinstance(fault, ByzantineFault) or not fault.traits.CENSORS:
+            continue
+        if picks_own_victim(fault):
+            fault = replace(fault, clients=tuple(_first_sender(requests, period.from_us)))
+            if not fault.clients:
+                continue
+        committee = history.epochs.all()[0]
+        drops = partial(opposes, fault, period.nodes, quorum=committee.quorum)
+        possible = ~requests.service.spans("no-quorum")
+        if fault.traits.CONFLICTS:  # it holds payments back only until it has split a block
+            splits_us = (deeds.first_us or 0 for deeds in period.deeds or () if deeds.attacked)
+            possible = possible.between(0, min(splits_us, default=NEVER_US))
+        ends = [*(it.at_us for it in history.leads[1:]), NEVER_US]
+        terms = [(it.node, (it.at_us, end)) for it, end in zip(history.leads, ends, strict=True)]
+        is_allied = fault.traits.TAKES_LEAD and len(period.nodes) > committee.f
+        if is_allied:
+            # These members need not lead. The first stands for all, so that no time counts twice.
+            terms = [(id_ if id_ in period.nodes else period.nodes[0], span) for id_, span in terms]
+        for node in period.nodes:
+            leading = Spans(span for leader, span in terms if leader == node)
+            at_site = history.at_site(period, node, hits_both=fault.hits_both_sites)
+            active = at_site & possible & ~history.downtime(node)
+            yield _Censor(node, period.index, drops, active, leading & active, is_allied)
+
+
+def _first_sender(requests: Requests, from_us: int) -> list[str]:
+    """The party that a censor without a filter picks: the first, if any, to send a request."""
+    sent = ((it.sent_us, it.plan.party) for it in requests.rows if it.plan and it.sent_us)
+    first = min((it for it in sent if it[0] >= from_us), default=None)
+    return [first[1]] if first else []

@@ -1,0 +1,215 @@
+"""Finds the steps that the plan held back for another party's delayed order or censored step.
+
+Up to schema 4, the plan makes even the target of a freeze wait for that freeze. A real party need
+not, so a run with such a wait may understate what the faults let escape.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.table import SettlementTable
+from chainsim.results.values.highlights import HeldBack
+from chainsim.results.values.money.orders import ORDER_NOUNS
+from chainsim.results.values.spans import NEVER_US
+from nodes.ledger.values.codes import OK
+from scenarios.plan.order import body_of, restricts
+from scenarios.schema import Scenario
+from scenarios.workload.base import Submission
+from scenarios.workload.script import Script
+
+
+def held_back(scenario: Scenario, requests: Requests, table: SettlementTable) -> HeldBack | None:
+    """The first step that waited for the order which blocked it, or else for a censored step.
+    A step whose refusal the scenario expects comes last, since its wait is only worth a note."""
+    waits = list(waits_for_orders(scenario, requests, table)) if scenario.faults else []
+    unexpected = [(step, order, row) for step, order, row in waits if not is_expected(step, row)]
+    if unexpected:
+        waits = unexpected
+    elif scenario.faults and (ahead := overtaker(requests, table)):
+        return ahead
+    elif (censored := _behind_censored(scenario, requests)) or not waits:
+        return censored
+    step, order, _ = min(waits, key=lambda wait: wait[0].due_us)
+    assert step.plan is not None
+    assert order.plan is not None
+    is_by_schema = not scenario.meanings.unannounced_orders and step.plan.ordering != "round"
+    return HeldBack(
+        party=step.plan.party,
+        type=step.plan.type,
+        censored_party=order.plan.party,
+        censored_type=order.plan.type,
+        wait_us=(step.offered_us or requests.end_us) - step.due_us,
+        still_waits=step.offered_us is None,
+        source=order.plan.path.rstrip("."),
+        count=len({held.step for held, _, _ in waits}),
+        blocked="by-schema" if is_by_schema and restricts(order.plan) else "by-plan",
+        is_expected=not unexpected or UNSET,
+    )
+
+
+def overtaker(requests: Requests, table: SettlementTable) -> HeldBack | None:
+    """A step that got ahead of a delayed order, and that no figure of this run counts."""
+    return _overtaking_payment(requests, table) or overtaking_move(requests)
+
+
+def overtaking_move(requests: Requests) -> HeldBack | None:
+    """The first move out of an account whose freeze or seizure was overdue. Such an order doesn't
+    follow the holdings, and a move is no settlement, so the escaped value leaves them out."""
+    transfers = defaultdict[str, list[RequestRow]](list)
+    for step in requests.planned:
+        if step.plan and step.plan.is_move and step.succeeded and step.type != "ACCOUNT_OPEN":
+            transfers[_debited_account(step.plan)].append(step)
+    for order in requests.planned:
+        if order.type not in ("FREEZE", "FORCED_TRANSFER") or not order.plan or order.plan.is_move:
+            continue
+        for step in transfers[_debited_account(order.plan)]:
+            moved_us = step.executed_us or 0
+            is_ahead = order.due_us < step.due_us and moved_us < (order.executed_us or NEVER_US)
+            if is_ahead and step.plan and step.plan.lane:
+                return HeldBack(
+                    party=step.plan.lane.customer,
+                    type=step.type,
+                    censored_party=order.plan.party,
+                    censored_type=order.type,
+                    wait_us=moved_us - order.due_us,
+                    still_waits=False,
+                    source=order.plan.path.rstrip("."),
+                    blocked="moved",
+                )
+    return None
+
+
+def _debited_account(step: Submission) -> str:
+    """The account whose free balance a transfer or freeze lowers; empty for a party's freeze."""
+    body = body_of(step)
+    return getattr(body, "source", "") or getattr(body, "account", "")
+
+
+def _overtaking_payment(requests: Requests, table: SettlementTable) -> HeldBack | None:
+    """The first payment by the target of a freeze or ban that was planned after that order, but
+    settled before it. None in a compared run, which measures what escaped."""
+    if table.baseline_liquidity is not None:
+        return None
+    for order in requests.planned:
+        if order.type not in ("FREEZE", "PARTY_BAR") or not order.plan:
+            continue
+        if order.executed_us and not _was_delayed(order, requests, table):
+            continue
+        body = body_of(order.plan)
+        target = getattr(body, "party", "") or table.owner(getattr(body, "account", ""))
+        for row in table.rows:
+            is_ahead = row.settled_us and row.settled_us < (order.executed_us or NEVER_US)
+            if not is_ahead or (row.plan.at_us or 0) <= order.due_us:
+                continue
+            if target and any(table.owner(row.sides(it)[0]) == target for it in row.amounts):
+                return HeldBack(
+                    party=target,
+                    type="",
+                    censored_party=order.plan.party,
+                    censored_type=order.type,
+                    wait_us=(row.settled_us or 0) - order.due_us,
+                    still_waits=False,
+                    source=order.plan.path.rstrip("."),
+                    blocked="overtook",
+                )
+    return None
+
+
+def is_expected(step: RequestRow, row: Movement) -> bool:
+    """Whether the scenario expects the ledger to refuse a step, which was to settle ``row``."""
+    if row.ending and row.ending.kind == "planned-refusal":
+        return True
+    return step.plan is not None and step.plan.expect_code not in ("", OK)
+
+
+def waits_for_orders(
+    scenario: Scenario, requests: Requests, table: SettlementTable
+) -> Iterator[tuple[RequestRow, RequestRow, Movement]]:
+    """Yield each step that was held for another party's delayed order, and was then blocked by it,
+    together with that order and the blocked row. Such a step had no chance to escape."""
+    steps = requests.planned
+    orders = [it for it in steps if it.type in ORDER_NOUNS and _was_delayed(it, requests, table)]
+    if not orders:
+        return
+    # A step names only the last one that it waited for, which may just share an order's round.
+    # But an unannounced order holds up no round.
+    instants_us = {
+        order.due_us
+        for order in orders
+        if not (scenario.meanings.unannounced_orders and order.plan and restricts(order.plan))
+    }
+    positions = {order.step for order in orders}
+    behind: set[int | None] = set()
+    for step in steps:
+        if (last := step.waited_for) is None:
+            continue
+        if last in behind or last in positions or steps[last].due_us in instants_us:
+            behind.add(step.step)
+    for row in table.rows:
+        held = row.plan.origin if row.plan.step is None else steps[row.plan.step]
+        if not (row.blocked_by and held and held.plan and held.step in behind):
+            continue
+        blockers = {(order.type, order.authority) for order in row.blocked_by.values()}
+        for order in orders:
+            assert order.plan is not None
+            was_pending = order.due_us < held.due_us < (order.executed_us or 0)
+            is_foreign = held.plan.party not in (order.plan.party, *order.plan.cosigners)
+            if was_pending and is_foreign and (order.type, order.plan.party) in blockers:
+                yield held, order, row
+
+
+def _was_delayed(order: RequestRow, requests: Requests, table: SettlementTable) -> bool:
+    """Whether an order was executed late, or was under way during a fault."""
+    if (executed_us := order.executed_us) is None:
+        return False
+    return executed_us - order.due_us > table.tolerance_us or any(
+        fault.from_us < executed_us and order.due_us < (fault.until_us or NEVER_US)
+        for fault in requests.history.faults
+    )
+
+
+def _behind_censored(scenario: Scenario, requests: Requests) -> HeldBack | None:
+    """The first held step that ``wait = false`` in a script would release; None without any."""
+    from chainsim.results.tables.requests.censorship import Censorship
+
+    scripts = {n for n, workload in enumerate(scenario.workload) if isinstance(workload, Script)}
+    if not scripts:
+        return None
+    censorship = Censorship(requests, scenario.faults)
+    # The censored step that each step waited for, directly or behind other steps.
+    roots: dict[int | None, RequestRow] = {}
+    waits = []
+    for row in requests.planned:
+        if row.waited_for is None:
+            continue
+        released_us = row.offered_us or requests.end_us
+        root = roots.get(row.waited_for) or requests.planned[row.waited_for]
+        if not censorship.of(root, root.due_us, released_us):
+            continue
+        if row.succeeded and (row.executed_us or 0) < (root.executed_us or NEVER_US):
+            continue  # The plan went on without the censored step, so the wait changed nothing.
+        roots[row.step] = root
+        if not row.plan or not root.plan or row.plan.party == root.plan.party:
+            continue
+        # With the setting on the censored step, no step waits for it.
+        scripted = root.plan if root.workload in scripts else row.plan
+        if scripted.workload in scripts:
+            wait = HeldBack(
+                party=row.plan.party,
+                type=row.plan.type,
+                censored_party=root.plan.party,
+                censored_type=root.plan.type,
+                wait_us=released_us - row.due_us,
+                still_waits=row.offered_us is None,
+                source=scripted.path.rstrip("."),
+            )
+            waits.append(wait)
+    return replace(waits[0], count=len(waits)) if waits else None

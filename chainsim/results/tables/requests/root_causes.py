@@ -1,0 +1,96 @@
+"""Finds the root cause of each step that failed or has no result. It needs no second run.
+
+Only certain links are followed: from a step to an earlier one of its verb, to the failed
+registration of a party that it needs, and to the step or party for which it was still held. A
+refusal by the ledger is its own root, since nothing proves which earlier failure led to it.
+"""
+
+from __future__ import annotations
+
+from typing import Final, Literal
+
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.values.checks import RootCause
+from nodes.ledger.transactions import PartyRegister
+from nodes.ledger.values.codes import E_DEADLINE
+from scenarios.plan.order import body_of
+from scenarios.values.client_ids import party_of
+from scenarios.verbs.outcome import is_harmless
+from scenarios.verbs.spec import NEEDLESS
+from scenarios.workload import Submission
+
+
+class Roots:
+    """The root causes of one run."""
+
+    def __init__(self, requests: Requests) -> None:
+        self._requests: Final = requests
+        self._of_steps: Final[dict[int | None, RootCause]] = {}
+        self._of_verbs: Final[dict[str, RootCause]] = {}
+        self._unregistered: Final[dict[str, RootCause]] = {}
+        """By party: why the ledger has not registered it."""
+        for row in requests.planned:
+            if row.plan is None:
+                continue
+            body = body_of(row.plan) if row.plan.type == "PARTY_REGISTER" else None
+            if self._has_passed(row):
+                if isinstance(body, PartyRegister):
+                    self._unregistered.pop(body.id, None)
+                continue
+            root = self._of_steps[row.step] = self._find(row, row.plan)
+            if row.plan.verb:
+                self._of_verbs[row.plan.run_id] = root
+            if isinstance(body, PartyRegister):
+                self._unregistered[body.id] = root
+
+    def of(self, row: RequestRow) -> RootCause:
+        """The root cause of a planned step. One that the ledger accepted to no effect, such as a
+        settlement that delivered nothing, is its own."""
+        return self._of_steps.get(row.step) or _at(row, "failed")
+
+    def _has_passed(self, row: RequestRow) -> bool:
+        if row.step in self._requests.stops:  # Its verb gave it up, whatever it got afterwards.
+            return False
+        return row.succeeded or row.reason == NEEDLESS or is_harmless(row.type, row.code)
+
+    def _find(self, row: RequestRow, plan: Submission) -> RootCause:
+        requests = self._requests
+        if plan.verb and plan.run_id in self._of_verbs:
+            return self._of_verbs[plan.run_id]
+        is_unsent = row.offered_us is None
+        needed = plan.verb.newcomers if plan.verb else (plan.party, *plan.cosigners)
+        for party in needed:
+            if is_unsent and party in self._unregistered:
+                return self._unregistered[party]
+        is_overdue = row.step is not None and requests.stops.get(row.step) == E_DEADLINE
+        if not is_overdue and (row.code or not row.open):
+            return _at(row, "failed")
+        until_us = requests.stopped_us.get(row.step, requests.end_us)
+        if is_unsent and (awaited := self._awaited(row)):
+            return awaited
+        # The trace names only the first client for which a step was held, which may be back.
+        held_for = requests.absent.get(row.step, "") if is_unsent and row.step is not None else ""
+        for client in (row.client, held_for):
+            if until_us - 1 in requests.away.get(client, ()):
+                return _at(row, "absent", party_of(client))
+        return _at(row, "failed" if is_overdue else "unfinished")
+
+    def _awaited(self, row: RequestRow) -> RootCause | None:
+        """The root of the step for which ``row`` was held, if that step has not released it."""
+        if row.waited_for not in self._of_steps or row.waited_for is None:
+            return None
+        is_pending = self._requests.planned[row.waited_for].open
+        is_over = row.waited_for in self._requests.stops
+        return self._of_steps[row.waited_for] if is_pending and not is_over else None
+
+
+def _at(
+    row: RequestRow, kind: Literal["absent", "failed", "unfinished"], party: str = ""
+) -> RootCause:
+    """A root cause that lies at ``row``, with its sender unless another ``party`` is absent."""
+    plan = row.plan
+    assert plan is not None
+    assert row.step is not None
+    source = (plan.verb and plan.verb.spec.origin) or plan.path.rstrip(".")
+    return RootCause(kind, party or plan.party, row.step, plan.type, source)

@@ -1,0 +1,319 @@
+"""The table of requests: a row for each planned transaction, with its waiting time by cause.
+
+A wait runs from the planned time, so that a step that is sent late can't hide its delay
+(coordinated omission), and to the end of the run if there is no result. For a verb without ``at``,
+it leaves out the prompt steps above it (``sequence``).
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from copy import copy
+from itertools import count
+from operator import attrgetter
+from typing import Final, Literal, NamedTuple
+
+import msgspec
+
+from chainsim.results.history.request_log import (
+    Position,
+    RequestLog,
+    RequestRow,
+    Ticket,
+    waited_for,
+)
+from chainsim.results.history.run_history import History
+from chainsim.results.tables.requests.machine_waits import MachineWaits
+from chainsim.results.tables.requests.sequence import set_starts
+from chainsim.results.values.service.periods import OUTAGE_STATES, Absence, Service
+from chainsim.results.values.spans import NEVER_US, Spans
+from consensus.lazy import lazy
+from consensus.types import Digest, NodeId
+from nodes.ledger.values.receipts import Receipt
+from scenarios.verbs.spec import Leftover, Seat
+from scenarios.workload import Submission
+
+Outcome = Literal["final", "open", "never-sent", "executed", "no-result", "held", "not-due"]
+"""``never-sent``: it was due while the network served, and its client has been down since.
+``executed``: it is in a block, but its client's trace will never have the result.
+``held``: its planned time has passed, but it still waits for the result of an earlier step."""
+
+
+class Parts(NamedTuple):
+    """The parts of a request's wait, in their order. The first four precede its sending."""
+
+    held_us: int
+    """The time spent waiting for earlier steps of the plan, or for an absent client."""
+    client_down_us: int
+    window_us: int
+    """The time spent waiting because the client's request window was full."""
+    client_cpu_us: int
+    pool_us: int
+    """The time from sending until the proposal of the batch that executed the request."""
+    consensus_us: int
+    reply_us: int
+
+
+class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
+    """The requests of a run as they stood at ``end_us``."""
+
+    rows: Sequence[RequestRow]
+    """The requests that were due, in order of due time."""
+    end_us: int
+    history: History
+    downtime: Mapping[NodeId, Spans] = {}
+    """The downtime of each client that had any."""
+    absences: Mapping[NodeId, Sequence[Absence]] = {}
+    away: Mapping[NodeId, Spans] = {}
+    """The times of the clients' ``absences``, and those at which validators were out or cut off."""
+    service: Service = Service()
+    planned: Sequence[RequestRow] = ()
+    """The planned requests in the order of the plan, including those that were never due."""
+    deferred: Mapping[int, NodeId] = {}
+    """The steps that the plan skipped because their client was absent, each with that client."""
+    absent: Mapping[int, NodeId] = {}
+    """Like ``deferred``, but also with the steps that the plan did not skip."""
+    stops: Mapping[int, str] = {}
+    """The steps at which verbs ended without a refusal by the ledger, each with the code."""
+    stopped_us: Mapping[int | None, int] = {}
+    """When each of those verbs ended."""
+    seats: Mapping[int, Seat] = {}
+    """By last step: what each verb that has taken effect did to its subject's seat."""
+    leftovers: Mapping[object, tuple[Leftover, ...]] = {}
+    """By the first step of each lane of a ``move`` that has ended: what it has left."""
+    candidates: frozenset[NodeId] = frozenset()
+    """The nodes whose ``admit`` has given them access, and has no outcome yet."""
+    probes: frozenset[Digest] = frozenset()
+    """The requests with which the central bank tested the network. They have no rows."""
+    later: Mapping[Ticket, RequestRow] = {}
+    """The requests that were open at the end; these rows keep updating while the run settles."""
+    window: int = 64
+    """The number of requests that a client may have open at once."""
+    copies: frozenset[Position] = frozenset()
+    """The receipts that are no result, because their request was decided more than once."""
+
+    def is_copy(self, receipt: Receipt) -> bool:
+        """Whether another receipt is the result of this receipt's request."""
+        return (receipt.height, receipt.index) in self.copies
+
+    def ended_us(self, row: RequestRow) -> int:
+        """The time of a request's result or refusal, or else the end."""
+        ended_us = row.refused_us if row.final_us is None else row.final_us
+        return self.end_us if ended_us is None else ended_us
+
+    def wait_us(self, row: RequestRow) -> int:
+        """The time from a request's start until its result, its refusal or the end."""
+        return self.ended_us(row) - row.start_us
+
+    def client_down_us(self, row: RequestRow) -> int:
+        """The part of a request's wait in which its client was down or paused."""
+        return self.during(self.downtime.get(row.client), row)
+
+    def uncounted_us(self, row: RequestRow) -> int:
+        """The part of a request's wait in which the network served, but a user's machine was down:
+        its own client, or one that it was held for. Time in which that was also cut off counts.
+        """
+        down = self._machines.of(row) if self.downtime else ()
+        if self.downtime and row.plan and row.plan.ordering == "day-end":
+            # A repayment of credit is held for all absent parties, not for one step of theirs.
+            held = Spans.merged([(row.due_us, row.offered_us or self.end_us)])
+            for spans in self._only_down.values():
+                down = Spans.merged((*down, *(held & spans)))
+        if row.prompt and down:
+            down = Spans(down) & ~Spans(row.prompt)
+        return sum(self._serving.within(*span) for span in down)
+
+    def outage_us(self, row: RequestRow) -> int:
+        """The part of a request's wait in which the network gave no service."""
+        return self.during(self._outages, row)
+
+    def in_outages(self) -> int:
+        """The number of requests that waited while the network gave no service."""
+        return sum(self.outage_us(row) > 0 for row in self.rows) if self._outages else 0
+
+    def finality_us(self, row: RequestRow) -> int | None:
+        """A request's time to finality (so far, if open); None if the statistics exclude it."""
+        outcome = self.outcome(row)
+        if outcome not in ("final", "open", "held"):
+            return None
+        if outcome == "held" and self._is_stranded(row, self._machines.of(row)):
+            return None
+        return self.wait_us(row) - self.uncounted_us(row)
+
+    def outcome(self, row: RequestRow) -> Outcome:
+        if row.final_us is not None:
+            return "final"
+        if not row.open:
+            return "executed" if row.code else "no-result"
+        if row.ticket >= _NOT_DUE:
+            return "not-due"
+        if row.sent_us is None and self._is_stranded(row, self._only_down.get(row.client, _NONE)):
+            return "never-sent"
+        return "open" if row.offered_us is not None else "held"
+
+    @lazy
+    def open(self) -> list[RequestRow]:
+        """The requests that were due and still await a result."""
+        return [row for row in self.rows if row.open]
+
+    @lazy
+    def finalities_us(self) -> list[int]:
+        """The sorted times to finality of the final requests."""
+        final = (row for row in self.rows if row.final_us is not None)
+        if not self.downtime:
+            return sorted(map(self.wait_us, final))
+        return sorted(self.wait_us(row) - self.uncounted_us(row) for row in final)
+
+    @lazy
+    def waits_us(self) -> list[int]:
+        """The sorted waits of the requests that are final, except those of credit."""
+        rows = (row for row in self.rows if not row.is_credit)
+        return sorted(self.wait_us(row) for row in rows if row.final_us is not None)
+
+    def later_us(self, row: RequestRow) -> int:
+        """The time from the run's end to an open request's result; ``NEVER_US`` without one."""
+        final_us = self.later.get((row.client, row.ticket), row).final_us
+        return NEVER_US if final_us is None else final_us - self.end_us
+
+    def on_chain(self) -> Requests:
+        """A copy without the results that clients got from other branches of a fork."""
+
+        def own(row: RequestRow) -> RequestRow:
+            batch = row.batch if row.position else None
+            return msgspec.structs.replace(row, code=row.chain_code, batch=batch)
+
+        return msgspec.structs.replace(
+            self,
+            rows=[own(row) for row in self.rows],
+            planned=[own(row) for row in self.planned],
+            later={ticket: own(row) for ticket, row in self.later.items()},
+        )
+
+    def by_client(self) -> dict[NodeId, list[RequestRow]]:
+        """The requests of each client, in the order in which they are handed to that client."""
+        found = defaultdict(list)
+        for row in self.rows:
+            found[row.client].append(row)
+        for own in found.values():
+            own.sort(key=attrgetter("ticket"))
+        return found
+
+    def parts(self, own: Sequence[RequestRow]) -> Iterator[tuple[RequestRow, Parts]]:
+        """Split the waiting time of each of one client's requests (``own``) into its causes."""
+        queued = [row for row in own if row.sent_us is not None or row.open]
+        down = self.downtime.get(own[0].client) or _NONE
+        number, first, room_us = 0, 0, 0
+        for row in own:
+            if row.sent_us is not None or row.open:
+                number = row.number or number + 1
+            # A request fits the window once all requests a window before it are settled.
+            while first < len(queued) and 0 < queued[first].number <= number - self.window:
+                earlier = queued[first]
+                room_us = max(room_us, earlier.final_us or earlier.refused_us or NEVER_US)
+                first += 1
+            end_us = self.ended_us(row)
+            due_us = end_us if row.offered_us is None else row.offered_us
+            sent_us = proposed_us = executed_us = end_us
+            if row.sent_us is not None:
+                sent_us = row.sent_us
+            if row.batch is not None:
+                executed_us = min(max(sent_us, row.batch.executed_us or 0), end_us)
+                proposed_us = min(max(sent_us, row.batch.proposed_us or 0), executed_us)
+            full_us = max(due_us, min(sent_us, room_us))
+            down_us = down.within(due_us, sent_us)
+            window_us = full_us - due_us - down.within(due_us, full_us)
+            sending = down_us, window_us, sent_us - due_us - down_us - window_us
+            ordering = proposed_us - sent_us, executed_us - proposed_us, end_us - executed_us
+            yield row, Parts(due_us - row.start_us, *sending, *ordering)
+
+    def during(self, spans: Spans | None, row: RequestRow) -> int:
+        """The part of a request's wait that lies in ``spans``."""
+        if not spans:
+            return 0
+        prompt_us = sum(spans.within(*span) for span in row.prompt)
+        return spans.within(row.due_us, self.ended_us(row)) - prompt_us
+
+    def _is_stranded(self, row: RequestRow, down: Spans) -> bool:
+        """Whether a request was due while the network served, and all its wait is in ``down``."""
+        is_covered = row.due_us in down and self.during(down, row) == self.wait_us(row)
+        return is_covered and row.due_us in self._serving
+
+    @lazy
+    def _only_down(self) -> dict[NodeId, Spans]:
+        """The downtime of each client, less the time in which it was also cut off."""
+        cut_off = self.service.down_and_cut_off or {}
+        return {node: it & ~Spans(cut_off.get(node, ())) for node, it in self.downtime.items()}
+
+    @lazy
+    def _machines(self) -> MachineWaits:
+        return MachineWaits(self.planned or self.rows, self._only_down, self.absent, self.end_us)
+
+    @lazy
+    def _serving(self) -> Spans:
+        return self.service.of_network.spans("serving")
+
+    @lazy
+    def _outages(self) -> Spans:
+        return self.service.spans(*OUTAGE_STATES)
+
+
+_NONE: Final = Spans()
+_UNISSUED: Final = 1 << 60
+_NOT_DUE: Final = 1 << 61
+"""The offset added to a step's position to make a ticket, if no client has got the step."""
+
+
+def read_requests(
+    log: RequestLog,
+    end_us: int,
+    service: Service,
+    plan: Iterable[tuple[Submission, NodeId]] = (),
+    window: int = 64,
+    positions: Iterable[int] | None = None,
+    tolerance_us: int = 0,
+) -> Requests:
+    """Build the table of requests at ``end_us`` from the request log and the ``plan``, a list of
+    (planned transaction, client). If that is only a part of the plan, it has ``positions``.
+    ``tolerance_us`` is the longest time that a prompt step of the plan takes."""
+    later = {ticket: row for ticket, row in log.rows.items() if row.open}
+    rows = log.rows | {ticket: copy(row) for ticket, row in later.items()} if later else log.rows
+    held = {
+        n: RequestRow(it.node, _UNISSUED + n, it.at_us, step=n, waited_for=waited_for(it))
+        for n, it in log.held.items()
+    }
+    planned, due = [], [*rows.values(), *held.values()]
+    for index, (submission, client) in zip(positions or count(), plan, strict=False):
+        row = rows[log.steps[index]] if index in log.steps else held.get(index)
+        if row is None:
+            row = RequestRow(client, _NOT_DUE + index, submission.at_us, step=index)
+            if dropped := log.dropped.get(index):  # It is no request, but it has failed.
+                row.refused_us, row.reason = dropped.at_us, dropped.code
+        row.plan, row.type = submission, row.type or submission.type
+        planned.append(row)
+    for row in due if planned else ():
+        if row.is_superseded and row.step is not None:
+            row.plan = rows[log.steps[row.step]].plan
+    due.sort(key=attrgetter("due_us"))
+    set_starts(planned, due, log.seated_us, service.spans(*OUTAGE_STATES), tolerance_us)
+    clients = dict.fromkeys((*log.tickets, *(row.client for row in held.values())))
+    downtime = {client: log.history.downtime(client) for client in clients}
+    return Requests(
+        rows=due,
+        end_us=end_us,
+        history=log.history,
+        downtime={client: spans for client, spans in downtime.items() if spans},
+        service=service,
+        planned=planned,
+        deferred=dict(log.deferred),
+        absent=dict(log.absent),
+        stops={n: it.code for n, it in log.dropped.items() if it.is_cause},
+        stopped_us={n: it.at_us for n, it in log.dropped.items() if it.is_cause},
+        seats=dict(log.seats),
+        leftovers={lane.step: lane.leftovers for lane in log.lanes},
+        candidates=frozenset(log.candidates),
+        probes=frozenset(row.digest for row in log.probes if row.digest),
+        later=later,
+        window=window,
+        copies=frozenset(log.copies),
+    )

@@ -1,0 +1,72 @@
+"""The tables of a run, from which every figure is computed: requests, service and settlements."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.checks.base import CheckResult
+from chainsim.checks.context import NodeStatus
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.table import SettlementTable
+from chainsim.results.values.money.obligations import ValueDate
+from chainsim.results.values.service.periods import Service
+from chainsim.results.values.summary import WatcherLine
+from chainsim.simulation.status import MessageCounts
+from consensus.lazy import lazy
+from consensus.types import NodeId
+
+
+class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
+    """A run's tables of requests, service and settlements, and its other totals."""
+
+    requests: Requests
+    settlements: SettlementTable = SettlementTable()
+    value_date: ValueDate = ValueDate()
+    checks: Sequence[CheckResult] = ()
+    height: int = 0
+    nodes: Mapping[NodeId, NodeStatus] = {}
+    messages: MessageCounts = MessageCounts({}, {}, {}, {}, 0, 0)
+    watchers: Sequence[WatcherLine] = ()
+    baseline: Tables | None = None
+    """The tables of the same run without faults, if the scenario asks for it."""
+    end_us: int = 0
+    """The end of a finished run, whose simulation may stop earlier, at ``requests.end_us``."""
+
+    @property
+    def service(self) -> Service:
+        return self.requests.service
+
+    @property
+    def obligations(self) -> Sequence[Movement]:
+        return self.settlements.obligations
+
+    @lazy
+    def codes(self) -> Counter[str]:
+        """The number of final requests by their code."""
+        return Counter(row.code for row in self.requests.rows if row.final_us is not None)
+
+    @property
+    def of_workload(self) -> Tables:
+        """A copy of the tables without the requests that faults send."""
+        return self._of(self.by_workload.keys() - {None})
+
+    @lazy
+    def of_main_workload(self) -> Tables:
+        """A copy of the tables with only the requests of the largest workload."""
+        return self._of({it for it, _ in self.of_workload.by_workload.most_common(1)})
+
+    @lazy
+    def by_workload(self) -> Counter[int | None]:
+        """The number of requests by the index of the workload that plans them."""
+        return Counter(row.workload for row in self.requests.rows)
+
+    def _of(self, workloads: set[int | None]) -> Tables:
+        if workloads == self.by_workload.keys():
+            return self
+        rows = [row for row in self.requests.rows if row.workload in workloads]
+        return replace(self, requests=replace(self.requests, rows=rows))

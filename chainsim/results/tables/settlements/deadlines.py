@@ -1,0 +1,157 @@
+"""Decides when each row of the table of settlements was due, and whether it settled by then."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from chainsim.results.tables.settlements.movement import Due, Lateness, Movement, Overtime
+from chainsim.results.values.money.clock import BusinessClock, RealCalendar
+from chainsim.results.values.money.obligations import Outcome
+from nodes.ledger.conventions.closed_days import ClosedDays
+from scenarios.values.units import CLOCK_DAY_US
+
+_NEVER_US: Final = 1_000 * 365 * CLOCK_DAY_US
+"""A sender may state any deadline. One that is a thousand years away counts as none."""
+_PUNCTUAL: Final = Lateness()
+
+
+class Deadlines(NamedTuple):
+    """The calendar of a run, and the time at which its rows are judged."""
+
+    clock: BusinessClock
+    real: RealCalendar | None
+    closed: ClosedDays
+    end_us: int
+    """The time up to which the delay of an unpaid row counts."""
+    until_us: int
+    """An unsettled row is unpaid if it is due by this time."""
+    tolerance_us: int = 0
+    """A row is delayed if it settles on time, but more than this after its planned time."""
+    duration_us: int = 0
+    """The planned end of the run. Until then, an extended day may still save an unsettled row."""
+    is_cut: bool = False
+    """Whether the plan goes on after that end, as in a run that was saved half-way."""
+    first_fault_us: int | None = None
+    foresees_us: int = 0
+    """The end of an idle run's last day. A row that is due by then has failed already if its
+    parties have given it up, because no further attempt is planned."""
+    starts_us: Mapping[int | None, int] = {}
+    """By position in the plan: when the delay of a verb without ``at`` begins to count."""
+
+    def judge(self, row: Movement) -> Movement:
+        """The row with its due time, outcome and lateness."""
+        due, plan, lateness = self._due(row), row.plan, _PUNCTUAL
+        if row.kind == "trade" and due.date and plan.at_us is not None:
+            # It may have been matched days before it could settle.
+            plan = replace(plan, at_us=max(plan.at_us, self.clock.start_of(due.date) or 0))
+        if start_us := self.starts_us.get(plan.step):
+            plan = replace(plan, step_start_us=start_us)
+        outcome, settled_us = self._outcome(row, due), row.settled_us
+        end_us = self.end_us if settled_us is None else settled_us
+        is_timed = outcome not in ("failed", "unsold", "void")
+        if is_timed and due.at_us is not None and end_us > due.at_us:
+            lateness = Lateness(end_us - due.at_us, self.clock.days.within(due.at_us, end_us))
+        is_delayed = (
+            outcome == "on-time"
+            and plan.start_us is not None
+            and end_us - plan.start_us > self.tolerance_us
+            and not self._only_took_its_turn(row, end_us)
+        )
+        return replace(
+            row, due=due, plan=plan, outcome=outcome, lateness=lateness, is_delayed=is_delayed
+        )
+
+    def _only_took_its_turn(self, row: Movement, settled_us: int) -> bool:
+        """Whether a verb without ``at``, which just follows others, settled before any fault."""
+        step = row.plan.origin.plan if row.plan.origin else None
+        is_calm = self.first_fault_us is None or settled_us < self.first_fault_us
+        return bool(is_calm and step and step.verb and step.verb.spec.at is None)
+
+    def _outcome(self, row: Movement, due: Due) -> Outcome:
+        ending, is_auction = row.ending, row.kind == "auction"
+        if ending is None:
+            until_us = self.until_us
+            if _is_given_up(row):
+                until_us = max(until_us, self.foresees_us)
+            if self.is_cut and (row.plan.at_us or 0) > self.duration_us:
+                until_us = min(until_us, self.duration_us)  # an unplayed step would settle it
+            is_overdue = due.at_us is not None and due.at_us <= until_us
+            if not (is_overdue or self._is_refused_for_good(row)):
+                return "open"
+            return "unsold" if is_auction else "unpaid"
+        if ending.kind != "settled":
+            return "void" if ending.is_void else "unsold" if is_auction else "failed"
+        if self.clock.timed and row.opened_by and not (row.is_owed or row.plan.origin):
+            return "unplanned"
+        if due.date and ending.day and ending.day > self.clock.business_date(due.date):
+            return "late"
+        return "late" if due.at_us is not None and (ending.at_us or 0) > due.at_us else "on-time"
+
+    def _is_refused_for_good(self, row: Movement) -> bool:
+        """Whether the ledger refused to pay a coupon or redemption on its day, and the plan has
+        ended. The day may still be open, but no step is left that could pay."""
+        attempt, day = row.plan.attempt, row.due.date
+        if row.kind not in ("coupon", "redemption") or attempt is None or day is None:
+            return False
+        is_over = self.until_us >= self.duration_us and not self.is_cut
+        was_due = attempt.due_us >= (self.clock.start_of(day) or 0)
+        return is_over and was_due and attempt.code.startswith("E_")
+
+    def _due(self, row: Movement) -> Due:
+        clock, due = self.clock, row.due
+        day, limits_us = due.date, [self._real_end_us(due)]
+        if (agreed_us := due.agreed_us) is not None and clock.timed:
+            # After the close or on a closed day, it is the next business day's trade.
+            if clock.hours or agreed_us not in clock.days:
+                limits_us.append(close_us := clock.cut_off(agreed_us))
+                agreed_us = close_us - 1
+            # If the scenario opens no further day, there is no value date to miss.
+            day = clock.today(agreed_us) if clock.has_day_at(agreed_us) else None
+        if day:
+            limits_us.append(clock.end_of(day))
+        requested_us = due.requested_us if clock.timed or not row.is_owed else None
+        if requested_us is not None and (row.ended_us is None or clock.has_cut_off(requested_us)):
+            limits_us.append(clock.cut_off(requested_us))
+        at_us = _earliest(due.at_us, day_end_us := _earliest(*limits_us))
+        overtime = self._overtime(row, at_us) if at_us and at_us == day_end_us else None
+        if overtime and clock.hours:
+            extended_us = clock.hours.extended(overtime.close_us, clock.extension_us)
+            limit_us = min(extended_us, overtime.limit_us)
+            is_saved = row.settled_us is not None and row.settled_us <= limit_us
+            is_extended_now = overtime.close_us <= self.until_us < min(limit_us, self.duration_us)
+            if is_saved or (row.ending is None and is_extended_now):
+                at_us = limit_us
+        return replace(due, date=day, at_us=at_us, overtime=overtime)
+
+    def _overtime(self, row: Movement, due_us: int) -> Overtime | None:
+        """The time that an extension can give a row; None unless it is outstanding at a close."""
+        hours, has_ended = self.clock.hours, row.ending and (row.ended_us or 0) <= due_us
+        if hours is None or has_ended or hours.close_after(due_us - 1) != due_us:
+            return None
+        return Overtime(due_us, min(hours.extended(due_us), row.due.at_us or _NEVER_US))
+
+    def _real_end_us(self, due: Due) -> int | None:
+        """The real end of a row's payment day; None if only the ledger's days count."""
+        real, day = self.real, due.date
+        if real is None or day is None or day < real.since:
+            return None
+        if due.agreed_us is not None:  # a trade without a date isn't due before it is agreed
+            day = max(day, real.moment(due.agreed_us).date())
+        return real.end_of(day, self.closed)
+
+
+def _is_given_up(row: Movement) -> bool:
+    """Whether a party has got an answer that leaves the row unsettled: a refusal, or a false
+    confirmation. Either way, it won't send the transaction again."""
+    plan = row.plan
+    if plan.agreement_refusal or (plan.attempt and plan.attempt.code):
+        return True
+    request = plan.origin
+    return request is not None and request.final_us is not None and not request.succeeded
+
+
+def _earliest(*limits_us: int | None) -> int | None:
+    return min([us for us in limits_us if us is not None and us < _NEVER_US], default=None)

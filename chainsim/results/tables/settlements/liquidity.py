@@ -1,0 +1,66 @@
+"""Each party's largest net debit of each day, from the postings of the chain.
+
+This is the "daily maximum intraday liquidity usage" of the Basel Committee's monitoring tools
+(BCBS 248, 2013). Cash counts as spent from the moment at which it is reserved. Credit is a way to
+fund a net debit, so neither a draw nor a repayment changes it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable
+from datetime import date
+from typing import Final
+
+from chainsim.checks.money.books import Books
+from chainsim.results.tables.settlements.credit import debt_changes
+from chainsim.trace.records import Executed
+from consensus.messages import Request
+from nodes.ledger.values.receipts import Receipt
+
+PartyDay = tuple[date | None, str, str]
+"""(day, party, currency); the day is None in a run without dates."""
+Peaks = dict[PartyDay, int]
+"""The largest net debits above zero, in minor units."""
+
+
+class LiquidityMeter:
+    """Follows the net position of each party in each currency, which starts each day at zero."""
+
+    def __init__(self, books: Books, day_at: Callable[[int], date | None]) -> None:
+        self._books: Final = books
+        self._day_at: Final = day_at
+        self._at_us = -1
+        self._day: date | None = None
+        self._debits: Final = defaultdict[tuple[str, str], int](int)
+        self.peaks: Peaks = {}
+
+    def positions(self) -> dict[PartyDay, int]:
+        """The present net debits other than zero, by (day, party, currency)."""
+        return {(self._day, *position): debit for position, debit in self._debits.items() if debit}
+
+    def on_receipt(self, record: Executed, receipt: Receipt, _request: Request | None) -> None:
+        """Book a receipt's postings. They take effect together, so only their net counts."""
+        if not receipt.postings:
+            return
+        if record.at_us != self._at_us:
+            self._at_us, day = record.at_us, self._day_at(record.at_us)
+            if day != self._day:
+                self._day = day
+                self._debits.clear()
+        accounts, currencies, debited = self._books.accounts, self._books.genesis.currencies, []
+        for posting in receipt.postings:
+            if (
+                posting.asset in currencies
+                and posting.partition != "reserved"
+                and posting.account in accounts
+            ):
+                position = accounts[posting.account].owner, posting.asset
+                self._debits[position] -= posting.delta
+                if posting.delta < 0:
+                    debited.append(position)
+        for change in debt_changes(self._books, receipt):
+            self._debits[change.bank, change.currency] += change.amount
+        for position in debited:
+            if (debit := self._debits[position]) > self.peaks.get(key := (self._day, *position), 0):
+                self.peaks[key] = debit

@@ -1,0 +1,241 @@
+"""The rows of the table of settlements. Amounts are minor units, times microseconds of the run."""
+
+from __future__ import annotations
+
+import datetime
+from collections.abc import Iterator, Mapping
+from types import MappingProxyType
+from typing import Any, Final, NamedTuple
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.values.money.ending import Ending
+from chainsim.results.values.money.obligations import BREACHES, Comparison, Kind, Outcome
+from chainsim.results.values.money.orders import AuthorityOrder
+from consensus.types import Digest
+from nodes.ledger.values.codes import E_CAP
+
+_EMPTY: Final[Mapping[str, Any]] = MappingProxyType({})
+"""A default that all movements share, since a run may have a million."""
+
+
+class Leg(NamedTuple):
+    """An amount that moves between two accounts. An empty source creates it, and an empty target
+    destroys it."""
+
+    source: str
+    target: str
+    asset: str
+    amount: int
+
+
+class Goods(msgspec.Struct, frozen=True, gc=False):
+    """The securities, metal or second currency that a movement delivers."""
+
+    quantities: Mapping[str, int] = _EMPTY
+    unit: str = ""
+    """The currency of the face value, a commodity's unit, or the currency an exchange delivers."""
+    legs: Mapping[str, Leg] = _EMPTY
+    """The deliveries that can't be derived from the accounts of the cash."""
+
+
+class Payout(msgspec.Struct, frozen=True, gc=False):
+    """Where the gross cash of a coupon or redemption goes, for each holder's account."""
+
+    tax_account: str = ""
+    taxes: Mapping[str, int] = _EMPTY
+    cash_accounts: Mapping[str, str] = _EMPTY
+    """The holders' accounts that are paid into another account."""
+    retained: Mapping[str, int] = _EMPTY
+    """For those accounts: the frozen or reserved cash that they receive themselves."""
+
+
+class Overtime(NamedTuple):
+    """The period after a regular close in which an extension can keep a movement on time."""
+
+    close_us: int
+    limit_us: int
+    """Midnight, or the movement's own deadline if that is earlier."""
+
+
+class Due(msgspec.Struct, frozen=True, gc=False):
+    """The limits on when a movement must settle."""
+
+    date: datetime.date | None = None
+    at_us: int | None = None
+    """The stated deadline. In the table it is the earliest of all limits; None if none is known."""
+    requested_us: int | None = None
+    """For a payment: when it was requested. It is due by the end of that day."""
+    agreed_us: int | None = None
+    """For a trade without a settlement date: when it was to be agreed. It is due on that day."""
+    overtime: Overtime | None = None
+    """Set in the table if the movement is due at a close, and has not ended by then."""
+    is_moved: bool = False
+    """Whether a holiday that was announced during the run changed the date."""
+
+
+class Plan(msgspec.Struct, frozen=True, gc=False):
+    """The requests that stand behind a movement."""
+
+    origin: RequestRow | None = None
+    """The request or planned step that states it: a payment, a proposal or a bid."""
+    step: int | None = None
+    """The position in the plan of the step that was to settle it."""
+    at_us: int | None = None
+    """When the scenario planned to settle it."""
+    attempt: RequestRow | None = None
+    """The step that a limit on issuance refused, or else the first that failed to pay it."""
+    agreement_refusal: str = ""
+    """For a trade that was never agreed: the code with which the ledger refused the agreement."""
+    step_start_us: int = 0
+    """For a verb without ``at``: the start of the wait of ``step``."""
+
+    @property
+    def start_us(self) -> int | None:
+        """The time from which a delay counts. The sequence of a list of verbs is no delay."""
+        return None if self.at_us is None else max(self.at_us, self.step_start_us)
+
+
+class Lateness(msgspec.Struct, frozen=True, gc=False):
+    """The time from the due time until settlement or, if unpaid, until the end of the run."""
+
+    us: int = 0
+    business_us: int = 0
+    """The same without weekends and holidays."""
+
+
+class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    """A movement of value between one account and one or more others, such as a payment, or a
+    coupon that is owed to many holders. Each key of ``amounts`` is a row of the table."""
+
+    kind: Kind
+    series: str = ""
+    reference: str = ""
+    """The coupon's number, or the id of the auction, offer, trade or queued payment."""
+    debtor: str = ""
+    """The account that pays in all rows."""
+    creditor: str = ""
+    """The account that is paid in all rows. If this is set, ``debtor`` is not."""
+    amounts: Mapping[str, int | None]
+    """The cash, keyed by the counterparty's account; None for an amount that is not known yet."""
+    currency: str
+    """Empty if securities or metal move without cash."""
+    goods: Goods = Goods()
+    payout: Payout = Payout()
+    is_owed: bool = True
+    """Whether the rows are obligations; a transfer or a bid is only requested."""
+    is_binding: bool = True
+    """False for an obligation that only the plan has, because the ledger never got that far."""
+    is_urgent: bool = False
+    """Whether this is a queued payment that goes before its payer's ordinary ones."""
+    due: Due = Due()
+    ending: Ending | None = None
+    """None while the movement can still settle."""
+    opened_by: Digest = b""
+    """The executed request that states the movement."""
+    paid_by: Digest = b""
+    """The request that paid the obligation, or that put it into the queue."""
+    plan: Plan = Plan()
+    outcome: Outcome = "open"
+    lateness: Lateness = Lateness()
+    is_delayed: bool = False
+    """Whether the rows settled by their deadline, but noticeably later than planned."""
+    blocked_by: Mapping[str, AuthorityOrder] = _EMPTY
+    """For each row that an authority kept from settling: its order."""
+    comparisons: Mapping[str, Comparison] = _EMPTY
+    """With ``expect.beside``: the rows that differ without faults, or that are late or failed."""
+
+    @property
+    def ended_us(self) -> int | None:
+        return self.ending.at_us if self.ending else None
+
+    @property
+    def settled_us(self) -> int | None:
+        """When the value moved; None if it has not."""
+        return self.ending.at_us if self.ending and self.ending.kind == "settled" else None
+
+    @property
+    def is_void(self) -> bool:
+        return self.ending is not None and self.ending.is_void
+
+    @property
+    def delay_us(self) -> int | None:
+        """The time from the planned settlement to the actual one."""
+        settled_us, planned_us = self.settled_us, self.plan.start_us
+        return None if settled_us is None or planned_us is None else max(0, settled_us - planned_us)
+
+    @property
+    def reason(self) -> str:
+        """The text on why the rows did not settle: their ending, or else a refused attempt."""
+        if self.ending:
+            return self.ending.reason
+        code = self.plan.agreement_refusal or (self.plan.attempt.code if self.plan.attempt else "")
+        return code if self.outcome == "unpaid" else ""
+
+    @property
+    def asset(self) -> str:
+        """The asset in which ``value`` counts: the currency or, without cash, the series."""
+        return self.currency or self.series
+
+    def excused(self, excuse: Ending | None) -> Movement:
+        """The movement as void, unless there is no excuse, or it has settled or is void already."""
+        if excuse is None or self.settled_us is not None or self.is_void:
+            return self
+        return replace(self, ending=replace(excuse, at_us=self.ended_us))
+
+    def value(self, account: str) -> int | None:
+        """The gross cash of a row or, without cash, the quantity that it delivers."""
+        return self.amounts[account] if self.currency else self.goods.quantities[account]
+
+    def sides(self, account: str) -> tuple[str, str]:
+        """(debtor, creditor) of a row. The creditor of a holding's income is its cash account."""
+        if account in self.payout.cash_accounts:
+            return self.debtor, self.payout.cash_accounts[account]
+        return (account, self.creditor) if self.creditor else (self.debtor, account)
+
+    def responsible(self, account: str) -> str:
+        """The account for which a row counts as a payment: that of its debtor or, if a limit on
+        issuance held up an issue, that of the issuer."""
+        debtor, creditor = self.sides(account)
+        if self.kind not in ("allotment", "auction") or self.outcome not in BREACHES:
+            return debtor
+        ending, attempt = self.ending, self.plan.attempt
+        has_own_reason = ending and (not self.is_owed or ending.kind in ("lapsed", "overruled"))
+        codes = ending and ending.code, attempt and not has_own_reason and attempt.code
+        return creditor if E_CAP in codes else debtor
+
+    def accounts(self, account: str) -> tuple[str, str]:
+        """(source, target) of a row's value. A refund only releases the holder's own cash."""
+        return (account, account) if self.kind == "refund" else self.sides(account)
+
+    def delivery(self, account: str) -> Leg | None:
+        """The securities, metal or second currency that a row moves."""
+        if leg := self.goods.legs.get(account):
+            return leg
+        if self.kind == "redemption":
+            return Leg(account, "", self.series, self.amounts[account] or 0)
+        if not (quantity := self.goods.quantities.get(account)):
+            return None
+        if self.kind == "allotment":
+            return Leg("", account, self.series, quantity)
+        if self.kind == "buy-back":
+            return Leg(account, "", self.series, quantity)
+        return Leg(*self.sides(account), self.series, quantity)
+
+    def legs(self, account: str) -> Iterator[Leg]:
+        """Yield the cash, the delivery and the tax of a row."""
+        if cash := self.amounts[account]:
+            yield Leg(*self.accounts(account), self.currency, cash)
+        if self.series and (delivery := self.delivery(account)):
+            yield delivery
+        yield from self.deductions(account)
+
+    def deductions(self, account: str) -> Iterator[Leg]:
+        """Yield the parts of a row's gross cash that don't stay in the account that is paid."""
+        paid = self.payout.cash_accounts.get(account, account)
+        if tax := self.payout.taxes.get(account):
+            yield Leg(paid, self.payout.tax_account, self.currency, tax)
+        if retained := self.payout.retained.get(account):
+            yield Leg(paid, account, self.currency, retained)

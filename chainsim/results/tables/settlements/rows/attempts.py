@@ -1,0 +1,104 @@
+"""Finds when the scenario planned to meet each obligation, and whether an attempt failed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from datetime import date
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.checks.money.books import Books
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.rows import issuer
+from chainsim.results.values.money.clock import BusinessClock
+from consensus.types import Digest
+from nodes.ledger import transactions as tx
+from nodes.ledger.values.codes import E_CAP, E_FUNDS
+from scenarios.plan.openings import planned_timetable
+from scenarios.plan.order import body_of
+from scenarios.schema import Scenario
+
+PAYING: Final = tx.types_with("meets obligations")
+QUEUEING: Final = tx.types_with("queues")
+
+Subject = tuple[str, ...]
+
+
+class Attempts:
+    """The planned steps that pay obligations, or that put them into the queue."""
+
+    def __init__(self, steps: Iterable[RequestRow], sent: Iterable[RequestRow]) -> None:
+        """``steps`` are sorted by time. ``sent`` also has the refusals of repeated steps."""
+        self._paid: Final[dict[Digest, RequestRow]] = {}
+        """For each successful step: itself, or an earlier attempt that it made up for."""
+        self._unmet: Final[dict[Subject, RequestRow]] = {}
+        self._failed: Final[dict[Subject, RequestRow]] = {}
+        for step in steps:
+            if step.succeeded and (step.type in PAYING or step.type in QUEUEING):
+                first = self._unmet.pop(_paid_by(step), step) if self._unmet else step
+                self._paid[step.digest] = first
+            elif step.type in PAYING:
+                self._failed.setdefault(subject := _paid_by(step), step)
+                if step.code in ("", E_FUNDS):
+                    self._unmet.setdefault(subject, step)
+        self._failed.update((_paid_by(step), step) for step in sent if step.code == E_CAP)
+
+    def planned(self, row: Movement) -> Movement:
+        """The row with the step that was to pay it, and with the first one that failed to."""
+        subject, plan = _subject(row), row.plan
+        if row.is_owed and (step := self._paid.get(row.paid_by) or self._unmet.get(subject)):
+            plan = replace(plan, step=step.step, at_us=step.due_us)
+        if attempt := self._failed.get(subject):
+            plan = replace(plan, attempt=attempt)
+        return row if plan is row.plan else replace(row, plan=plan)
+
+
+def payouts_without_day(
+    refused: Iterable[RequestRow],
+    books: Books,
+    scenario: Scenario,
+    clock: BusinessClock,
+    now_us: int,
+) -> Iterator[Movement]:
+    """Yield the coupons and redemptions that ``refused`` steps were to pay, and that are due on a
+    day which the plan never opened. The ledger's books don't know that this day has come."""
+    times_us = {_paid_by(step): step.due_us for step in refused}
+    if not times_us:
+        return
+    days, opened = planned_timetable(scenario), clock.today(now_us) or date.min
+    for row in issuer.outstanding(books, days.date_at(max(times_us.values()))):
+        day, tried_us = row.due.date, times_us.get(_subject(row))
+        if row.amounts and day and tried_us is not None and opened < day <= days.date_at(tried_us):
+            close_us = clock.cut_off(days.time_on(max(day, days.first)))
+            yield replace(row, due=replace(row.due, at_us=close_us))
+
+
+def planned_sales(steps: Iterable[RequestRow]) -> dict[str, int]:
+    """The time of the first of ``steps`` that settles each auction or offer, by the sale's id."""
+    times_us: dict[str, int] = {}
+    for step in steps:
+        if step.type in ("AUCTION_SETTLE", "OFFER_SETTLE") and (subject := _paid_by(step)):
+            times_us.setdefault(subject[1], step.due_us)
+    return times_us
+
+
+def _paid_by(step: RequestRow) -> Subject:
+    """Identifies the obligations that a planned transaction pays, or the sale that it opens."""
+    match body_of(step.plan) if step.plan else None:
+        case tx.CouponPay(series=series, number=number):
+            return "coupon", series, str(number)
+        case tx.Redeem(series=series):
+            return "redemption", series, ""
+        case tx.DvpSettle(id=id_):
+            return "trade", id_
+        case tx.AuctionSettle(auction=id_) | tx.OfferSettle(offer=id_) | tx.OfferOpen(id=id_):
+            return "sale", id_
+    return ()
+
+
+def _subject(row: Movement) -> Subject:
+    if row.kind in ("coupon", "redemption"):
+        return row.kind, row.series, row.reference
+    return row.kind if row.kind in ("trade", "payment") else "sale", row.reference

@@ -1,0 +1,261 @@
+"""Finds the order of an authority that keeps a row from settling.
+
+A receipt's code doesn't suffice: a barred party is refused like an unknown one, seized cash is
+simply missing, and a queued payment waits without any refusal. So the audit's books are consulted
+at the moment when a row is refused or ends, and at the end for a row that still waits.
+
+After a ``move``, the plan names an investor's new account. An order that keeps the holdings from
+reaching that account, or the account from being opened, stops that business too.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.checks.money.books import Books
+from chainsim.checks.money.eligibility import valid_claims
+from chainsim.checks.results import body_in
+from chainsim.results.tables.settlements.movement import Leg, Movement
+from chainsim.results.tables.settlements.rows.deals import leg_of
+from chainsim.results.tables.settlements.rows.requested import changes_custodian, row_of
+from chainsim.results.values.money.orders import ORDER_NOUNS, AuthorityOrder
+from consensus.messages import Request
+from consensus.types import Digest
+from nodes.ledger import transactions as tx
+from nodes.ledger.compliance.claims import APPROVAL, IDENTITY
+from nodes.ledger.values import codes
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import Account
+from scenarios.workload import Submission
+
+_REFUSALS: Final = {
+    "FREEZE": (codes.E_FROZEN, codes.E_FUNDS, codes.E_FREE_BAL),
+    "FORCED_TRANSFER": (codes.E_FUNDS, codes.E_FREE_BAL),
+    "PARTY_BAR": (codes.E_UNVERIFIED,),
+    "LICENCE_SET": (codes.E_LICENCE,),
+    "CLAIM_REVOKE": (codes.E_UNVERIFIED, codes.E_TOPIC),
+    "PAUSE": (codes.E_PAUSED,),
+}
+"""The codes with which each type of order makes the ledger refuse a movement."""
+
+
+class Blocking:
+    """Follows the orders on a chain, and sets ``Movement.blocked_by``."""
+
+    def __init__(self, books: Books) -> None:
+        self._books: Final = books
+        self._latest: Final[dict[tuple[str, str], AuthorityOrder]] = {}
+        """The latest order by type and party or account; an empty name stands for any."""
+        self._seized: Final = Counter[tuple[str, str]]()
+        """The amounts taken from each (account, asset)."""
+        self._refused: Final[dict[Digest | str, AuthorityOrder]] = {}
+        """The order behind the refusal of a request, or of a step of the trade with this id."""
+        self._lockouts: Final[dict[str, AuthorityOrder]] = {}
+        """The parties of genesis whose original key, which their client has, is replaced."""
+        self._revoked: Final[dict[tuple[str, str, str], AuthorityOrder]] = {}
+        """The latest revocation by (subject, topic, scope), unless the claim was made again."""
+        self._matches: Final = set[Digest]()
+        """The requests that put a trade into the queue."""
+        self.planned_accounts: Final[dict[str, Account]] = {}
+        """The accounts that moves are to open."""
+        self._former: Final = defaultdict[str, set[str]](set)
+        """For each of those, the accounts whose holdings are to reach it."""
+        self._former_freezes: Final = defaultdict[str, dict[int, AuthorityOrder | None]](dict)
+        """For each of those, a freeze on the former accounts, by the time since which it holds."""
+
+    def follow_moves(self, plan: Iterable[Submission]) -> None:
+        """Note the moves of a plan, before the first receipt."""
+        for step in plan:
+            if step.lane and step.type == "ACCOUNT_OPEN":
+                *sources, id_ = step.lane.accounts
+                self.planned_accounts[id_] = Account(
+                    id=id_, owner=step.lane.customer, custodian=step.party
+                )
+                for source in sources:
+                    self._former[id_] |= {source, *self._former.get(source, ())} - {id_}
+
+    @property
+    def _has_orders(self) -> bool:
+        return bool(self._latest or self._books.orders or self._books.full_freezes)
+
+    def on_receipt(self, receipt: Receipt, request: Request, at_us: int) -> None:
+        """Note an order, or a refusal that an order explains."""
+        if receipt.code == codes.OK:
+            if receipt.type in ORDER_NOUNS:
+                self._note_order(receipt, body_in(request))
+            elif receipt.type == "CLAIM_ADD" and isinstance(claim := body_in(request), tx.ClaimAdd):
+                self._revoked.pop((claim.subject, claim.topic, claim.scope), None)
+            elif receipt.type == "DVP_MATCH":
+                self._matches.add(request.digest)
+            if receipt.type in ("FREEZE", "UNFREEZE"):
+                self._note_freezes(at_us)
+        elif self._has_orders:
+            self._note_refusal(receipt, request)
+
+    def _note_order(self, receipt: Receipt, body: tx.Body | None) -> None:
+        if changes_custodian(self._books, body):  # It takes nothing from its owner.
+            return
+        order = AuthorityOrder(receipt.type, receipt.client, getattr(body, "order", ""))
+        target = getattr(body, "party", "")
+        if isinstance(body, tx.ForcedTransfer):
+            target = body.source
+            self._seized[target, body.amount.asset] += body.amount.amount
+        elif isinstance(body, tx.ClaimRevoke):
+            self._revoked[body.subject, body.topic, body.scope] = order
+        elif isinstance(body, tx.KeyRecover):
+            self._lockouts.pop(target, None)
+            parties = self._books.genesis.parties
+            if any(party.id == target and party.public_key != body.public_key for party in parties):
+                self._lockouts[target] = order
+        self._latest[receipt.type, target] = self._latest[receipt.type, ""] = order
+
+    def _note_freezes(self, at_us: int) -> None:
+        in_part = {id_: orders for (id_, _), orders in self._books.orders.items() if orders}
+        for id_, former in self._former.items():
+            freezes: list[AuthorityOrder] = []
+            for account in sorted(former):
+                freezes += self._full_freezes(account)
+                freezes += (AuthorityOrder("FREEZE", *key) for key in in_part.get(account, ()))
+            self._former_freezes[id_][at_us] = next(iter(freezes), None)
+
+    def _note_refusal(self, receipt: Receipt, request: Request) -> None:
+        body = body_in(request)
+        key: Digest | str = request.digest
+        legs: list[Leg] = []
+        if isinstance(body, tx.DvpAccept | tx.DvpMatch | tx.DvpSettle):
+            if trade := self._books.trades.get(body.id):
+                key = trade.id
+                legs = [leg_of(trade.payment), leg_of(trade.delivery)]
+        elif isinstance(body, tx.Bid | tx.BidReveal | tx.Subscribe):
+            legs = [Leg(body.cash_account, body.securities_account, self._series_of(body), 0)]
+        elif row := row_of(self._books, body, 0):
+            legs = [leg for account in row.amounts for leg in row.legs(account)]
+        if order := self._order_against(legs, receipt.code):
+            self._refused[key] = order
+
+    def _series_of(self, bid: tx.Bid | tx.BidReveal | tx.Subscribe) -> str:
+        books = self._books
+        sale = (
+            books.offers.get(bid.offer)
+            if isinstance(bid, tx.Subscribe)
+            else books.auctions.get(bid.auction)
+        )
+        return sale.security.terms.id if sale else ""
+
+    def on_ledger(self, row: Movement) -> Movement:
+        """Mark an obligation that ends now, or that still waits."""
+        if not self._has_orders or row.settled_us is not None or row.is_void:
+            return row
+        code = row.ending.code if row.ending else ""
+        # The ledger settles these by itself, so no refusal shows their obstacle.
+        is_queued = row.kind == "payment" or row.paid_by in self._matches
+        orders = {}
+        for account in row.amounts:
+            order = None
+            if row.ending and row.ending.kind == "overruled":
+                order = self._latest.get((code, ""))
+            elif code or is_queued:
+                order = self._order_against(row.legs(account), code)
+            if order:
+                orders[account] = order
+        return replace(row, blocked_by=orders) if orders else row
+
+    def refused(self, row: Movement) -> Movement:
+        """Mark a row whose own request, or a later step of whose trade, an order has stopped."""
+        if row.settled_us is not None or row.blocked_by:
+            return row
+        origin = row.plan.origin
+        order = self._refused.get(origin.digest if origin else row.opened_by)
+        if row.kind == "trade":
+            order = order or self._refused.get(row.reference)
+        # Validators drop a request under a replaced key, unless they have already ordered it.
+        if origin and origin.plan and origin.digest and origin.code in ("", codes.E_SIG):
+            order = order or self._lockouts.get(origin.plan.party)
+        if origin and origin.reason == codes.E_FROZEN and origin.refused_us:
+            order = order or self._withholding(row, origin.refused_us)
+        return replace(row, blocked_by=dict.fromkeys(row.amounts, order)) if order else row
+
+    def _withholding(self, row: Movement, at_us: int) -> AuthorityOrder | None:
+        """The freeze on a giver's former accounts when a row was given up. No receipt shows it,
+        since business on an account that a frozen customer did not get is never sent."""
+        for leg in (leg for account in row.amounts for leg in row.legs(account)):
+            freezes = self._former_freezes.get(leg.source, {})
+            earlier = [order for since_us, order in freezes.items() if since_us <= at_us]
+            if earlier and earlier[-1]:
+                return earlier[-1]
+        return None
+
+    def _account(self, id_: str) -> Account | None:
+        """An account of the ledger, or else one that a move is to open for registered parties."""
+        planned = self.planned_accounts.get(id_)
+        if planned and self._books.parties.keys() >= {planned.owner, planned.custodian}:
+            return self._books.accounts.get(id_, planned)
+        return self._books.accounts.get(id_)
+
+    def _order_against(self, legs: Iterable[Leg], code: str) -> AuthorityOrder | None:
+        """The first order that forbids one of the legs now, and explains any refusal ``code``."""
+        for leg in legs:
+            # The refusal of an unopened account comes first, and hides any order's own code.
+            planned = self.planned_accounts.keys() & {leg.source, leg.target}
+            is_hidden = not self._books.accounts.keys() >= planned
+            for order in (*self._on_funds(leg), *self._on_parties(leg), *self._on_claims(leg)):
+                if order and (is_hidden or not code or code in _REFUSALS[order.type]):
+                    return order
+        return None
+
+    def _full_freezes(self, id_: str) -> Iterator[AuthorityOrder]:
+        if account := self._account(id_):
+            for target in ((account.id, ""), ("", account.owner)):
+                for freeze in sorted(self._books.full_freezes.get(target, ())):
+                    yield AuthorityOrder("FREEZE", *freeze)
+
+    def _on_funds(self, leg: Leg) -> Iterator[AuthorityOrder]:
+        yield from self._full_freezes(leg.source)
+        # Other orders are the obstacle only if what they keep back would have covered the leg.
+        lacking = leg.amount - self._books.balances.get((leg.source, leg.asset, "free"), 0)
+        for amount, order in self._kept_back(leg.source, leg.asset):
+            if 0 < lacking <= amount:
+                yield order
+            lacking -= amount
+
+    def _kept_back(self, source: str, asset: str) -> Iterator[tuple[int, AuthorityOrder]]:
+        """The amounts that orders keep from being free in an account, also in its former ones."""
+        for id_ in (source, *sorted(self._former.get(source, ()))):
+            if id_ != source and (freeze := next(self._full_freezes(id_), None)):
+                yield self._books.balances.get((id_, asset, "free"), 0), freeze
+            if freezes := self._books.orders.get((id_, asset)):
+                yield sum(freezes.values()), AuthorityOrder("FREEZE", *next(iter(freezes)))
+            if seized := self._seized[id_, asset]:
+                yield seized, self._latest["FORCED_TRANSFER", id_]
+
+    def _on_parties(self, leg: Leg) -> Iterator[AuthorityOrder | None]:
+        """Yields None for a state that no order of this chain has brought about."""
+        books = self._books
+        for account in filter(None, map(self._account, (leg.source, leg.target))):
+            if account.owner in books.barred:
+                yield self._latest.get(("PARTY_BAR", account.owner))
+            firm = books.keeper_of(account)
+            if firm and firm.licence in ("SUSPENDED", "REVOKED", "LAPSED"):
+                yield self._latest.get(("LICENCE_SET", firm.id))
+        if books.paused_since_us is not None:
+            yield self._latest.get(("PAUSE", ""))
+
+    def _on_claims(self, leg: Leg) -> Iterator[AuthorityOrder]:
+        """The revocations of claims that a leg needs, and that no other issuer has made."""
+        books = self._books
+        source, target = self._account(leg.source), self._account(leg.target)
+        owners = (account.owner for account in (source, target) if account)
+        needed = [(owner, IDENTITY, "") for owner in owners if not books.party(owner).verified]
+        if security := books.securities.get(leg.asset):
+            rules = security.terms.rules
+            if target:
+                needed += [(target.owner, topic, "") for topic in rules.topics]
+            if source and rules.approval and leg.amount:  # a bid needs none
+                needed.append((source.owner, APPROVAL, leg.asset))
+        for claim in needed:
+            if claim in self._revoked and not valid_claims(books, *claim):
+                yield self._revoked[claim]

@@ -1,0 +1,116 @@
+"""Gives each planned payment and trade its one row, whether or not it reached the ledger."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.checks.money.books import Books
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.settlements.movement import Movement, Plan
+from chainsim.results.tables.settlements.rows.intentions import Intentions, refusal_of
+from chainsim.results.tables.settlements.rows.requested import REQUESTING, row_of
+from chainsim.results.values.money.ending import Ending
+from scenarios.plan.order import body_of
+from scenarios.plan.remedies import TOO_LATE
+
+_AGREEING: Final = ("DVP_ACCEPT", "DVP_MATCH")
+_SETTLING: Final = ("DVP_SETTLE", "DVP_MATCH")
+_AFTER_PROPOSAL: Final = (*_AGREEING, *_SETTLING, "DVP_CANCEL")
+
+
+def linked(row: Movement, origin: RequestRow | None) -> Movement:
+    """The row with the request that states it. A payment counts from that request's due time."""
+    if origin is None:
+        return row
+    settles = origin.plan is not None and row.kind != "allotment"
+    plan = Plan(origin, origin.step, origin.due_us) if settles else Plan(origin)
+    due = row.due if row.due.requested_us is None else replace(row.due, requested_us=origin.due_us)
+    return replace(row, plan=plan, due=due)
+
+
+def missing_rows(
+    steps: Iterable[RequestRow], books: Books, intentions: Intentions
+) -> Iterator[Movement]:
+    """Yield the rows of the payments and proposals among steps that have none on the ledger."""
+    for step in steps:
+        if step.plan and step.plan.is_move:
+            continue
+        body = body_of(step.plan) if step.plan and step.plan.type in REQUESTING else None
+        if row := row_of(books, body, step.due_us):
+            row = replace(linked(row, step), ending=refusal_of(step))
+            if excuse := intentions.excuse(step):
+                row = row.excused(excuse)
+            elif row.kind == "payment":  # with timely service it would have entered the queue
+                is_owed = not step.code or step.is_faked or came_too_late(row)
+                row = replace(row, is_owed=is_owed, is_binding=False)
+            yield row
+
+
+def came_too_late(row: Movement) -> bool:
+    """Whether a payment failed by a deadline that had not passed when it was requested."""
+    ending, due = row.ending, row.due
+    if ending is None or ending.kind != "refused":
+        return ending is not None and ending.kind == "expired"
+    return ending.code in TOO_LATE and (due.at_us is None or due.at_us >= (due.requested_us or 0))
+
+
+class Trades:
+    """The steps that follow the proposal of each planned trade."""
+
+    def __init__(
+        self, rows: Iterable[Movement], steps: Iterable[RequestRow], intentions: Intentions
+    ) -> None:
+        self._later: Final[dict[str, list[RequestRow]]] = defaultdict(list)
+        for step in steps:
+            if step.type in _AFTER_PROPOSAL and step.plan and not intentions.expected_refusal(step):
+                self._later[getattr(body_of(step.plan), "id", "")].append(step)
+        planned = [row for row in rows if row.kind == "trade" and row.plan.step is not None]
+        planned.sort(key=lambda row: (not row.opened_by, row.is_void, row.plan.step))
+        self._proposals: Final = {row.reference: row for row in reversed(planned)}
+        """The proposal that the later steps refer to; the ledger accepts only one for an id."""
+
+    def followed(self, row: Movement) -> Movement:
+        """A trade as its later steps leave it; any other row unchanged."""
+        if row.kind != "trade":
+            return row
+        if self._proposals.get(row.reference) is row:
+            later = self._later[row.reference]
+            row = _followed(row, [step for step in later if not _is_futile_cancel(row, step)])
+        return row if row.is_owed else row.excused(Ending("never-agreed"))
+
+
+def _followed(row: Movement, steps: Sequence[RequestRow]) -> Movement:
+    """A trade that both sides planned to agree is owed, even if a fault kept them from agreeing."""
+    agreeing = next((step for step in steps if step.type in _AGREEING), None)
+    last = next((step for step in steps if step.type != "DVP_ACCEPT"), None)
+    if last and last.type in _SETTLING:
+        row = replace(row, plan=replace(row.plan, step=last.step, at_us=last.due_us))
+    else:
+        row = replace(row, plan=replace(row.plan, at_us=None))
+    if last and last.type == "DVP_CANCEL":
+        return row.excused(Ending("planned-cancellation"))
+    if row.is_owed or row.is_void or agreeing is None:
+        return row
+    due, ending = row.due, row.ending
+    if due.agreed_us is not None:
+        due = replace(due, agreed_us=agreeing.due_us)
+    if ending and ending.kind == "expired":
+        was_in_time = (agreeing.executed_us or 0) < (ending.at_us or 0)
+        refused = refusal_of(agreeing) if was_in_time else None
+        ending = replace(ending, kind="expired-unagreed", code=refused.code if refused else "")
+    code = agreeing.code if agreeing.code.startswith("E_") else ""
+    plan = replace(row.plan, agreement_refusal=code)
+    return replace(row, is_owed=True, is_binding=False, due=due, ending=ending, plan=plan)
+
+
+def _is_futile_cancel(row: Movement, step: RequestRow) -> bool:
+    """Whether a step cancels a trade after its deadline, or without being one of its sides."""
+    if step.type != "DVP_CANCEL" or step.plan is None:
+        return False
+    proposal = row.plan.origin.plan if row.plan.origin else None
+    sides = (proposal.party, getattr(body_of(proposal), "counterparty", "")) if proposal else ()
+    return step.plan.party not in sides or step.due_us > (row.due.at_us or 0)

@@ -1,0 +1,353 @@
+"""Builds the table of settlements from the chain and the plan."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from datetime import date
+from itertools import chain
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.checks.money.settlements import Reconciliation
+from chainsim.checks.suite import CheckSuite
+from chainsim.results.figures.money.subjects import summarise
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.settlements.credit import CreditMeter
+from chainsim.results.tables.settlements.deadlines import Deadlines
+from chainsim.results.tables.settlements.liquidity import LiquidityMeter, Peaks
+from chainsim.results.tables.settlements.movement import Leg, Movement
+from chainsim.results.tables.settlements.rows.attempts import (
+    Attempts,
+    payouts_without_day,
+    planned_sales,
+)
+from chainsim.results.tables.settlements.rows.intentions import Intentions, refusal_of
+from chainsim.results.tables.settlements.rows.planned import Trades, linked, missing_rows
+from chainsim.results.tables.settlements.rows.register import Register
+from chainsim.results.tables.settlements.rows.requested import Requested
+from chainsim.results.tables.settlements.rows.sales import Sales
+from chainsim.results.tables.settlements.rows.verbs import CleanedDeals
+from chainsim.results.values.money.clock import (
+    BusinessClock,
+    RealCalendar,
+    planned_openings,
+    starts_of,
+)
+from chainsim.results.values.money.credit import CreditDay, credit_totals
+from chainsim.results.values.money.ending import Ending
+from chainsim.results.values.money.obligations import Obligations
+from chainsim.results.values.money.totals import (
+    Curve,
+    HoldUp,
+    Impact,
+    Settlements,
+    TotalHarm,
+    Valued,
+)
+from chainsim.results.values.spans import NEVER_US
+from chainsim.results.values.window import ends_with_duration
+from chainsim.support.text.amounts import tokens_of, unit_of
+from chainsim.support.text.moments import clock_of
+from consensus.lazy import lazy
+from consensus.types import Digest
+from nodes.ledger.values.records import Account, BalanceKey, Party
+from scenarios.plan.openings import hours_of, real_weeks_of
+from scenarios.schema import Scenario, is_cut
+from scenarios.workload import Submission
+
+
+class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
+    """The rows of one run, with what is needed to read them."""
+
+    rows: Sequence[Movement] = ()
+    clock: BusinessClock = BusinessClock({}, 0)
+    tolerance_us: int = 0
+    """The longest wait that is normal; a row that waits longer is delayed."""
+    until_us: int = 0
+    """The time up to which the rows are known: the end of the run or, if it is idle, of its day."""
+    end_us: int = 0
+    """The scenario's end or, if the run was cut short, the run's."""
+    sales_us: Mapping[str, int] = {}
+    """When each auction or offer was planned to settle."""
+    accounts: Mapping[str, Account] = {}
+    planned_accounts: Mapping[str, Account] = {}
+    """The accounts that moves were to open, even if they did not."""
+    parties: Mapping[str, Party] = {}
+    currencies: Sequence[str] = ()
+    units: Mapping[str, str] = {}
+    """For each series: the currency of its face value, or a commodity's unit."""
+    decimals: Mapping[str, int] = {}
+    liquidity: Peaks = {}
+    baseline_liquidity: Peaks | None = None
+    """The liquidity of the run without faults; None unless the table is joined with that run's."""
+    impacts: tuple[Impact, ...] = ()
+    """What the faults cost; empty unless the run without faults is known."""
+    total_harm: tuple[TotalHarm, ...] = ()
+    """The run's harm from any cause, the home currency first; empty until the run is judged."""
+    baseline_harm: tuple[TotalHarm, ...] = ()
+    """The same for the run without faults; empty if that is unknown."""
+    hold_ups: tuple[HoldUp, ...] = ()
+    """The hold-up in each asset, the home currency first; empty if that is unknown."""
+    curves: tuple[Curve, ...] = ()
+    """The value settled during one day, in the assets of ``hold_ups``; only for real days."""
+    credit: Sequence[CreditDay] = ()
+    lent: Mapping[tuple[str, str], int] = {}
+    """The draws of credit less the repayments, by (account, currency)."""
+    moves: Sequence[Leg] = ()
+    """The transfers to their owners' new custodians, which are no settlements."""
+    opening: Mapping[BalanceKey, int] = {}
+    """The balances of genesis."""
+    closing: Mapping[BalanceKey, int] = {}
+    """The balances after the latest block."""
+    unconverted: Valued | None = None
+    """The figures of money in ``sole_currency``, if that is not the home currency."""
+
+    @property
+    def sole_currency(self) -> str:
+        """The currency of all business and credit; empty unless there is exactly one."""
+        assets = {asset for row in self.rows for asset in (row.asset, row.series)}
+        assets.update(day.currency for day in self.credit)
+        used = assets.intersection(self.currencies)
+        return used.pop() if len(used) == 1 else ""
+
+    def intended_us(self, row: Movement) -> int:
+        """A time on the day for which a row is meant: its value date, or else its day in the plan.
+        It is ``NEVER_US`` if the row has neither, or if the run never opens that date."""
+        at_us = row.plan.at_us or row.ended_us or row.due.at_us
+        if row.due.date is not None:
+            at_us = self.clock.start_of(row.due.date)
+        return NEVER_US if at_us is None else at_us
+
+    def day_of(self, row: Movement) -> int | None:
+        """The number of the day, if any, whose value includes a row. Settling late doesn't move a
+        row to another day, but settling early does."""
+        at_us = min(self.intended_us(row), row.settled_us or NEVER_US)
+        return None if at_us == NEVER_US else self.clock.day_number(at_us)
+
+    def owner(self, account: str) -> str:
+        """The party that owns an account; the account itself if it is unknown."""
+        known = self.accounts.get(account) or self.planned_accounts.get(account)
+        return known.owner if known else account
+
+    @lazy
+    def obligations(self) -> list[Movement]:
+        """The rows that were owed. An unsold auction counts as failed, and a row that only the plan
+        has counts once it is overdue."""
+        unsold = Ending("unsold")
+        return [
+            replace(row, outcome="failed", ending=unsold) if row.outcome == "unsold" else row
+            for row in self.rows
+            if row.is_owed and (row.is_binding or row.outcome != "open")
+        ]
+
+    @lazy
+    def owed(self) -> Obligations:
+        """The summary of the obligations."""
+        return summarise(self.obligations, self.clock.day_us, self.decimals)
+
+    @property
+    def valued(self) -> Settlements:
+        """The part of the table's summary that has the figures of money."""
+        return Settlements(
+            units=dict(self.units),
+            details=Obligations(decimals=dict(self.decimals)),
+            impacts=self.impacts,
+            total_harm=self.total_harm,
+            hold_ups=self.hold_ups,
+            credit=credit_totals(self.credit) or msgspec.UNSET,
+        )
+
+    def moved(self) -> dict[tuple[str, str], int]:
+        """The net amounts that the settled rows, credit and moves took to each (account, asset)."""
+        net = defaultdict[tuple[str, str], int](int, self.lent)
+        settled = (row for row in self.rows if row.settled_us is not None)
+        legs = (leg for row in settled for account in row.amounts for leg in row.legs(account))
+        for source, target, asset, amount in chain(legs, self.moves):
+            net[source, asset] -= amount
+            net[target, asset] += amount
+        return {key: amount for key, amount in net.items() if key[0]}
+
+
+class SettlementLog:
+    """Follows the audited chain of one run, and builds its table at any time."""
+
+    def __init__(
+        self,
+        scenario: Scenario,
+        suite: CheckSuite,
+        plan: Sequence[Submission] | None,
+        planned_us: Callable[[Digest], int | None],
+        tolerance_us: int,
+    ) -> None:
+        """A deployment has no ``plan``. ``planned_us`` returns a request's planned time."""
+        assert suite.audit is not None, "a run has a genesis"
+        books, self._checks = suite.audit.books, suite.checks
+        self._books: Final = books
+        self._opening: Final = dict(books.balances)
+        self._scenario: Final = scenario
+        self._openings: Final = None if plan is None else planned_openings(plan)
+        self._hours: Final = None if plan is None else hours_of(scenario)
+        self._weeks: Final = None if plan is None else real_weeks_of(scenario)
+        self.tolerance_us: Final = tolerance_us
+        self.register: Final = Register(suite, planned_us)
+        self.register.blocking.follow_moves(plan or ())
+        self._requested: Final = Requested(books)
+        clock = None if plan is None else clock_of(scenario)
+        day_at = (lambda _at_us: books.today) if clock is None else clock.business_date
+        self.liquidity: Final = LiquidityMeter(books, day_at)
+        suite.audit.followers.extend((self._requested.on_receipt, self.liquidity.on_receipt))
+        self.credit: Final = CreditMeter(books, clock, plan or ())
+        suite.audit.followers.append(self.credit.on_receipt)
+        self.calendar: RealCalendar | None = None
+        """Set for a deployment, whose payment days also end in real time."""
+
+    @property
+    def ended(self) -> tuple[Sequence[Movement], ...]:
+        """The lists of the rows that have ended on the ledger. They only ever grow."""
+        return self.register.ended, self._requested.settled
+
+    def read(
+        self,
+        requests: Requests,
+        *,
+        is_idle: bool,
+        wanted: Callable[[Movement], bool] | None = None,
+        ended: Sequence[Movement] | None = None,
+    ) -> SettlementTable:
+        """The table at the end of ``requests``, which must be the present time. The run
+        ``is_idle`` if nothing more would happen before its duration ends.
+        ``wanted`` selects the rows, and ``ended`` is the part of ``self.ended`` to include."""
+        starts_us = {step.step: step.start_us for step in requests.planned if step.prompt}
+        deadlines = self._deadlines(requests, is_idle)._replace(starts_us=starts_us)
+        books, steps, clock = self._books, requests.planned, deadlines.clock
+        intentions = Intentions(requests, self._scenario)
+        sales = Sales(steps, books, intentions)
+        unplanned = (request for request in requests.rows if request.plan is None)
+        origins = {request.digest: request for request in (*unplanned, *steps) if request.digest}
+        accepted = self._accepted(requests.end_us, deadlines, ended)
+        known = {row.opened_by for row in accepted if row.opened_by}
+        others = [step for step in steps if step.digest not in known]
+        payouts = (step for step in steps if step.type in ("COUPON_PAY", "REDEEM") and step.code)
+        refused = (step for step in payouts if not (step.succeeded or intentions.excuse(step)))
+        rows = [
+            *(linked(row, origins.pop(row.opened_by, None)) for row in accepted),
+            *missing_rows(others, books, intentions),
+            *payouts_without_day(refused, books, self._scenario, clock, requests.end_us),
+            *sales.unallotted(clock),
+            *sales.bids(others),
+            *sales.orders(accepted),
+        ]
+        for digest, row in self._requested.refused.items():
+            origin = origins.get(digest)
+            # In a run with a plan, only an attacker sends requests that have no origin.
+            if digest not in known and (origin.plan is None if origin else not clock.timed):
+                rows.append(linked(row, origin))
+        rows = list(CleanedDeals(requests).explained(rows))
+        trades, attempts = Trades(rows, steps, intentions), Attempts(steps, requests.rows)
+        blocking = self.register.blocking
+        return SettlementTable(
+            rows=[
+                deadlines.judge(blocking.refused(attempts.planned(trades.followed(row))))
+                for row in filter(wanted, rows)
+            ],
+            clock=clock,
+            tolerance_us=self.tolerance_us,
+            until_us=max(deadlines.until_us, deadlines.foresees_us),
+            end_us=max(requests.end_us, self._scenario.duration if is_idle else 0),
+            sales_us=planned_sales(steps),
+            accounts=books.accounts,
+            planned_accounts=blocking.planned_accounts,
+            parties=books.parties,
+            currencies=books.genesis.currencies,
+            units={id_: unit_of(security.terms) for id_, security in books.securities.items()},
+            decimals=dict(tokens_of(books.genesis)),
+            liquidity=dict(self.liquidity.peaks),
+            credit=self._credit_days(requests.end_us, is_idle),
+            lent=dict(self.credit.lent),
+            moves=self._requested.moves,
+            opening=self._opening,
+            closing=books.balances,
+        )
+
+    def _credit_days(self, now_us: int, is_idle: bool) -> Sequence[CreditDay]:
+        end_us = self._scenario.duration
+        is_over = self._openings is not None and (is_idle or now_us >= end_us)
+        # A run that ends at midnight doesn't begin another day.
+        return self.credit.days(min(now_us, end_us - 1), is_over=is_over)
+
+    def _deadlines(self, requests: Requests, is_idle: bool) -> Deadlines:
+        """The judge of the rows. What is unpaid stays so until the end of the window. In an idle
+        run, it also counts as unpaid if it is due by the duration; see also ``foresees_us``."""
+        books, scenario, now_us = self._books, self._scenario, requests.end_us
+        first, has_plan = books.genesis.first_business_day, self._openings is not None
+        starts = starts_of(self._openings or (), self.register.opened, first, books.closed)
+        clock = BusinessClock(
+            starts,
+            scenario.calendar.day,
+            timed=has_plan,
+            hours=self._hours,
+            real_weeks=self._weeks,
+            extension_us=scenario.calendar.extension or 0,
+        )
+        end_us, until_us = max(now_us, requests.service.length_us), now_us
+        day_end_us = 0
+        if is_idle and has_plan:
+            until_us, day_end_us = max(now_us, scenario.duration), clock.end_of_day_at(now_us)
+            if not ends_with_duration(scenario):  # Its duration is only a limit, so its day counts.
+                until_us = max(until_us, day_end_us)
+            end_us = end_us if clock.hours else max(end_us, min(scenario.duration, day_end_us))
+        return Deadlines(
+            clock,
+            self.real_calendar(),
+            books.closed,
+            end_us,
+            until_us,
+            self.tolerance_us,
+            scenario.duration,
+            is_cut=is_cut(scenario),
+            first_fault_us=min((it.from_us for it in requests.history.faults), default=None),
+            foresees_us=day_end_us,
+        )
+
+    def real_calendar(self) -> RealCalendar | None:
+        """The real calendar if the ledger follows it; None in a simulation or a rehearsal."""
+        day = self._books.today or self._books.genesis.first_business_day
+        return self.calendar if self.calendar and day >= self.calendar.since else None
+
+    def _accepted(
+        self, now_us: int, deadlines: Deadlines, ended: Sequence[Movement] | None = None
+    ) -> list[Movement]:
+        """The rows of all that the ledger has accepted or owes."""
+        today = deadlines.clock.today(now_us)
+        if deadlines.real:
+            today = max(today or date.min, deadlines.real.moment(now_us).date())
+        if ended is not None:
+            return self.register.rows(today, ended)
+        return [*self.register.rows(today), *self._requested.settled]
+
+    def reconcile(self, table: SettlementTable, at_us: int) -> None:
+        """Let the check ``settlements`` compare a table just read with the chain's balances."""
+        for check in self._checks:
+            if isinstance(check, Reconciliation):
+                check.compare(table.moved(), at_us, self._checks)
+
+    def with_later_ends(
+        self, table: SettlementTable, requests: Requests, *, is_idle: bool
+    ) -> Iterator[Movement]:
+        """Yield the rows of a table, with the outcomes that payments and trades have got since."""
+        deadlines = self._deadlines(requests, is_idle)
+        known = {row.opened_by: row for row in self._accepted(requests.end_us, deadlines)}
+        for row in table.rows:
+            if row.ending or not (step := row.plan.origin) or row.outcome == "unsold":
+                yield row
+                continue
+            step = requests.later.get((step.client, step.ticket), step)
+            if (now := step.digest and known.get(step.digest)) and now.ending:
+                limit_us = row.due.overtime.limit_us if row.due.overtime else row.due.at_us
+                due = replace(row.due, at_us=limit_us if row.is_owed else None)
+                yield deadlines.judge(replace(row, ending=replace(now.ending, day=None), due=due))
+            else:
+                yield deadlines.judge(replace(row, ending=refusal_of(step)))

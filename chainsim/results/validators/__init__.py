@@ -1,1 +1,0 @@
-"""The validators and observers of a run: their membership, placement and final state."""

@@ -1,0 +1,1 @@
+"""The typed values that a run's ``summary`` stores, and those that all stages share."""

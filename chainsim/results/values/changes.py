@@ -1,0 +1,165 @@
+"""The differences between a run and the same run without faults, as the summary stores them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final, Literal
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.results.values.service.periods import Period
+from chainsim.trace.entry_access import Troubles
+
+Kind = Literal[
+    "deadline",
+    "absent",
+    "race",
+    "unfinished",
+    "fault",
+    "unknown",
+    "outage",
+    "clock",
+    "slow",
+    "reordered",
+]
+"""The reason for a difference.
+
+- deadline: a step, a trade or a queued payment missed its deadline.
+- absent: a party was absent or censored, and the others went on without it or had to wait for it.
+- race: related steps that have no order among themselves were executed in another one.
+- reordered: a Byzantine leader swapped related steps within its block.
+- unfinished: a step or a deal was not completed by the end of the run.
+- fault: a fault sent transactions of its own, as the revocation of a licence does.
+- outage: the network gave no service, and none of the kinds above applies, as for a mere delay.
+- clock: a leader's clock put the ledger's time on the wrong side of a deadline.
+- slow: the network served, but was late to execute or answer a request that it had been sent.
+- unknown: none of these explains it.
+"""
+MAX_CAUSES: Final = 4
+MAX_ROWS: Final = 200
+"""The number of rows of each list that a summary keeps."""
+
+
+class Cause(msgspec.Struct, frozen=True):
+    """The root cause of a difference from the run without faults."""
+
+    kind: Kind
+    party: str = ""
+    """The absent party, the leader that reordered or had the wrong clock, or else the sender of
+    the step with which the differences began."""
+    type: str = ""
+    """The transaction type of that party's step."""
+    outage: Period | msgspec.UnsetType = msgspec.UNSET
+    """The outage that delayed that step: its whole length, with its worst state and that cause."""
+    censor: str | msgspec.UnsetType = msgspec.UNSET
+    """The leader whose censorship made the party absent."""
+    others: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The further absent parties whose steps were needed."""
+    entry_nodes: Troubles | msgspec.UnsetType = msgspec.UNSET
+    """The entry nodes whose failure made all these parties absent."""
+    by_coalition: bool | msgspec.UnsetType = msgspec.UNSET
+    """True if ``censor`` stands for a coalition of more than f validators."""
+    is_faked: bool | msgspec.UnsetType = msgspec.UNSET
+    """True if the step is unfinished because its sender accepted a false confirmation."""
+
+    @property
+    def parties(self) -> tuple[str, ...]:
+        return self.party, *(self.others or ())
+
+    @property
+    def family(self) -> tuple[object, ...]:
+        """A value that is equal for causes which one clause can tell."""
+        leader = self.party if self.kind == "reordered" else self.censor
+        return self.kind, bool(self.outage), leader, self.entry_nodes
+
+    @property
+    def root(self) -> Cause:
+        """The cause without the step at which it took effect, if it blames something else."""
+        if self.kind == "absent":
+            return replace(self, type="")
+        is_blameless = self.kind == "unknown" or (self.outage and self.kind != "unfinished")
+        return replace(self, party="", type="") if is_blameless else self
+
+
+def joint(causes: Iterable[Cause | None]) -> Cause | None:
+    """One cause for several that acted together: all their absent parties, or else the first."""
+    known = [cause for cause in causes if cause and cause.kind != "unknown"]
+    absences = sorted((it for it in known if it.kind == "absent"), key=lambda it: it.party)
+    if not absences:
+        return min(known, key=lambda cause: cause.kind == "slow", default=None)
+    first, *_ = absences
+    others = sorted({party for it in absences for party in it.parties} - {first.party})
+    censor = first.censor if all(it.censor == first.censor for it in absences) else msgspec.UNSET
+    if not censor:
+        first = replace(first, by_coalition=msgspec.UNSET)
+    entry_nodes = first.entry_nodes
+    if any(it.entry_nodes != entry_nodes for it in absences):
+        entry_nodes = msgspec.UNSET
+    others_or_unset = tuple(others) or msgspec.UNSET
+    return replace(first, censor=censor, others=others_or_unset, entry_nodes=entry_nodes)
+
+
+class ChangedReceipt(msgspec.Struct, frozen=True, kw_only=True):
+    """A step that has another result, or that moved other amounts."""
+
+    party: str
+    type: str
+    source: str
+    """The scenario entry that plans the step, such as ``workload[1]``."""
+    planned_us: int
+    undisturbed: str
+    """The step's receipt code without faults; empty if it was not executed. A trade or a queued
+    payment that the ledger ends in either run has a row of its own: ``settled``, ``expired``,
+    ``cancelled`` or ``not settled``."""
+    disturbed: str
+    """The step's receipt code in this run. If it equals ``undisturbed``, the amounts differ."""
+    cause: Cause
+
+
+class ChangedBalance(msgspec.Struct, frozen=True, kw_only=True):
+    """A final balance that differs; amounts are in minor units."""
+
+    party: str
+    account: str
+    asset: str
+    partition: str
+    undisturbed: int
+    disturbed: int
+    causes: tuple[Cause, ...]
+    """The causes of the difference, largest effect first; at most ``MAX_CAUSES``."""
+
+
+class Cost(msgspec.Struct, frozen=True, kw_only=True):
+    """The effect of the faults on one party's holdings of one asset, in minor units."""
+
+    party: str
+    asset: str
+    difference: int = 0
+    """The party's final holdings in all accounts, minus those in the run without faults."""
+    delayed: int = 0
+    """The amount that the party received in both runs, but later in this one."""
+    longest_delay_us: int = 0
+
+
+class Changes(msgspec.Struct, frozen=True, kw_only=True):
+    """The differences from the run without faults. Each list has at most ``MAX_ROWS`` rows."""
+
+    receipts: tuple[ChangedReceipt, ...] = ()
+    """The receipts that differ, in the order of the plan."""
+    balances: tuple[ChangedBalance, ...] = ()
+    """The balances that differ, the largest of each asset first."""
+    costs: tuple[Cost, ...] = ()
+    """The effects on parties, the largest of each asset first."""
+    by_cause: dict[Kind, int] = {}
+    """The number of differing receipts for each kind of cause, including unlisted ones."""
+    balance_count: int = 0
+    cost_count: int = 0
+    units: dict[str, str] = {}
+    """For each series in the lists: the currency of its face value, or a commodity's unit."""
+    decimals: dict[str, int] = {}
+    """The decimal places of the chain's tokens."""
+
+    @property
+    def receipt_count(self) -> int:
+        return sum(self.by_cause.values())

@@ -1,0 +1,112 @@
+"""The part of a run's summary that describes a fork."""
+
+from typing import Literal
+
+import msgspec
+
+from chainsim.results.values.checks import MisbehaviourLine
+from chainsim.trace.unsafe_quorum import UnsafeQuorum
+from nodes.ledger.conventions.currencies import Units
+
+Contrast = Literal["transactions", "order", "time", "proposer"]
+
+
+class Branch(msgspec.Struct, frozen=True, kw_only=True):
+    """One of the conflicting chains that honest validators executed."""
+
+    name: str
+    """A letter. Branch A has the block that was executed first at the split."""
+    validators: tuple[str, ...]
+    """The honest validators, and any full observers, whose last block is on this branch alone."""
+    height: int
+    abandoned_by: tuple[str, ...]
+    """Those that were on this branch, and have since lost or replaced its blocks."""
+    behind: tuple[str, ...] = ()
+    """Those of the ``validators`` that have not reached ``height``."""
+
+
+class DisputedBalance(msgspec.Struct, frozen=True):
+    """A balance on which the branches disagree, with its minor units on each of them."""
+
+    account: str
+    asset: str
+    partition: str
+    owner: str
+    """Empty if the account was opened in a block that the run's own chain lacks."""
+    amounts: tuple[int, ...]
+
+
+class DisputedTransaction(msgspec.Struct, frozen=True):
+    """A transaction that some branch lacks, or whose code or postings differ between branches."""
+
+    party: str
+    number: int
+    type: str
+    codes: tuple[str | None, ...]
+    """The code of its receipt on each branch; None where it was not executed."""
+
+
+class Differences(msgspec.Struct, frozen=True, kw_only=True):
+    """The balances and transactions on which the branches of a fork disagree, as of ``height``, the
+    greatest that all reached. Amounts, codes and counts are in the order of ``branches``."""
+
+    branches: tuple[str, ...]
+    """The names of all branches or, while several are held, of those."""
+    height: int
+    balances: tuple[DisputedBalance, ...]
+    """The largest difference first; ``units`` formats the amounts."""
+    transactions: tuple[DisputedTransaction, ...]
+    later_transactions: tuple[int, ...]
+    """The number of each branch's transactions above ``height``, which are not compared."""
+    units: Units
+    first_block: tuple[Contrast, ...] = ()
+    """What differs between the proposals at the split; empty if nothing does, or if unrecorded."""
+    spent_twice: tuple[tuple[str, str, int], ...] = ()
+    """(account, asset, minor units) by which all branches' payments together exceed its funds."""
+
+
+class Signers(msgspec.Struct, frozen=True):
+    """The running validators that can sign a correct checkpoint, and the quorum that it needs."""
+
+    able: int
+    needed: int
+
+
+class Fork(msgspec.Struct, frozen=True, kw_only=True):
+    """Honest validators executed different blocks at ``height``, the second at ``at_us``."""
+
+    height: int
+    at_us: int
+    branches: tuple[Branch, ...]
+    on_no_branch: tuple[str, ...]
+    """The honest validators whose blocks fit several branches, such as one that stopped early."""
+    not_compared: tuple[str, ...]
+    """The validators that don't count as honest, so that their blocks make no branch."""
+    measured: tuple[str, ...]
+    """The branch that the run's chain, and so its figures and checks of money, follow. Only a run
+    that release 0.10.0 stored can name several, whose blocks its chain mixes."""
+    differences: Differences | None
+    """None if the blocks don't show them: a snapshot stands for blocks that no honest validator
+    executed, or equal receipts led to different states."""
+    inquiry: Literal["done", "no-logs", "no-forensics", "diverged"]
+    """Whether culprits were sought. A run may keep no logs, or its protocol may have none. A fork
+    that the fault ``diverge`` explains has no culprits."""
+    culprits: tuple[str, ...]
+    """The validators that provably caused the fork, as ``chainsim forensics`` names them."""
+    proofs: tuple[MisbehaviourLine, ...]
+    """The proofs against the culprits; they name no file unless the run was saved."""
+    too_few_signers: Signers | msgspec.UnsetType = msgspec.UNSET
+    """Set only if divergences leave too few validators to make a further checkpoint stable."""
+    unsafe_quorum: UnsafeQuorum | msgspec.UnsetType = msgspec.UNSET
+    """Set only if ``consensus.quorum`` let too few validators decide the conflicting blocks."""
+
+    @property
+    def left_out(self) -> tuple[str, ...]:
+        """The honest validators that hold another branch than the measured one."""
+        others = (branch for branch in self.branches if branch.name not in self.measured)
+        return tuple(node for branch in others for node in branch.validators)
+
+    @property
+    def ledgers(self) -> int:
+        """The number of branches that honest validators still hold."""
+        return len([branch for branch in self.branches if branch.validators])

@@ -1,0 +1,255 @@
+"""The events of a run that its story tells, and that no other part of the summary has."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.results.values.acts import RULINGS, Act, AssetTotal, is_refusal
+from chainsim.results.values.money.obligations import Kind
+from chainsim.results.values.work import Wait
+from nodes.ledger.outcomes.custody import Custody
+from nodes.ledger.values.codes import OK
+
+OrderFate = Literal["unsent", "lifted", "other"]
+"""Why an order let value escape: it was never sent, or was lifted before the value settled."""
+Completion = Literal["missed", "unknown", "apart", "complete"]
+"""The settlement of the days on which service stopped, worst first. ``apart`` means complete,
+apart from rows that also fail or are late without the faults."""
+
+
+class Tally(msgspec.Struct, frozen=True):
+    """The number of receipts of one transaction type with one code."""
+
+    type: str
+    code: str
+    count: int
+
+
+class StepTally(Tally, frozen=True):
+    """The part of a ``Tally`` that one verb sent, or that one limit refused; each may be empty."""
+
+    verb: str
+    limit: str
+
+
+class VerbBusiness(msgspec.Struct, frozen=True):
+    """Settlements that only verbs asked for: one sale or, without ``reference``, all of a kind."""
+
+    kind: Kind
+    series: str
+    reference: str = ""
+
+
+class Attack(msgspec.Struct, frozen=True):
+    """The receipts of the requests that an attacking client sent outside the plan."""
+
+    client: str
+    accepted: int
+    refused: int
+
+
+class Reconfiguration(msgspec.Struct, frozen=True, kw_only=True):
+    """A change of the validator set, with the time at which it took effect."""
+
+    at_us: int
+    joined: tuple[str, ...]
+    left: tuple[str, ...]
+    rekeyed: tuple[str, ...]
+    size: int
+    quorum: int
+    not_caught_up: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """Those of ``joined`` that could not vote by the end of their term or the run; else unset."""
+
+
+class LicenceChange(msgspec.Struct, frozen=True):
+    """One decision on a firm's licence, whose last transaction was executed at ``at_us``."""
+
+    at_us: int
+    party: str
+    before: str
+    state: str
+
+
+class MembershipVote(msgspec.Struct, frozen=True, kw_only=True):
+    """The validators' signatures on a VALIDATOR_UPDATE that was sent at ``at_us``."""
+
+    at_us: int
+    change: Literal["add", "remove", "rotate"]
+    validator: str
+    signatures: int
+    needed: int
+    byzantine: tuple[str, ...]
+    """The signers that were Byzantine at that time."""
+    refusers: tuple[str, ...]
+    """The members of a coalition that were asked to sign, and didn't."""
+    code: str
+    """The code of the request's receipt; empty if no block has the request."""
+
+    @property
+    def honest_signatures(self) -> int:
+        return self.signatures - len(self.byzantine)
+
+    @property
+    def needed_byzantine(self) -> bool:
+        """Whether the ledger accepted the change only because Byzantine validators signed it."""
+        return self.code == OK and self.honest_signatures < self.needed
+
+
+class Move(msgspec.Struct, frozen=True):
+    """A node's switch to its other site, which is in ``city``."""
+
+    at_us: int
+    node: str
+    city: str
+    is_client: bool
+
+
+class AttackWaits(msgspec.Struct, frozen=True):
+    """The waits of the workload's requests that were open while a Byzantine validator acted."""
+
+    during: Wait
+    are_over: bool
+    """False if some were still open at the end, so that ``during`` has lower bounds."""
+    undisturbed: Wait | None
+    """The waits of the same requests in the run without faults; None if there is none."""
+
+
+class Divergence(msgspec.Struct, frozen=True, kw_only=True):
+    """A validator whose ledger the fault ``diverge`` made wrong at ``at_us``, from ``height``."""
+
+    node: str
+    at_us: int
+    height: int
+    account: str
+    """The account whose balance it miscalculated."""
+    noticed_us: int | None = None
+    """When a stable checkpoint made it stop voting; None if none did."""
+    replaced_us: int | None = None
+    """When it lost or replaced the wrong state for good; None if it still holds that."""
+    finals: int = 0
+    """The transactions that became final from ``at_us`` to the first of these times, or the end."""
+
+
+class Unserved(msgspec.Struct, frozen=True, kw_only=True):
+    """A party whose business waited for over a minute because the party had no service."""
+
+    party: str
+    absent_us: int
+    """The party's whole time without service, apart from outages of the network."""
+    longest_wait_us: int
+    still_waits: bool
+    """Whether some of that business had no result at the end."""
+
+
+class HeldBack(msgspec.Struct, frozen=True, kw_only=True):
+    """The first of ``count`` steps that the plan held back for another party's delayed step."""
+
+    party: str
+    type: str
+    censored_party: str
+    censored_type: str
+    wait_us: int
+    still_waits: bool
+    source: str
+    """The script's step on which ``wait = false`` ends the wait."""
+    count: int = 1
+    blocked: Literal["by-schema", "by-plan", "overtook", "moved"] | msgspec.UnsetType = (
+        msgspec.UNSET
+    )
+    """Set if the awaited step is an order, censored or not, that then blocked this one. It says
+    whether a schema before 5 imposed the wait. A step that ``overtook`` the order did not wait,
+    and settled ``wait_us`` after the order was due; so did one that ``moved`` holdings away."""
+    is_expected: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if the scenario expects the refusal of all these steps."""
+
+
+class OpenRequest(msgspec.Struct, frozen=True):
+    """A request that was sent, and how long it had waited for a result when the run ended."""
+
+    party: str
+    type: str
+    wait_us: int
+
+
+class Highlights(msgspec.Struct, frozen=True, kw_only=True):
+    """Events on the ledger and among the validators, apart from settlements and outages."""
+
+    receipts: tuple[Tally, ...] = ()
+    """The results, by first occurrence, except attackers' and a verb's further refusals."""
+    licences: dict[str, tuple[str, ...]] = {}
+    """For each state of a licence, the firms that were put into it."""
+    frozen: tuple[AssetTotal, ...] = ()
+    """The totals of the freezes that state an amount."""
+    abandoned: dict[str, int] = {}
+    """The number of trades that were cancelled after a refusal, by the code of their first."""
+    moved: dict[Kind, int] = {}
+    """The number of coupons and of redemptions whose date a new holiday changed."""
+    nettings: int = 0
+    """The number of times that several queued payments settled together."""
+    attacks: tuple[Attack, ...] = ()
+    culprits: tuple[str, ...] = ()
+    """The validators against which there is proof."""
+    reconfigurations: tuple[Reconfiguration, ...] = ()
+    repairs: dict[str, tuple[str, ...]] = {}
+    """For each milestone of a repair, such as ``state-transferred``, the nodes that reached it."""
+    tolerated: int | None = None
+    """The number of Byzantine validators that the last validator set tolerates."""
+    completion: Completion = "unknown"
+    moves: tuple[Move, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The switches between sites; unset if there were none."""
+    attack_waits: AttackWaits | msgspec.UnsetType = msgspec.UNSET
+    """Unset if no request waited while a Byzantine validator acted, and up to release 0.9.0."""
+    held_back: HeldBack | msgspec.UnsetType = msgspec.UNSET
+    """Unset if no step waited for an order or a censored step, and up to release 0.10.0."""
+    divergences: tuple[Divergence, ...] | msgspec.UnsetType = msgspec.UNSET
+    """Unset if no validator diverged."""
+    order_fates: tuple[OrderFate, ...] | msgspec.UnsetType = msgspec.UNSET
+    """One for each of ``Settlements.escapes``; unset without any, and up to release 0.11.0."""
+    oldest_open: OpenRequest | msgspec.UnsetType = msgspec.UNSET
+    """Set only after a user's attack, which doesn't declare what it censors."""
+    unserved: tuple[Unserved, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The longest wait comes first. Unset if there is no such party, and up to release 0.10.0."""
+    membership_votes: tuple[MembershipVote, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The changes that Byzantine validators opposed or had to sign; unset if there were none."""
+    completion_omits_blocked: bool | msgspec.UnsetType = msgspec.UNSET
+    """True if an order blocked a settlement on a day that ``completion`` judges; else unset."""
+    licence_changes: tuple[LicenceChange, ...] | msgspec.UnsetType = msgspec.UNSET
+    """In the order of the chain. Unset if there were none, and up to release 0.12.0."""
+    steps: tuple[StepTally, ...] | msgspec.UnsetType = msgspec.UNSET
+    """This field and the next two are unset if empty, and up to release 0.12.0."""
+    verb_business: tuple[VerbBusiness, ...] | msgspec.UnsetType = msgspec.UNSET
+    early_refusals: tuple[tuple[str, str], ...] | msgspec.UnsetType = msgspec.UNSET
+    """Each asset and code with which settlements failed only before the first fault."""
+    failed_issues: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The sales whose ``issue`` step has not succeeded. Unset if empty, and up to 0.13.0."""
+    custody: tuple[Custody[AssetTotal], ...] | msgspec.UnsetType = msgspec.UNSET
+    """The final custody, stranded or not, of each exchange whose licence the run suspended or
+    ended. Unset if there is none, and up to release 0.13.0."""
+    taken_over: tuple[Custody[AssetTotal], ...] | msgspec.UnsetType = msgspec.UNSET
+    """By new custodian: what the verb ``move`` brought to it. Unset if that is nothing."""
+    withdrawn_admissions: tuple[tuple[str, int], ...] | msgspec.UnsetType = msgspec.UNSET
+    """Each candidate that was expelled before the vote on its seat, and the time in microseconds
+    at which its admission ended. Unset if there is none."""
+    acts: tuple[Act, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The rulings, refusals and moves. Unset up to release 0.14.0."""
+
+    @property
+    def all_acts(self) -> tuple[Act, ...]:
+        """``acts`` or, for an older run, what its totals tell of them, without times or senders."""
+        if self.acts is not msgspec.UNSET:
+            return self.acts
+        acts = []
+        for tally in self.receipts:
+            act = Act(kind="ruling", type=tally.type, code=tally.code, count=tally.count)
+            if is_refusal(tally.code):
+                acts.append(replace(act, kind="refusal"))
+            # The totals don't tell a seizure from a move by order.
+            elif tally.code == OK and tally.type in RULINGS and tally.type != "FORCED_TRANSFER":
+                acts.append(replace(act, amounts=self.frozen if tally.type == "FREEZE" else ()))
+        for firm in self.taken_over or ():
+            move = Act(kind="move", type="TRANSFER", code=OK, custodian=firm.custodian)
+            acts.append(replace(move, amounts=firm.holdings))
+        return tuple(acts)

@@ -1,0 +1,253 @@
+"""Summaries of obligations and other settlements. Amounts are minor units, times microseconds."""
+
+from __future__ import annotations
+
+import datetime
+from typing import Final, Literal, TypeAlias, get_args
+
+import msgspec
+
+from chainsim.results.values.changes import Cause
+from chainsim.results.values.money.ending import Ending, stored_failure
+from chainsim.results.values.money.orders import AuthorityOrder
+
+Kind: TypeAlias = Literal[
+    "coupon",
+    "redemption",
+    "allotment",
+    "refund",
+    "buy-back",
+    "trade",
+    "payment",
+    "claim",
+    "auction",
+    "transfer",
+    "mint",
+    "burn",
+    "seizure",
+]
+"""A ``payment`` is queued, and a ``transfer`` is not. An ``auction`` has not been allotted."""
+
+Outcome: TypeAlias = Literal[
+    "unpaid", "failed", "unsold", "late", "open", "on-time", "unplanned", "void"
+]
+"""The outcome of a row of the table of settlements.
+
+- unpaid: it is past due at the end.
+- failed: it ended without settlement.
+- unsold: an auction allotted nothing by its settlement date.
+- late: it settled after it was due.
+- open: it is neither settled nor past due.
+- on-time: it settled by its due time.
+- unplanned: an attacking client made the payment, so it was never due.
+- void: it was not meant to settle, like a cancelled trade or a losing bid.
+"""
+
+OUTCOMES: Final[tuple[Outcome, ...]] = get_args(Outcome)
+"""The outcomes, worst first."""
+
+FAILURES: Final[tuple[Outcome, ...]] = ("unpaid", "failed", "unsold")
+BREACHES: Final[tuple[Outcome, ...]] = (*FAILURES, "late")
+
+Effect: TypeAlias = Literal["lost", "extra", "changed", "late", "delayed"]
+"""The difference between a row and the same row in the run without faults.
+
+- lost: it settles only without faults.
+- extra: it settles only with them.
+- changed: it moves other amounts.
+- late: it is late only with them.
+- delayed: it settles noticeably later, with the same outcome.
+"""
+
+Limit: TypeAlias = Literal["programme", "series", "minter", "queue"]
+"""The limits on issuance and on the queue, which share the receipt code E_CAP."""
+
+MINUTES_PER_DAY: Final = 24 * 60
+
+
+class Comparison(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    """A row as the run without faults has it, and the difference that the faults made."""
+
+    effect: Effect | None = None
+    cause: Cause | None = None
+    """The root cause of the effect, or of a failure that the run without faults doesn't have."""
+    outcome: Outcome | None = None
+    """None if the run without faults has no such row."""
+    value: int | None = None
+    settled_us: int | None = None
+    harm: int | None = 0
+    """The part of the row's value that is late or fails only with faults; None if it is unknown."""
+    is_shared: bool = False
+    """Whether the row's business lacks some of that value without faults too."""
+    prolonged_by: Cause | msgspec.UnsetType = msgspec.UNSET
+    """For a late row: the absence that explains its whole delay, if ``cause``, which explains why
+    it missed its deadline, is something else."""
+    escaped: AuthorityOrder | msgspec.UnsetType = msgspec.UNSET
+    """For a row that settled: the order that stops it without the faults."""
+
+    def shares(self, outcome: Outcome) -> bool:
+        """Whether a row with this outcome is also late, or also fails, without faults."""
+        has_failed = self.outcome in FAILURES and outcome in FAILURES
+        return self.is_shared or has_failed or self.outcome == outcome == "late"
+
+
+class Obligation(msgspec.Struct, frozen=True, kw_only=True):
+    """One row of the table of settlements; the values are those of its ``Movement``."""
+
+    kind: Kind
+    series: str
+    reference: str
+    debtor: str
+    creditor: str
+    amount: int | None
+    currency: str
+    quantity: int
+    due_date: datetime.date | None
+    due_us: int | None
+    outcome: Outcome
+    ended_us: int | None
+    late_us: int
+    late_minutes: int
+    """``late_us`` in business time, in which ``calendar.day`` is 24 hours; rounded."""
+    reason: str
+    planned_us: int | None = None
+    delay_us: int | None = None
+    tax: int = 0
+    """The part of ``amount`` that is withheld."""
+    net: int | None = None
+    """``amount`` less ``tax``; None if unknown, and in a summary of release 0.3.0."""
+    unit: str = ""
+    baseline: Comparison | None = None
+    limit: Limit | None = None
+    """The limit that refused the row, if ``reason`` is E_CAP."""
+
+    @property
+    def failure(self) -> Ending | None:
+        """Why the row failed, or why an attempt to pay it did."""
+        return stored_failure(self.reason) if self.reason else None
+
+
+class Delayed(msgspec.Struct, frozen=True, kw_only=True):
+    """Totals of the obligations that settled on their due day, but later than planned."""
+
+    count: int
+    amount: int | None
+    planned_us: tuple[int, int]
+    """The first and the last planned time."""
+    ended_us: tuple[int, int]
+    longest_us: int
+
+
+class Total(msgspec.Struct, frozen=True, kw_only=True):
+    """The total of the obligations that share an outcome and a subject: one coupon, redemption,
+    auction or offer, the trades in one series, or the queued payments in one currency."""
+
+    kind: Kind
+    series: str
+    reference: str
+    outcome: Outcome
+    count: int
+    amount: int | None
+    currency: str
+    due_date: datetime.date | None
+    """The earliest due date of these obligations."""
+    late_minutes: int
+    """The longest delay, in business time."""
+    delayed: Delayed | None = None
+    tax: int = 0
+    net: int | None = None
+    quantity: int = 0
+    unit: str = ""
+    """The unit of the quantity, as in ``Obligation``."""
+    last_due_date: datetime.date | None = None
+
+    @property
+    def due(self) -> str:
+        """The due date, or the first and last one; empty if there is none."""
+        dates = dict.fromkeys(filter(None, (self.due_date, self.last_due_date)))
+        return " to ".join(map(str, dates))
+
+
+class Obligations(msgspec.Struct, frozen=True, kw_only=True):
+    """The summary of a run's obligations; its size doesn't grow with their number."""
+
+    counts: dict[Outcome, int] = {}
+    """The number of obligations by outcome, worst first; zeros are left out."""
+    totals: tuple[Total, ...] = ()
+    """The totals by subject and outcome, worst first."""
+    totals_left_out: int = 0
+    worst: tuple[Obligation, ...] = ()
+    """The worst unpaid, failed and late obligations."""
+    day_us: int = 0
+    """The length of a business day."""
+    delayed: int = 0
+    """The number of on-time obligations that were paid later than planned."""
+    longest_delays: tuple[Obligation, ...] = ()
+    decimals: dict[str, int] = {}
+    """The decimal places of the chain's tokens, from ``genesis.decimals``."""
+    never_binding: int = 0
+    """The number of unpaid and failed obligations that only the plan has, such as lost trades."""
+
+    @property
+    def listed(self) -> tuple[Obligation, ...]:
+        """The obligations that the summary lists individually, worst first."""
+        return (*self.worst, *self.longest_delays)
+
+    def count(self, *outcomes: Outcome) -> int:
+        return sum(self.counts.get(outcome, 0) for outcome in outcomes)
+
+
+class Payer(msgspec.Struct, frozen=True, kw_only=True):
+    """The totals of one party's payments that missed the close of the business day."""
+
+    party: str
+    count: int
+    amounts: dict[str, int]
+    """The cash by currency. A transfer of securities or metal adds none."""
+
+
+class MissedClose(msgspec.Struct, frozen=True, kw_only=True):
+    """The payments that settled after their cut-off, still wait after it, or expired."""
+
+    count: int
+    requested: int
+    """The number of all payments, including those that were on time or failed otherwise."""
+    unsettled: int
+    """The part of ``count`` that was never paid: it expired, or still waits at the end."""
+    amounts: dict[str, int]
+    unsettled_amounts: dict[str, int] = {}
+    payers: tuple[Payer, ...]
+    """The parties with the most payments that missed the close."""
+    decimals: dict[str, int]
+    """The decimal places of the chain's tokens."""
+
+
+class ValueDate(msgspec.Struct, frozen=True, kw_only=True):
+    """The payments and obligations behind ``final_by_value_date_ppm``, by result."""
+
+    on_time: int = 0
+    late: int = 0
+    """The number that settled after the value date."""
+    refused: int = 0
+    """The number of refused payments and failed obligations."""
+    unsettled: int = 0
+    """The number that still wait after the value date, or when the run has no work left."""
+    day_us: int = 0
+    waiting: int = 0
+    """Payments that are neither settled nor overdue at the end; ``total`` omits them."""
+    missed_close: MissedClose | msgspec.UnsetType = msgspec.UNSET
+    """The payments that missed the close; set only with ``calendar.hours``."""
+
+    @property
+    def total(self) -> int:
+        return self.on_time + self.late + self.refused + self.unsettled
+
+
+def net_of(amount: int | None, tax: int) -> int | None:
+    """A gross amount less its tax; None if the amount is unknown."""
+    return None if amount is None else amount - tax
+
+
+def business_minutes(us: int, day_us: int) -> int:
+    """A duration in minutes of business time, rounded to the nearest; any delay is at least one."""
+    return max(int(us > 0), (2 * us * MINUTES_PER_DAY + day_us) // (2 * day_us))

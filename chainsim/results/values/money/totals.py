@@ -1,0 +1,380 @@
+"""The totals of the table of settlements, as the summary stores them. Amounts are minor units."""
+
+from __future__ import annotations
+
+import datetime
+from collections.abc import Sequence
+from typing import Final, Literal, NamedTuple, cast, get_args
+
+import msgspec
+
+from chainsim.results.values.changes import Cause
+from chainsim.results.values.money.credit import Credit
+from chainsim.results.values.money.extension import Extension
+from chainsim.results.values.money.obligations import BREACHES, FAILURES, Obligations, Outcome
+from chainsim.results.values.money.orders import Escape
+from chainsim.results.values.money.setbacks import Setback
+
+Column = Literal["due", "on_time", "late", "failed", "open"]
+COLUMNS: Final[tuple[Column, ...]] = get_args(Column)
+COLUMN_OF: Final[dict[Outcome, Column]] = {
+    "on-time": "on_time",
+    "late": "late",
+    **dict.fromkeys(FAILURES, "failed"),
+    "open": "open",
+}
+"""The column in which each outcome counts. Rows with other outcomes were not due."""
+
+Breach = Literal["failed", "late"]
+Part = Literal[Column, "delayed", "late_anyway", "failed_anyway", "delayed_anyway", "extra"]
+
+
+class Sum(msgspec.Struct, frozen=True, gc=False):
+    """The number and the gross value of some rows in one asset."""
+
+    count: int = 0
+    value: int = 0
+    unknown: int = 0
+    """The number of rows whose value is unknown; ``value`` is then a lower bound."""
+
+    @classmethod
+    def of(cls, values: Sequence[int | None]) -> Sum:
+        return cls(len(values), sum(filter(None, values)), values.count(None))
+
+    def __bool__(self) -> bool:
+        return self.count > 0
+
+    def __add__(self, other: Sum) -> Sum:
+        return Sum(self.count + other.count, self.value + other.value, self.unknown + other.unknown)
+
+    def __sub__(self, other: Sum) -> Sum:
+        return Sum(self.count - other.count, self.value - other.value, self.unknown - other.unknown)
+
+
+class Line(msgspec.Struct, frozen=True, kw_only=True):
+    """What was due in one asset, and what became of it. The four outcomes add up to ``due``."""
+
+    asset: str
+    """A currency, or a series that moves without cash."""
+    party: str = ""
+    """Empty in a line for all parties, or for those that a list doesn't name."""
+    due: Sum = Sum()
+    on_time: Sum = Sum()
+    late: Sum = Sum()
+    failed: Sum = Sum()
+    """The rows that are unpaid, failed or unsold."""
+    open: Sum = Sum()
+    delayed: Sum = Sum()
+    """The part of ``on_time`` that settled noticeably later than planned."""
+    longest_delay_us: int = 0
+    late_anyway: Sum = Sum()
+    """The part of ``late`` that is also late without faults."""
+    failed_anyway: Sum = Sum()
+    """The part of ``failed`` that also fails without faults."""
+    delayed_anyway: Sum = Sum()
+    """The part of ``delayed`` that settles no sooner without faults."""
+    extra: Sum = Sum()
+    """The part of ``on_time`` and ``late`` that settles only with the faults."""
+    is_unsold: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set in the line of the payers that has unsold securities, for which no party was to pay."""
+
+    def part(self, name: Part) -> Sum:
+        return cast(Sum, getattr(self, name))
+
+    def caused(self, name: Literal[Breach, "delayed"]) -> Sum:
+        """A part, less what the run without faults is known to have too."""
+        rest = self.part(name) - self.part(cast(Part, f"{name}_anyway"))
+        # A row may be shared only in part, which leaves a value without a count.
+        return Sum(rest.count or int(rest.value > 0), rest.value, rest.unknown)
+
+
+class Usage(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    """The liquidity that a party used on one day: its largest net debit in one currency."""
+
+    date: datetime.date | None
+    party: str
+    currency: str
+    used: int
+    baseline_used: int | None = None
+    """The same without faults; None if the runs were not compared."""
+
+    @property
+    def extra(self) -> int:
+        """The liquidity that the party needed only because of the faults."""
+        return 0 if self.baseline_used is None else max(0, self.used - self.baseline_used)
+
+
+class Impact(msgspec.Struct, frozen=True, kw_only=True):
+    """What the faults cost, in the home currency or in another asset that has no rate to it."""
+
+    asset: str
+    count: int = 0
+    """The number of rows in ``value_failed_or_late``."""
+    value_failed_or_late: int = 0
+    """The value that failed or settled late, and would not have without the faults."""
+    value_on_others: int = 0
+    """The part of that value that is "harm on others" in docs/reference/settlements.md."""
+    extra_liquidity: int = 0
+    """The sum of the rises in the parties' largest net debits, on the day when it is highest."""
+    still_open: int = 0
+    """The value that the faults held up until the end of the run, and that was not yet past due."""
+    at_least: bool = False
+    """Whether the first two values are lower bounds, because of open rows or unknown amounts."""
+    is_unsettled: bool = False
+    """Whether the faults held up rows that can still settle, and will need liquidity then."""
+    per_usd_e4: dict[str, int] = {}
+    """The rates at which other currencies were converted, in 10^-4 units for a US dollar."""
+    value_failed: int | msgspec.UnsetType = msgspec.UNSET
+    value_late: int | msgspec.UnsetType = msgspec.UNSET
+    """The two parts of ``value_failed_or_late``; release 0.6.0 did not record them."""
+    value_escaped: int | msgspec.UnsetType = msgspec.UNSET
+    """The settled value that an order stops without the faults; unset up to release 0.10.0."""
+    escaped_at_least: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if the plan made a step wait for the delayed order that then blocked it."""
+
+    def figure(self, name: str) -> int:
+        """The amount in the field with this name."""
+        return getattr(self, name) or 0
+
+    def is_lower_bound(self, name: str) -> bool:
+        """Whether the amount with this name may be higher than its value."""
+        if name == "value_escaped":  # it counts only what has settled, so open rows don't matter
+            return bool(self.escaped_at_least)
+        return self.is_unsettled if name == "extra_liquidity" else self.at_least
+
+
+class LongerWaits(msgspec.Struct, frozen=True):
+    """The value outside a hold-up's peak that waited far longer, and its longest wait."""
+
+    value: int
+    duration_us: int
+    is_converted: bool | msgspec.UnsetType = msgspec.UNSET
+
+
+class HoldUp(msgspec.Struct, frozen=True, kw_only=True):
+    """The largest hold-up, in the home currency or in another asset that has no rate to it."""
+
+    asset: str
+    value_held_up: int = 0
+    """The largest value, at one moment, that had settled without the faults but not with them."""
+    peak_us: int | None = None
+    """The first such moment; None if nothing was held up."""
+    duration_us: int = 0
+    """The longest that any of this value was held up before it settled; 0 if none of it settled."""
+    mean_wait_us: int = 0
+    """The mean of those waits, weighted by value. The longest may be that of a tiny payment."""
+    never_settled: int = 0
+    """The part of this value that had not settled when the run ended."""
+    day_value: int = 0
+    """The value that is due without the faults on the day of the peak."""
+    carried_over: int | msgspec.UnsetType = msgspec.UNSET
+    """The part of the value held up that is from earlier days, and so no part of ``day_value``."""
+    converted_from: dict[str, int] | msgspec.UnsetType = msgspec.UNSET
+    """The amounts held up in their own currencies; set if any of them is not ``asset``."""
+    longer: LongerWaits | msgspec.UnsetType = msgspec.UNSET
+    is_brief: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if value was held up, but every wait, at the peak or not, lasted under a minute."""
+
+
+class CurvePoint(NamedTuple):
+    """The value that had settled on a day by some time, with the faults and without them."""
+
+    at_us: int
+    settled: int
+    baseline: int
+
+
+class Curve(msgspec.Struct, frozen=True, kw_only=True):
+    """The value settled during the day of a hold-up's peak, or else during the busiest day."""
+
+    asset: str
+    points: tuple[CurvePoint, ...]
+    """At least two exact points, in order of time; straight lines approximate the rest."""
+    close_us: int | None = None
+    """The regular close; None if the day has no opening hours."""
+    has_backlog: bool = False
+    """Whether less had settled before this day than without the faults."""
+
+
+class TotalHarm(msgspec.Struct, frozen=True, kw_only=True):
+    """A run's harm from any cause, in the home currency or in an asset that has no rate to it."""
+
+    asset: str
+    value_due: int = 0
+    value_unsettled: int = 0
+    """The value that failed, stayed unsold, or was overdue and unpaid at the end."""
+    value_settled_late: int = 0
+    """All value that settled late; ``Impact.value_late`` is the faults' part of it."""
+    mean_delay_us: int | None = None
+    """The time from planned to settled, weighted by value; None if nothing was planned."""
+    at_least: bool = False
+    """Whether the unsettled and late values are lower bounds, because rows still wait that are
+    not yet overdue, or because amounts are unknown."""
+    delay_at_least: bool = False
+    """Whether the delay is a lower bound, because what never settled counts until the end."""
+    urgent: TotalHarm | msgspec.UnsetType = msgspec.UNSET
+    """The same figures for the urgent payments alone; set if any were due."""
+    overnight_credit: int = 0
+    """The credit that banks had not repaid, in the night when it is highest."""
+    value_escaped: int | msgspec.UnsetType = msgspec.UNSET
+    """As in ``Impact``; set if any value is known to have escaped."""
+    has_credit: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if a bank had intraday credit, or missed a draw."""
+    credit_at_least: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if the overnight credit is a lower bound: a day has not ended, or a draw was missed."""
+    unblocked: TotalHarm | msgspec.UnsetType = msgspec.UNSET
+    """The figures by which settings are judged; set if an order rightly blocked a row, or one
+    escaped. Such rows are due, but count neither as unsettled or late, nor in the delay."""
+
+
+class Valued(msgspec.Struct, frozen=True, kw_only=True):
+    """The fields of ``Settlements`` that depend on the currency in which amounts are added up."""
+
+    total_harm: tuple[TotalHarm, ...]
+    baseline_harm: tuple[TotalHarm, ...] = ()
+    impacts: tuple[Impact, ...] = ()
+    hold_ups: tuple[HoldUp, ...] = ()
+    curves: tuple[Curve, ...] = ()
+
+
+class Settlements(msgspec.Struct, frozen=True, kw_only=True):
+    """The summary of a run's settlements; its size doesn't grow with their number."""
+
+    source: Literal["plan", "chain", "obligations"] = "plan"
+    """Where the rows begin. A deployment has only its ``chain``, and a run up to release 0.5.0
+    recorded only ``obligations``."""
+    is_compared: bool = False
+    """Whether the run without faults is known. If not, no money is attributed to a fault."""
+    totals: tuple[Line, ...] = ()
+    """A line for each asset, currencies first."""
+    payers: tuple[Line, ...] = ()
+    """The totals by the party that was to pay, the worst hit first."""
+    payees: tuple[Line, ...] = ()
+    """The totals by the party that was to be paid, the worst hit first."""
+    details: Obligations = Obligations()
+    """The totals by subject, and the largest rows that failed, were late or were delayed."""
+    missed_close: bool = False
+    """Whether there are late rows, and all of them settled after the market's close."""
+    causes: tuple[Cause, ...] = ()
+    """The main causes of what the faults did to rows, the largest by value first."""
+    liquidity: tuple[Usage, ...] = ()
+    """The largest extra needs of liquidity, and then the largest needs."""
+    units: dict[str, str] = {}
+    """For each series in the lines: the currency of its face value, or a commodity's unit."""
+    exchanges: dict[Part, int] = {}
+    """For each part, the trades of two currencies; each counts in the lines of both."""
+    missed_bids: int = 0
+    """The number of planned winners that missed an auction, and of ``missed_orders``."""
+    missed_orders: int | msgspec.UnsetType = msgspec.UNSET
+    """The number of orders that did not get into an offer which other orders filled."""
+    impacts: tuple[Impact, ...] = ()
+    """What the faults cost, the home currency first; empty without ``expect.beside``."""
+    extension: Extension | msgspec.UnsetType = msgspec.UNSET
+    """The extension of the day that was used or needed; set if rows were outstanding at a close."""
+    queue_overflow: int | msgspec.UnsetType = msgspec.UNSET
+    """The number of payments and trades that the ledger refused because its queue was full."""
+    total_harm: tuple[TotalHarm, ...] = ()
+    """The run's harm from any cause, the home currency first; unknown up to release 0.7.0."""
+    baseline_harm: tuple[TotalHarm, ...] = ()
+    """The same for the run without faults; empty if that is unknown."""
+    hold_ups: tuple[HoldUp, ...] = ()
+    """The hold-up in each asset, the home currency first; empty if that is unknown."""
+    setbacks: tuple[Setback, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The failed, late and delayed rows, by origin and reason; unset up to release 0.7.0."""
+    curves: tuple[Curve, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The curves of ``hold_ups``; set if days are real and anything settles without faults."""
+    credit: tuple[Credit, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The intraday credit in each currency; set if a bank had any."""
+    short_borrowers: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The banks whose payments lacked cash on a day when they had credit; set if there are any."""
+    escapes: tuple[Escape, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The rows of ``value_escaped`` by order and asset, the largest first; set if there are any."""
+    unconverted: Valued | msgspec.UnsetType = msgspec.UNSET
+    """Set if all business is in one currency other than the home currency: the figures in that."""
+
+    @property
+    def shown(self) -> Settlements:
+        """The summary for sentences and charts, which use the currency of the business."""
+        if not self.unconverted:
+            return self
+        return msgspec.structs.replace(self, **msgspec.structs.asdict(self.unconverted))
+
+    def count(self, part: Part) -> int:
+        """The number of rows of one part, in all assets."""
+        return sum(line.part(part).count for line in self.totals) - self.exchanges.get(part, 0)
+
+    def impact(self, asset: str) -> Impact:
+        """What the faults cost in one asset; nothing if ``impacts`` lacks it."""
+        return next((it for it in self.impacts if it.asset == asset), Impact(asset=asset))
+
+    def hold_up(self, asset: str = "") -> HoldUp | None:
+        """The largest hold-up in one asset, by default the home currency; None if unknown."""
+        for hold_up in self.hold_ups:
+            if asset in ("", hold_up.asset):
+                return hold_up
+        return HoldUp(asset=asset) if self.hold_ups else None
+
+    def curve(self, asset: str = "") -> Curve | None:
+        """The curve of one asset, by default the first; None if none was recorded."""
+        return next((curve for curve in self.curves or () if asset in ("", curve.asset)), None)
+
+    def harm(self, asset: str = "", *, without_faults: bool = False) -> TotalHarm | None:
+        """The total harm in one asset, by default the home currency; None if it is unknown."""
+        harms = self.baseline_harm if without_faults else self.total_harm
+        for harm in harms:
+            if asset in ("", harm.asset):
+                return harm
+        return TotalHarm(asset=asset) if harms else None
+
+    @property
+    def blocked(self) -> list[Setback]:
+        """The failures that are no harm, because an authority meant them."""
+        return [setback for setback in self.setbacks or () if setback.is_rightly_blocked]
+
+    def has_failures(self, *outcomes: Outcome) -> bool:
+        """Whether rows other than the ``blocked`` ones have one of these outcomes."""
+        blocked = sum(setback.count for setback in self.blocked if setback.result in outcomes)
+        return self.details.count(*outcomes) > blocked or any(
+            setback.result in outcomes and setback.origin == "faults"
+            for setback in self.setbacks or ()
+        )
+
+    @property
+    def waits_only_for_orders(self) -> bool:
+        """Whether rows still wait at the end, and orders rightly block all of them."""
+        waiting = [harm for harm in self.total_harm if harm.at_least]
+        return bool(waiting) and not any((harm.unblocked or harm).at_least for harm in waiting)
+
+    @property
+    def is_only_unsold(self) -> bool:
+        """Whether securities stayed unsold, and nothing else failed or was late."""
+        return self.details.count("unsold") == self.details.count(*BREACHES) > 0
+
+    @property
+    def has_harm_by_faults(self) -> bool:
+        """Whether anything failed or was late, other than what also does without the faults."""
+        return any((it.failed, it.late) != (it.failed_anyway, it.late_anyway) for it in self.totals)
+
+
+def of_obligations(owed: Obligations) -> Settlements:
+    """The totals of a run up to release 0.5.0, from the obligations that its summary recorded."""
+    sums: dict[str, dict[str, Sum]] = {}
+    unlisted = dict(owed.counts)
+
+    def add(currency: str, outcome: Outcome, part: Sum) -> None:
+        own = sums.setdefault(currency, {})
+        for column in ("due", COLUMN_OF[outcome]):
+            own[column] = own.get(column, Sum()) + part
+
+    for total in owed.totals:
+        unlisted[total.outcome] = unlisted.get(total.outcome, 0) - total.count
+        add(
+            total.currency,
+            total.outcome,
+            Sum(total.count, total.amount or 0, total.count * (total.amount is None)),
+        )
+    for outcome, count in unlisted.items():  # the summary kept only so many totals
+        if count > 0 and sums:
+            add(next(iter(sums)), outcome, Sum(count, 0, count))
+    lines = (msgspec.structs.replace(Line(asset=asset), **own) for asset, own in sums.items())
+    return Settlements(source="obligations", totals=tuple(lines), details=owed)

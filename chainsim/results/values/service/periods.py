@@ -1,0 +1,394 @@
+"""The service periods of a run as plain values, and the figures that follow from them."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import groupby
+from typing import Final, Literal
+
+import msgspec
+from msgspec.structs import force_setattr, replace
+
+from chainsim.results.values.nodes import FaultLine
+from chainsim.results.values.service.reasons import NO_REASON, Reason, recorded_reason
+from chainsim.results.values.service.triggers import Trigger
+from chainsim.results.values.service.voters import Voters
+from chainsim.results.values.spans import Spans
+from chainsim.support.text.names import shown_node
+from chainsim.support.text.quantities import long_duration, seconds
+from chainsim.trace.entry_access import ObstacleKind, Troubles
+from scenarios.calendar.opening_hours import OpeningHours
+from scenarios.support.rng import PPM
+
+State = Literal["serving", "unknown", "saturated", "stalled", "changing-leader", "no-quorum"]
+LABELS: Final[dict[State, str]] = {
+    "serving": "serving",
+    "unknown": "unknown",
+    "saturated": "saturated",
+    "stalled": "stalled",
+    "changing-leader": "changing leader",
+    "no-quorum": "no quorum",
+}
+"""Display names of the states, from best to worst."""
+OUTAGE_STATES: Final[tuple[State, ...]] = ("stalled", "changing-leader", "no-quorum")
+DECISIVE: Final = ("clients-cut-off", "messages-lost", "day-not-opened")
+UP_STATES: Final[tuple[State, ...]] = ("serving", "saturated")
+LONG_OUTAGE_US: Final = 10_000_000
+"""Downtime of this length is a concern, in one outage or in several."""
+MAX_CAUSES: Final = 3
+"""The number of causes that the explanation of an outage names."""
+BRIEF_US: Final = 1_000_000
+"""A shorter cause is named only if it takes up a tenth of the time."""
+
+
+class Period(msgspec.Struct, frozen=True):
+    """An interval with one service state, such as serving or no quorum, and its cause."""
+
+    state: State
+    from_us: int
+    until_us: int
+    cause: str = ""
+    """The wording of ``reason``, as outputs show and store it."""
+    reason: Reason = NO_REASON
+
+    def __post_init__(self) -> None:
+        if self.reason.kind != "none":
+            force_setattr(self, "cause", self.cause or str(self.reason))
+        elif self.cause:
+            force_setattr(self, "reason", recorded_reason(self.cause))
+
+    @property
+    def length_us(self) -> int:
+        return self.until_us - self.from_us
+
+    @property
+    def clause(self) -> str:
+        """The cause without semicolons, which would seem to separate the items of a list."""
+        return self.reason.worded(" and ") if self.reason.states else self.cause
+
+    @property
+    def rules_out_service(self) -> bool:
+        """Whether faults leave no quorum, no needed type of message, or no party with access."""
+        return self.state == "no-quorum" or self.reason.kind in ("clients-cut-off", "messages-lost")
+
+    def __str__(self) -> str:
+        return LABELS[self.state] + (f": {self.cause}" if self.cause else "")
+
+
+class Outage(msgspec.Struct, frozen=True):
+    """Consecutive periods in which nothing was served."""
+
+    periods: tuple[Period, ...]
+    until_us: int
+    """The outage's end; after the last period only with a recorded ``Service.resumed_us``."""
+    is_over: bool = True
+    """False if the outage never ended; its length is then a lower bound."""
+
+    @property
+    def from_us(self) -> int:
+        return self.periods[0].from_us
+
+    @property
+    def length_us(self) -> int:
+        return self.until_us - self.from_us
+
+    @property
+    def origin(self) -> Period:
+        """The period that best explains the outage: the longest one of the worst state. A stall
+        whose reason alone rules out service ranks like a loss of the quorum. A doubled time-out is
+        only a consequence."""
+
+        def rank(period: Period) -> tuple[bool, int, int]:
+            state = "no-quorum" if period.reason.kind in DECISIVE else period.state
+            return not period.reason.timeout_us, OUTAGE_STATES.index(state), period.length_us
+
+        return max(self.periods, key=rank)
+
+    @property
+    def doubled(self) -> Period | None:
+        """The longest period in which validators only waited for a doubled time-out."""
+        waits = (period for period in self.periods if period.reason.timeout_us)
+        return max(waits, key=lambda period: period.length_us, default=None)
+
+    def is_start_up(self, faults: Iterable[FaultLine]) -> bool:
+        """Whether this is a brief first election that none of the run's faults can have
+        prolonged."""
+        reasons = [period.reason for period in self.periods]
+        is_troubled = any(reason.elections or reason.outlasted_us for reason in reasons)
+        effective = (fault.as_carried_out() for fault in faults if not fault.no_effect)
+        is_disturbed = any(fault.began and fault.from_us < self.until_us for fault in effective)
+        return (
+            self.length_us < LONG_OUTAGE_US
+            and all(reason.kind == "first-election" for reason in reasons)
+            and not (is_troubled and is_disturbed)
+        )
+
+    def cause_between(self, from_us: int, until_us: int) -> Period:
+        """The whole outage as one period, with the causes of the part that a wait overlaps."""
+        period, doubled = self.origin, self.doubled
+        if doubled and doubled.from_us <= from_us < doubled.until_us:
+            period = doubled
+        elif doubled and from_us < doubled.from_us < until_us:
+            period = replace(period, cause=f"{period.clause}, then {doubled.cause}")
+        return replace(period, from_us=self.from_us, until_us=self.until_us)
+
+    @property
+    def restored_by(self) -> Trigger | None:
+        """The event after which nothing ruled out service any more; None if that is unknown."""
+        for period in reversed(self.periods):
+            reason = period.reason
+            # A fault may keep the day from being opened in a way that is no absence, as censors do.
+            is_unopened = reason.kind == "day-not-opened" and reason.faults
+            if reason.ended_by or period.rules_out_service or is_unopened:
+                return reason.ended_by
+        return None
+
+    @property
+    def explanation(self) -> str:
+        """Describe the outage's worst state and its causes in order. The time spent in that state
+        is included if it is at most 90 % of the outage."""
+        state = self.origin.state
+        times_us = Counter[str]()
+        before = [it for it in self.periods if not it.reason.timeout_us] or self.periods
+        for period in before:
+            times_us[period.cause] += period.length_us * (period.state == state)
+        length_us = times_us.total()
+        main = {cause for cause, us in times_us.items() if us >= BRIEF_US or 10 * us >= length_us}
+        periods = (it for it in self.periods if it.state == state and it.cause in main)
+        phases = [next(same) for _, same in groupby(periods, lambda it: it.cause)] or [self.origin]
+        if len(phases) > MAX_CAUSES:
+            first, *later = phases
+            longest = max(later, key=lambda it: times_us[it.cause])
+            causes = f"{first.clause}, then {len(later):,} more phases, above all {longest.clause}"
+        else:
+            causes = ", then ".join(it.clause for it in phases)
+        words = LABELS[state] + (f": {causes}" if causes else "")
+        if 10 * length_us > 9 * (self.periods[-1].until_us - self.from_us):
+            return words
+        if doubled := self.doubled:
+            words += f"; {long_duration(doubled.length_us)} waiting for a doubled time-out"
+        return f"{long_duration(length_us)} of it {words}"
+
+    @property
+    def length(self) -> str:
+        return ("" if self.is_over else "at least ") + long_duration(self.length_us)
+
+
+class Absence(msgspec.Struct, frozen=True, omit_defaults=True):
+    """A period in which one client was without service for a reason of its own."""
+
+    from_us: int
+    until_us: int
+    kind: ObstacleKind
+    entry_nodes: Troubles = ()
+    began_by: Trigger | None = None
+    ended_by: Trigger | None = None
+    is_over: bool = True
+    """False in a summary if the absence lasted to the end of the last period."""
+
+
+def spans_of(absences: Iterable[Absence], *kinds: ObstacleKind) -> Spans:
+    """The times of the absences of these kinds, or else of all."""
+    return Spans.merged(
+        (it.from_us, it.until_us) for it in absences if it.kind in kinds or not kinds
+    )
+
+
+class ClientDowntime(msgspec.Struct, frozen=True):
+    """The time for which a client could not use the network for reasons of its own."""
+
+    id: str
+    down_us: int
+    """The time for which the client was crashed or paused."""
+    cut_off_us: int
+    """The time of its other absences, except while faults ruled out service for all."""
+    entry_us: int | msgspec.UnsetType = msgspec.UNSET
+    """The part of ``cut_off_us`` outside all outages in which entry nodes failed the client."""
+    entry_nodes: dict[str, str] | msgspec.UnsetType = msgspec.UNSET
+    """Those entry nodes, each with the state in which it did most harm, such as ``down``."""
+    absences: tuple[Absence, ...] | None = None
+    """The client's absences, without those in which it was only degraded. None if unrecorded."""
+
+    @property
+    def entry_share(self) -> str:
+        """Words such as ``5 min of it `` if entry nodes explain only a part of ``cut_off_us``."""
+        entry_us = self.entry_us or 0
+        is_nearly_all = 100 * entry_us >= 99 * self.cut_off_us
+        return "" if is_nearly_all else f"{long_duration(entry_us)} of it "
+
+    def __str__(self) -> str:
+        times = {"down": self.down_us, "cut off": self.cut_off_us}
+        text = ", ".join(f"{what} {seconds(us)}" for what, us in times.items() if us)
+        if self.entry_nodes:
+            states = ", ".join(f"{node} {state}" for node, state in self.entry_nodes.items())
+            text += f" ({self.entry_share}entry: {states})"
+        return f"{shown_node(self.id)} {text}"
+
+
+class Service(msgspec.Struct, frozen=True):
+    """A run's availability: consecutive periods of service or outage, from time 0."""
+
+    periods: tuple[Period, ...] = ()
+    clients: tuple[ClientDowntime, ...] = ()
+    """The clients with the most downtime, the longest first."""
+    resumed_us: int | None = None
+    """When service resumed, if the last period is an outage that is known to be over. Only
+    releases up to 0.12.0 recorded a time after the end of that period."""
+    hours: OpeningHours | msgspec.UnsetType = msgspec.UNSET
+    """If set, totals and shares count only these hours. Periods and outages keep their lengths."""
+    down_and_cut_off: dict[str, list[tuple[int, int]]] | msgspec.UnsetType = msgspec.UNSET
+    """By client, the intervals in which it was down, and could not have got a result anyway."""
+    voters: Voters | msgspec.UnsetType = msgspec.UNSET
+    """Who could vote, and when; unset up to release 0.10.0."""
+    presumed_us: int | msgspec.UnsetType = msgspec.UNSET
+    """The time that counts as serving under a user's attack. Such an attack shows as an outage only
+    while requests wait, so the downtime may be longer by this much."""
+    lengthened_from_us: int | msgspec.UnsetType = msgspec.UNSET
+    """The scenario's own duration, if the periods go beyond it because of ``--fault``."""
+
+    @property
+    def length_us(self) -> int:
+        return self.periods[-1].until_us if self.periods else 0
+
+    @property
+    def unknown_us(self) -> int:
+        """The time for which traces are missing. If there is any, availability is unknown."""
+        return self.time_us("unknown")
+
+    @property
+    def availability_ppm(self) -> int:
+        """The share of the time in the state ``serving``, rounded down."""
+        return self.share_ppm("serving")
+
+    @property
+    def of_network(self) -> Service:
+        """The service as if every day had been opened in time, which is up to one party."""
+        periods = (
+            Period("serving", period.from_us, period.until_us)
+            if period.reason.kind == "day-not-opened"
+            else period
+            for period in self.periods
+        )
+        return replace(self, periods=tuple(periods))
+
+    def counted_us(self, from_us: int, until_us: int) -> int:
+        """The length of an interval, counting only opening hours if the run has them."""
+        return self.hours.within(from_us, until_us) if self.hours else until_us - from_us
+
+    def time_us(self, *states: State) -> int:
+        """The total time in the given service states; with opening hours, only those count."""
+        periods = (period for period in self.periods if period.state in states)
+        return sum(self.counted_us(period.from_us, period.until_us) for period in periods)
+
+    def window_us(self, *states: State) -> int:
+        """The time of which the share of ``states`` is taken. Time that ``--fault`` added counts
+        only against them, or else a harmless late fault would raise the uptime."""
+        return self.counted_us(0, self.length_us) - self._added_us(*states)
+
+    def share_ppm(self, *states: State) -> int:
+        time_us = self.time_us(*states) - self._added_us(*states)
+        return PPM * time_us // max(1, self.window_us(*states))
+
+    def _added_us(self, *states: State) -> int:
+        """The time in these states after the scenario's own duration."""
+        if not self.lengthened_from_us:
+            return 0
+        added = self.spans(*states).between(self.lengthened_from_us, self.length_us)
+        return sum(self.counted_us(*span) for span in added)
+
+    def totals_us(self) -> dict[State, int]:
+        """The time in each service state that occurred, within opening hours; best state first."""
+        return {state: us for state in LABELS if (us := self.time_us(state))}
+
+    def spans(self, *states: State) -> Spans:
+        """The intervals in which the service was in any of these states."""
+        return Spans((it.from_us, it.until_us) for it in self.periods if it.state in states)
+
+    def outages(self) -> list[Outage]:
+        runs = groupby(self.periods, key=lambda period: period.state in OUTAGE_STATES)
+        parts = (tuple(periods) for is_outage, periods in runs if is_outage)
+        found = [Outage(periods, periods[-1].until_us) for periods in parts]
+        if found and found[-1].until_us == self.length_us:
+            until_us = self.resumed_us or self.length_us
+            found[-1] = Outage(found[-1].periods, until_us, self.resumed_us is not None)
+        return found
+
+    def longest_outage(self) -> Outage | None:
+        return max(self.outages(), key=lambda outage: outage.length_us, default=None)
+
+    def worst_outage(self, at_least_us: int) -> Outage | None:
+        """Of the outages of at least this length, the one that took most of the opening hours."""
+        return max(
+            (it for it in self.outages() if it.length_us >= at_least_us),
+            key=lambda it: (self.counted_us(it.from_us, it.until_us), it.length_us),
+            default=None,
+        )
+
+    def rank_of(self, worst: Outage) -> str:
+        """A clause that keeps the worst outage from passing for the only one; empty if it is."""
+        count = len(self.outages())
+        if count == 1:
+            return ""
+        measure = "" if worst == self.longest_outage() else " in opening hours"
+        return f", the longest{measure} of {count:,} outages"
+
+    def longest_impaired(self, count: int) -> tuple[list[Period], int]:
+        """The ``count`` longest impaired periods in time order, and the number of the others."""
+        impaired = [period for period in self.periods if period.state != "serving"]
+        longest = sorted(impaired, key=lambda period: -period.length_us)[:count]
+        return sorted(longest, key=lambda period: period.from_us), len(impaired) - len(longest)
+
+    def worst_states(self, cells: int, length_us: int) -> list[State | None]:
+        """The worst state in each of ``cells`` equal parts of ``length_us``; None past the end."""
+        ranks: dict[State | None, int] = {None: -1} | {it: k for k, it in enumerate(LABELS)}
+        found: list[State | None] = [None] * cells
+        for period in self.periods:
+            last = min(cells - 1, (period.until_us - 1) * cells // length_us)
+            for cell in range(period.from_us * cells // length_us, last + 1):
+                found[cell] = max(found[cell], period.state, key=ranks.__getitem__)
+        return found
+
+    def strip(self, cells: int) -> Iterator[str]:
+        """The state of each cell of a strip: the worst, or "closed" outside the opening hours."""
+        for cell, state in enumerate(self.worst_states(cells, self.length_us)):
+            from_us, until_us = (self.length_us * edge // cells for edge in (cell, cell + 1))
+            is_closed = from_us < until_us and not self.counted_us(from_us, until_us)
+            if state:
+                yield "closed" if is_closed and state == "serving" else state
+
+
+def overlay(below: Iterable[Period], above: Sequence[Period]) -> list[Period]:
+    """Merge two sorted lists of disjoint periods; ``above`` wins where they overlap."""
+    return sorted([*uncovered(below, above), *above], key=lambda period: period.from_us)
+
+
+def uncovered(periods: Iterable[Period], cover: Sequence[Period]) -> Iterator[Period]:
+    """The parts of ``periods`` outside ``cover``. Both are sorted and disjoint."""
+    first = 0
+    for period in periods:
+        while first < len(cover) and cover[first].until_us <= period.from_us:
+            first += 1
+        from_us, index = period.from_us, first
+        while index < len(cover) and cover[index].from_us < period.until_us:
+            if from_us < cover[index].from_us:
+                yield replace(period, from_us=from_us, until_us=cover[index].from_us)
+            from_us = cover[index].until_us
+            index += 1
+        if from_us < period.until_us:
+            yield replace(period, from_us=from_us)
+
+
+def append_uncovered(periods: list[Period], later: Iterable[Period]) -> list[Period]:
+    """Append the part of each later period that follows the last of ``periods``, merging equal
+    neighbours. Returns ``periods``."""
+    for period in later:
+        last = periods[-1] if periods else Period("serving", -1, -1)
+        from_us = max(period.from_us, last.until_us)
+        if from_us >= period.until_us:
+            continue
+        if (last.state, last.reason, last.until_us) == (period.state, period.reason, from_us):
+            periods[-1] = replace(last, until_us=period.until_us)
+        else:
+            periods.append(replace(period, from_us=from_us))
+    return periods

@@ -1,0 +1,114 @@
+"""The reason for a service period as a value, and its wording."""
+
+from __future__ import annotations
+
+from typing import Final, Literal
+
+import msgspec
+
+from chainsim.results.values.service.triggers import Trigger
+from chainsim.support.text.names import names
+from chainsim.support.text.quantities import long_duration, plural, seconds
+from chainsim.trace.inability import Inability
+
+Kind = Literal[
+    "none", "validators-out", "links-cut", "leader-out", "leader-abandoned", "term-lost",
+    "first-election", "elections", "recovering", "rounds-apart", "next-round", "reconnecting",
+    "clients-cut-off", "messages-lost", "day-not-opened", "empty-blocks", "queue-stuck",
+    "unexplained", "unanswered", "queue-full", "blocks-full", "windows-full", "untraced",
+    "unrecorded", "recorded", "doubled-timeout",
+]  # fmt: skip
+TEMPLATES: Final[dict[Kind, str]] = {
+    "links-cut": "links between validators are cut",
+    "leader-abandoned": "validators give up on {nodes}",
+    "term-lost": "{nodes} lost its term",
+    "first-election": "first election",
+    "recovering": "requests are sent again and validators catch up",
+    "rounds-apart": "validators wait for their round timers to bring them into one round",
+    "next-round": "validators wait for the next round, as lost messages are not sent again",
+    "doubled-timeout": "validators wait for a time-out that has doubled to {timeout}",
+    "reconnecting": "connections recover after a fault",
+    "clients-cut-off": "all clients are cut off from validators that they need",
+    "messages-lost": "no {subject} message reaches a quorum",
+    "day-not-opened": "the business day {subject} was not opened",
+    "empty-blocks": "only empty blocks are decided",
+    "queue-stuck": "the {subject} of {nodes} is saturated",
+    "unexplained": "a quorum is up, but no request becomes final",
+    "unanswered": "no request becomes final",
+    "queue-full": "the {subject} of {nodes}",
+    "blocks-full": "blocks are full (consensus.{subject})",
+    "windows-full": "clients' windows are full (genesis.policies.request_window)",
+    "untraced": "no trace of {nodes}",
+    "unrecorded": "no trace of a request of {subject}",
+}
+"""The wording of each kind. The other kinds have none beyond their ``states`` and ``elections``."""
+_RECORDED: Final[dict[str, Kind]] = {
+    "first election": "first-election",
+    "requests are sent again and validators catch up": "recovering",
+    "validators wait for their round timers to bring them into one round": "rounds-apart",
+    "validators wait for the next round, as lost messages are not sent again": "next-round",
+    "clients' windows are full (genesis.policies.request_window)": "windows-full",
+}
+"""The causes of releases up to 0.6.0 that outputs tell apart. Stored runs fix these strings."""
+
+
+class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
+    """Why the service was in some state."""
+
+    kind: Kind = "none"
+    nodes: tuple[str, ...] = ()
+    faults: tuple[int, ...] = ()
+    """The indexes of the faults that were active in the period, on ``nodes`` if there are any."""
+    states: tuple[str, ...] = ()
+    """For validators that can't take part: the state of each of ``nodes``, such as ``down``."""
+    subject: str = ""
+    """The resource, setting, party, message type or date that the kind refers to."""
+    elections: int = 0
+    """The number of elections that failed during a change of leader."""
+    outlasted_us: int = 0
+    """The leader's time-out, if the fsyncs of a quorum took longer during a change of leader."""
+    cut_by: tuple[int, ...] = ()
+    """The indexes of the faults that rule out service by stopping messages, sent or not."""
+    ended_by: Trigger | None = None
+    """The repair, restart or move that removed what ruled out service, if one did."""
+    timeout_us: int = 0
+    """If validators could serve again, but waited for a time-out that had doubled: its length."""
+    cap: str = ""
+    """The setting that would have limited ``timeout_us``, if it is unset and would help."""
+
+    def __str__(self) -> str:
+        return self.worded("; ")
+
+    def worded(self, separator: str) -> str:
+        timeout = long_duration(self.timeout_us)
+        groups: dict[str, list[str]] = {}
+        for node, state in zip(self.nodes, self.states, strict=False):
+            groups.setdefault(state, []).append(node)
+        parts = [f"{names(ids)} {'are' if ids[1:] else 'is'} {how}" for how, ids in groups.items()]
+        if self.kind != "links-cut" or Inability.CUT_OFF.words not in groups:
+            template = TEMPLATES.get(self.kind, "")
+            nodes = names(self.nodes)
+            parts.append(template.format(nodes=nodes, subject=self.subject, timeout=timeout))
+        text = separator.join(filter(None, parts))
+        if self.elections:
+            failed = f"{plural(self.elections, 'election')} failed"
+            leaderless = f"{plural(self.elections, 'term')} passed without an honest leader"
+            text += ", and " * bool(text) + (failed if self.outlasted_us else leaderless)
+        if self.outlasted_us:
+            text += " because" if self.elections else " while"
+            text += f" fsyncs outlast the time-out of {seconds(self.outlasted_us)}"
+        if self.timeout_us and self.kind != "doubled-timeout":
+            text += f", and the time-out has doubled to {timeout}"
+        if self.cap:
+            text += f", which {self.cap.rpartition('.')[2]} would cap"
+        return text
+
+
+NO_REASON: Final = Reason()
+
+
+def recorded_reason(cause: str) -> Reason:
+    """The reason for a period of a stored run that has only the text of its cause."""
+    if cause.startswith("first election") and cause not in _RECORDED:
+        return Reason("first-election", elections=1)  # the text goes on to failures or slow disks
+    return Reason(_RECORDED.get(cause, "recorded"))

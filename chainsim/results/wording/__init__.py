@@ -1,0 +1,1 @@
+"""The wording that is stored with a run, or that a layer below ``report`` needs."""

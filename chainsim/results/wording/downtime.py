@@ -1,0 +1,31 @@
+"""Formats downtime and its causes, for ``seats`` and for expectations."""
+
+from __future__ import annotations
+
+from chainsim.results.figures.downtime.yearly import Contributor
+from chainsim.support.text.quantities import plural
+
+
+def cause(contributor: Contributor) -> str:
+    """Describe one cause of downtime: ``city dubai + any 1 other validator``."""
+    parts = [f"city {city}" for city in contributor.cities]
+    parts += [f"owner {owner}" for owner in contributor.owners]
+    if contributor.validators:
+        count = plural(contributor.validators, "other validator" if parts else "validator")
+        likeliest = ", ".join(contributor.least_reliable)
+        parts.append(f"any {count}" + (f" (most often {likeliest})" if likeliest else ""))
+    return " + ".join(parts)
+
+
+def number(value: float) -> str:
+    """Format a number with three significant digits, or with all digits before the point."""
+    return f"{value:,.0f}" if value >= 999.5 else f"{value:.3g}"
+
+
+def length(hours: float) -> str:
+    """A time to three significant digits, in days, hours, minutes or seconds."""
+    if hours >= 240:
+        return f"{number(hours / 24)} d"
+    if hours >= 1:
+        return f"{number(hours)} h"
+    return f"{number(hours * 60)} min" if hours >= 1 / 60 else f"{number(hours * 3600)} s"

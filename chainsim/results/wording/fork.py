@@ -1,0 +1,201 @@
+"""Puts a ``Fork`` into words: who is on which side, who is guilty, and whose money is in doubt."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from chainsim.results.values.fork import Branch, Differences, Fork
+from chainsim.results.values.summary import NodeLine, RunSummary
+from chainsim.support.text.moments import Clock
+from chainsim.support.text.prose import abridged, listed, sentences, spelled
+from chainsim.support.text.quantities import plural
+from chainsim.trace.unsafe_quorum import NOT_GUILTY
+
+MAX_NAMED: Final = 8
+"""The number of validators or owners that a sentence names; it counts the others."""
+MAX_BALANCES: Final = 6
+"""The number of balances that fit on a terminal's first screen below the branches."""
+
+_WITHOUT_CULPRITS: Final = {
+    "done": "the honest validators' logs prove no validator guilty of the fork",
+    "no-logs": "the culprits are unknown until the command chainsim forensics has sought them",
+    "no-forensics": "this protocol has no forensics, so no validator can be proven guilty",
+    "diverged": "a software bug explains the difference, so no validator is guilty of it",
+}
+_CONTRASTS: Final = {"order": "order of transactions", "time": "timestamp"}
+
+Name = Callable[[str], str]
+"""Gives the display name of an id."""
+
+
+class ForkAccount(NamedTuple):
+    """The texts with which every output of a forked run begins, in the order of the fields."""
+
+    heading: str
+    trunk: str
+    """The last block that the branches share."""
+    branches: tuple[str, ...]
+    findings: tuple[str, ...]
+    """A paragraph each on the validators without a branch, on guilt, and on the money in doubt."""
+    balances: tuple[tuple[str, ...], ...]
+    """The headings and rows of the table of the largest differences; empty if there are none."""
+    remarks: str
+
+
+def account_of(
+    fork: Fork, clock: Clock, cheats: Sequence[str], *, has_assets: bool, name: Name = str
+) -> ForkAccount:
+    """Tells a fork. ``cheats`` are the validators against which the run has any other proof."""
+    differences = fork.differences
+    state = f"honest nodes hold {spelled(fork.ledgers)} different ledgers"
+    if fork.ledgers < 2:
+        state = "the honest nodes have since left all but one of its branches"
+    trunk = f"block {fork.height - 1:,}" if fork.height > 1 else "genesis"
+    doubt = _doubt(fork, name) if has_assets else ()
+    remarks = list(_transactions(differences, fork)) if differences else []
+    if has_assets:
+        remarks.append(f"the figures of money were measured {scope_with_holders(fork, name)}")
+    remarks.append("the figures of service count all branches together")
+    findings = map(sentences, (_outside(fork, cheats, name), guilt(fork, cheats, name), doubt))
+    return ForkAccount(
+        heading=sentences([f"at {clock.at(fork.at_us)}, {headline(fork)}: {state}"]),
+        trunk=trunk if differences else "...",
+        branches=tuple(_branch(branch, name) for branch in fork.branches),
+        findings=tuple(filter(None, findings)),
+        balances=tuple(_table(differences)) if differences else (),
+        remarks=sentences(remarks),
+    )
+
+
+def headline(fork: Fork) -> str:
+    """The clause with which a forked run's verdict begins."""
+    # If blocks are missing, an earlier conflict may be among them.
+    return f"the ledger forked {'at' if fork.differences else 'by'} block {fork.height:,}"
+
+
+def scope(fork: Fork) -> str:
+    """Says where the run's figures of money were measured, as in ``on branch A``."""
+    if fork.inquiry == "diverged" and not fork.measured:
+        return "as correct software would have it"
+    if len(fork.measured) > 1:
+        return f"on a mix of branches {listed(list(fork.measured))}"
+    return f"on branch {fork.measured[0]}" if fork.measured else "before the fork"
+
+
+def scope_with_holders(fork: Fork, name: Name = str) -> str:
+    """Like ``scope``, but also says whose ledger that is, and whose it is not."""
+    words = scope(fork)
+    measured = [branch for branch in fork.branches if branch.name in fork.measured]
+    if not measured:
+        return words
+    if len(measured) > 1:
+        return f"{words}, which no validator holds"
+    if holders := measured[0].validators:
+        words += f", the ledger of {_names(holders, name)}"
+    else:
+        words += ", which no honest validator holds any more"
+    return f"{words}; that leaves out {_names(fork.left_out, name)}" if fork.left_out else words
+
+
+def side(summary: RunSummary, node: NodeLine) -> str:
+    """A node's state after a fork, when heights don't show who has caught up; otherwise empty."""
+    fork, down = summary.fork, "" if node.up else f", {node.standing or 'down'}"
+    if node.untraced or not (fork or summary.has_unrecorded_fork):
+        return ""
+    if not fork:
+        return f"branch not recorded{down}"
+    for branch in fork.branches:
+        if node.id in branch.validators:
+            return f"on branch {branch.name}{down}"
+    if node.id in fork.on_no_branch:
+        return f"on no branch{down}"
+    return f"proven guilty{down}" if node.id in fork.culprits else f"not compared{down}"
+
+
+def _names(ids: Iterable[str], name: Name) -> str:
+    return listed(abridged([name(id_) for id_ in dict.fromkeys(ids)], MAX_NAMED))
+
+
+def _branch(branch: Branch, name: Name) -> str:
+    groups = {
+        "held": [node for node in branch.validators if node not in branch.behind],
+        "held in part": branch.behind,
+        "abandoned": branch.abandoned_by,
+    }
+    holders = (f"{verb} by {_names(ids, name)}" for verb, ids in groups.items() if ids)
+    return f"branch {branch.name}, up to block {branch.height:,}: {'; '.join(holders)}"
+
+
+def _outside(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
+    if fork.on_no_branch:
+        yield f"on no branch: {_names(fork.on_no_branch, name)}, whose blocks fit more than one"
+    if unproven := [id_ for id_ in fork.not_compared if id_ not in (*fork.culprits, *cheats)]:
+        yield f"the branches leave out {_names(unproven, name)}, which can't be relied on"
+
+
+def guilt(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
+    """Yields the clauses on who is proven guilty of the fork, or on why no validator is."""
+    if fork.unsafe_quorum:
+        yield fork.unsafe_quorum.explanation
+    if fork.culprits:
+        yield f"signed votes prove {_names(fork.culprits, name)} guilty of the fork"
+    elif fork.unsafe_quorum:
+        yield NOT_GUILTY
+    else:
+        yield _WITHOUT_CULPRITS[fork.inquiry]
+    if not set(fork.culprits).issubset(fork.not_compared):
+        yield "a proof shows no intent: a restart can make a validator forget its votes"
+    if others := [id_ for id_ in cheats if id_ not in fork.culprits]:
+        yield f"other signed messages prove that {_names(others, name)} cheated"
+
+
+def _doubt(fork: Fork, name: Name) -> Iterator[str]:
+    if fork.differences is None:
+        yield "the recorded blocks don't show which balances differ"
+        return
+    balances, when = fork.differences.balances, f"as of block {fork.differences.height:,}"
+    if any(branch.height > fork.differences.height for branch in fork.branches):
+        when += ", where the shortest compared branch ends"
+    if not balances:
+        yield f"no balance differs {when}"
+        return
+    for account, asset, minor in fork.differences.spent_twice[:MAX_NAMED]:
+        amount = fork.differences.units.text(minor, asset)
+        yield f"{amount} of {account} was spent twice, in different payments on the branches"
+    owners = _names((balance.owner or balance.account for balance in balances), name)
+    yield f"the holdings of {owners} {'are' if fork.ledgers > 1 else 'were'} in doubt"
+    largest = f"; these are the {spelled(MAX_BALANCES)} largest" if balances[MAX_BALANCES:] else ""
+    yield f"the branches disagree on {plural(len(balances), 'balance')} {when}{largest}"
+
+
+def _table(differences: Differences) -> Iterator[tuple[str, ...]]:
+    if differences.balances:
+        yield ("account", *(f"on branch {name}" for name in differences.branches))
+    for balance in differences.balances[:MAX_BALANCES]:
+        partition = "" if balance.partition == "free" else f" ({balance.partition})"
+        amounts = (differences.units.text(minor, balance.asset) for minor in balance.amounts)
+        yield (balance.account + partition, *amounts)
+
+
+def contrast(differences: Differences, fork: Fork) -> Iterator[str]:
+    """Yields a clause on what tells the branches apart, if no balance does."""
+    if differences.first_block and not differences.balances:
+        what = listed([_CONTRASTS.get(it, it) for it in differences.first_block])
+        yield f"the versions of block {fork.height:,} differ in their {what}"
+
+
+def _transactions(differences: Differences, fork: Fork) -> Iterator[str]:
+    up_to, disputed = f"up to block {differences.height:,}", differences.transactions
+    if not disputed:
+        is_reordered = differences.balances and fork.inquiry != "diverged"
+        order = ", but in another order or in other blocks" if is_reordered else ""
+        yield f"{up_to}, the branches have the same transactions{order}"
+        yield from contrast(differences, fork)
+    if lacking := sum(None in transaction.codes for transaction in disputed):
+        yield f"{up_to}, {plural(lacking, 'transaction')} did not reach every branch"
+    if changed := len(disputed) - lacking:
+        yield f"the result of {plural(changed, 'transaction')} depends on the branch"
+    for name, count in zip(differences.branches, differences.later_transactions, strict=True):
+        if count:
+            yield f"branch {name} has {plural(count, 'later transaction')}, not compared"

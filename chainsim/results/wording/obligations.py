@@ -1,0 +1,183 @@
+"""Describes obligations in the words that the summary, report and dashboard share."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from chainsim.results.values.money.obligations import (
+    Delayed,
+    Limit,
+    Obligation,
+    Obligations,
+    Outcome,
+    Total,
+)
+from chainsim.support.text.amounts import amount
+from chainsim.support.text.moments import Clock
+from chainsim.support.text.quantities import long_duration, plural, seconds
+from chainsim.support.text.scales import spoken
+from nodes.ledger.conventions.currencies import COMMODITY_UNITS
+from scenarios.values.units import CLOCK_DAY_US
+
+MAX_NAMED: Final = 3
+"""The number of totals that a sentence names for each outcome; the rest are counted."""
+
+
+_ISSUERS: Final = ("coupon", "redemption")
+"""The kinds of obligation that an issuer owes; they are listed from their payment day on."""
+_REQUESTED: Final = ("transfer", "mint", "burn", "seizure")
+
+LABELS: Final[dict[Outcome, str]] = {
+    "unpaid": "unpaid",
+    "failed": "failed",
+    "unsold": "unsold",
+    "late": "paid late",
+    "open": "still open",
+    "on-time": "on time",
+    "void": "cancelled",
+}
+LIMITS: Final[dict[Limit, str]] = {
+    "programme": "the programme's cap",
+    "series": "the supply limit of the series",
+    "minter": "the minter's limit",
+    "queue": "the limit of the ledger's queue",
+}
+
+
+def money(
+    owed: Obligations,
+    item: Obligation | Total,
+    part: Delayed | None = None,
+    *,
+    is_exact: bool = True,
+) -> str:
+    """Format an obligation's amount, or that of ``part``, with its currency: ``1,000.00 PKR``."""
+    minor, shown = (part or item).amount, amount if is_exact else spoken
+    if not item.currency:  # securities or a commodity, free of payment
+        return item.series if part else shown(item.quantity, "", item.unit, owed.decimals)
+    if minor is None:
+        return f"unknown {item.currency}"
+    return shown(minor, item.currency, decimals=owed.decimals)
+
+
+def amounts(owed: Obligations, item: Obligation | Total, *, is_exact: bool = True) -> list[str]:
+    """Format an obligation's gross amount, any tax and net amount, and what it pays for."""
+    words = [money(owed, item, is_exact=is_exact)]
+    shown = partial(amount if is_exact else spoken, decimals=owed.decimals)
+    if item.tax and item.net is not None:
+        words += [f"tax {shown(item.tax, item.currency)}", f"net {shown(item.net, item.currency)}"]
+    if item.unit in COMMODITY_UNITS and item.currency:
+        words.append(f"for {shown(item.quantity, '', item.unit)}")
+    elif is_exchange(item):
+        words.append(f"for {shown(item.quantity, item.unit)}")
+    return words
+
+
+def is_exchange(item: Obligation | Total) -> bool:
+    """Whether an obligation is a currency exchange: a trade of one currency for another."""
+    return item.kind == "trade" and item.unit == item.series
+
+
+def subject(item: Obligation | Total) -> str:
+    """Names what is owed, such as ``coupon 4 of PIB-5Y`` or ``3 trades in PIB-5Y``."""
+    if item.kind == "coupon":
+        return f"coupon {item.reference} of {item.series}"
+    if item.kind == "redemption":
+        return f"redemption of {item.series}"
+    if item.kind == "payment":
+        several = isinstance(item, Total) and plural(item.count, "queued payment")
+        return several or f"payment {item.reference}"
+    if item.kind == "auction":
+        return f"unsold face value of auction {item.reference}"
+    if isinstance(item, Total) and is_exchange(item):
+        return f"{plural(item.count, 'exchange')} of {item.series} for {item.currency}"
+    if item.kind in _REQUESTED:
+        name = plural(item.count, item.kind) if isinstance(item, Total) else item.kind
+        return f"{name} of {item.series}" if item.series else name
+    if isinstance(item, Total):
+        return f"{plural(item.count, item.kind)} in {item.reference or item.series}"
+    return f"trade {item.reference}" if item.kind == "trade" else f"{item.kind} in {item.reference}"
+
+
+def hours(minutes: int) -> str:
+    """A delay in business time: ``45 min``, ``27 h 6 min``."""
+    whole, rest = divmod(minutes, 60)
+    return f"{whole:,} h" + f" {rest} min" * bool(rest) if whole else f"{rest} min"
+
+
+def result(item: Obligation | Total, day_us: int = 0) -> str:
+    """Describe an obligation's outcome with its delay or reason, such as ``12 h late``. If
+    ``day_us`` is 24 hours, a single obligation's delay of about a minute is given in seconds."""
+    delay = hours(item.late_minutes)
+    if isinstance(item, Obligation) and day_us == CLOCK_DAY_US and item.late_minutes == 1:
+        delay = seconds(item.late_us)
+    is_uniform = item.outcome == "unpaid" and item.kind in _ISSUERS
+    if isinstance(item, Total) and item.count > 1 and not is_uniform:
+        delay = f"up to {delay}"
+    if item.outcome == "late" and item.late_minutes:
+        return f"{delay} late"
+    reason = f" ({item.reason})" if isinstance(item, Obligation) and item.reason else ""
+    if isinstance(item, Obligation) and item.limit:
+        reason = f": refused at {LIMITS[item.limit]}{reason}"
+    if item.outcome == "unpaid" and item.late_minutes:
+        return f"unpaid for {delay}{reason}"
+    if isinstance(item, Total) and item.delayed:
+        return f"on time, {item.delayed.count:,} delayed"
+    if isinstance(item, Obligation) and item.outcome == "on-time" and item.delay_us:
+        return f"delayed {long_duration(item.delay_us)}"
+    return LABELS[item.outcome] + reason
+
+
+def attribution(row: Obligation) -> str:
+    """The part of the faults in a row's outcome; empty unless the runs were compared."""
+    from chainsim.results.wording.changes import cause
+
+    other = row.baseline
+    if other and other.shares(row.outcome):
+        is_larger = (row.amount or 0) > (other.value or 0) > 0  # all that older summaries show
+        is_larger = bool(other.harm) if other.is_shared else is_larger
+        return f"{'in part ' * is_larger}also without the faults"
+    return f"cause: {cause(other.cause)}" if other and other.cause else ""
+
+
+def counts(owed: Obligations, gap: str = ", ") -> str:
+    """The number of obligations by outcome, worst first."""
+    words = gap.join(f"{count:,} {LABELS[outcome]}" for outcome, count in owed.counts.items())
+    return words + (f" ({owed.delayed:,} of them delayed)" if owed.delayed else "")
+
+
+def delays(owed: Obligations, clock: Clock) -> Iterator[str]:
+    """Yields a sentence for each of the most delayed groups of obligations settled on their day."""
+    groups = [(total, total.delayed) for total in owed.totals if total.delayed]
+    for total, delayed in sorted(groups, key=lambda pair: -pair[1].longest_us)[:MAX_NAMED]:
+        is_counted = total.kind not in _ISSUERS  # by its subject
+        some = f"{delayed.count:,} of them" if is_counted else plural(delayed.count, "payment")
+        yield (
+            f"{subject(total)}: {some} ({money(owed, total, delayed)}) "
+            f"planned for {clock.span(*delayed.planned_us)} "
+            f"settled at {clock.span(*delayed.ended_us)}, "
+            f"up to {long_duration(delayed.longest_us)} later"
+        )
+
+
+def time_scale(day_us: int) -> str:
+    """A note on compressed business days; empty if a day lasts 24 hours."""
+    if day_us == CLOCK_DAY_US:
+        return ""
+    return f"a business day lasts {seconds(day_us)} (calendar.day), which delays count as 24 h"
+
+
+def still_due(owed: Obligations) -> str:
+    """A phrase on the coupons and redemptions that are due but still open; empty without any."""
+    payable = [it for it in owed.totals if it.outcome == "open" and it.kind in _ISSUERS]
+    named = ", ".join(_named(owed, it) for it in payable[:MAX_NAMED])
+    return named and f"due and not yet paid: {named}"
+
+
+def _named(owed: Obligations, total: Total) -> str:
+    facts = amounts(owed, total, is_exact=False)
+    if total.due_date:
+        facts.append(f"due {total.due}")
+    return f"{subject(total)} ({', '.join(facts)})"
