@@ -11,11 +11,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 from xml.etree import ElementTree
 
+from chainsim.report.wording import money as wording
 from chainsim.report.wording.verdict import full_verdict
 from chainsim.results.judging.expectations import tolerated
 from chainsim.results.values.money.totals import Settlements
 from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSummary
-from chainsim.results.wording import money as wording
 from chainsim.support.text.foreign import harmless
 from scenarios.tables.expect_spec import Expect
 

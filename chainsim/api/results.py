@@ -17,13 +17,13 @@ from chainsim.explore.sweep.terminal import caveats, headline
 from chainsim.report.story.facts import story_of
 from chainsim.report.terminal.fork import fork_text
 from chainsim.report.terminal.layout import UNICODE
+from chainsim.report.wording import money as wording
 from chainsim.report.wording.complaints import complaints
 from chainsim.report.wording.verdict import counted, full_verdict
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.wording import money as wording
 from chainsim.studies.planning.medians import by_point, median_figure, seeds_down
 from chainsim.studies.planning.money import PHRASES
 from chainsim.studies.planning.variation import Point, RunRow

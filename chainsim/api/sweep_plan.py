@@ -21,7 +21,7 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import as_begun
 from chainsim.explore.sweep.outcome import judges, why_unspecified
 from chainsim.explore.sweep.strategies import DEFAULT, OFFERED, STRATEGIES, WORST
-from chainsim.results.tables.settlements.valuation import Valuation
+from chainsim.results.values.money.valuation import Valuation
 from chainsim.runs.baseline import is_comparison
 from chainsim.runs.variants import lost_checks_note
 from chainsim.studies.stress.outages.variants import require_figure

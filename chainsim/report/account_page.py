@@ -7,11 +7,11 @@ from typing import Final, NamedTuple
 from markupsafe import Markup
 
 from chainsim.report.templates import asset, environment
+from chainsim.report.wording import schedule as wording
 from chainsim.report.wording.verdict import full_verdict
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.schedule import Line, ScheduleRun
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.wording import schedule as wording
 from scenarios.tables.schedule_spec import TWIN
 
 LANE_PX: Final = 56

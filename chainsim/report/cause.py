@@ -16,6 +16,7 @@ from chainsim.report.observed import Observed
 from chainsim.report.story.recovery import interruptions
 from chainsim.report.story.sites import cut_off_by
 from chainsim.report.wording.names import city_name
+from chainsim.report.wording.obligations import LIMITS
 from chainsim.report.wording.verdict import RESOURCES
 from chainsim.results.judging.outcome import Outcome, outcome_of
 from chainsim.results.judging.tolerance import shielding, voters_of, worst_coalition
@@ -24,7 +25,6 @@ from chainsim.results.values.service.periods import ClientDowntime, Outage, Peri
 from chainsim.results.values.service.voters import Exclusion, Voters
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import FaultLine, NodeLine
-from chainsim.results.wording.obligations import LIMITS
 from chainsim.runs.settings import parameters
 from chainsim.support.text.prose import first_few, listed, sentences, spelled
 from chainsim.support.text.quantities import long_duration

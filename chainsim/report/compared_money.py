@@ -12,13 +12,13 @@ from msgspec.structs import replace
 from chainsim.report.compared_halts import Halt, changed_halts
 from chainsim.report.story.recovery import interruptions
 from chainsim.report.wording import credit as credit_wording
+from chainsim.report.wording import money as wording
 from chainsim.results.figures.legacy import recorded_harm
 from chainsim.results.judging import remedy
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.judging.remedy import Harm, Judgement
 from chainsim.results.values.money.totals import Column, Settlements
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.wording import money as wording
 from chainsim.support.text.prose import listed, sentences
 from nodes.ledger.values.codes import E_FROZEN
 from scenarios.tables.metrics import ESCAPED

@@ -12,8 +12,8 @@ from typing import Final
 from markupsafe import Markup
 
 from chainsim.report.templates import environment
+from chainsim.report.wording import money as wording
 from chainsim.results.values.money.totals import Curve, Settlements
-from chainsim.results.wording import money as wording
 from chainsim.support.text.foreign import harmless
 from chainsim.support.text.moments import Clock
 from scenarios.values.units import MINUTE_US

@@ -23,14 +23,14 @@ from chainsim.report.compared_settings import ABSENT, aligned
 from chainsim.report.comparison_words import change_between, in_words
 from chainsim.report.observed import read_summary
 from chainsim.report.wording import credit as credit_wording
+from chainsim.report.wording import money as wording
+from chainsim.report.wording.fork import side
 from chainsim.report.wording.settings import Settings
 from chainsim.results.judging import remedy
 from chainsim.results.storage import run_folder
 from chainsim.results.values.measured import FORMATS
 from chainsim.results.values.money.totals import Line, TotalHarm
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.wording import money as wording
-from chainsim.results.wording.fork import side
 from chainsim.runs.replay import Difference, milestones, record_text
 from chainsim.support.text.amounts import Units
 from chainsim.support.text.quantities import long_duration, seconds

@@ -9,12 +9,12 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from chainsim.report.story.parties import shared_scale
+from chainsim.report.wording import money as wording
 from chainsim.report.wording.names import Names
+from chainsim.report.wording.obligations import time_scale
 from chainsim.results.figures.money.subjects import in_turns
 from chainsim.results.values.money.totals import COLUMNS, Column, Line, Settlements, Sum
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.wording import money as wording
-from chainsim.results.wording.obligations import time_scale
 from chainsim.support.text.prose import sentences
 from chainsim.support.text.quantities import long_duration
 

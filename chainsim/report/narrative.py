@@ -10,10 +10,10 @@ from msgspec.structs import astuple
 
 from chainsim.report.story.alarms import holdings
 from chainsim.report.wording.names import Names, city_name
+from chainsim.report.wording.obligations import still_due
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.wording.obligations import still_due
 from chainsim.support.text.prose import first_few, listed, sentences
 from chainsim.support.text.quantities import plural, seconds
 from scenarios.support.short_lists import capped

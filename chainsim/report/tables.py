@@ -17,10 +17,10 @@ from chainsim.report.story.recovery import interruptions
 from chainsim.report.style import Strokes
 from chainsim.report.terminal.log_delays import delay_lines
 from chainsim.report.terminal.queues import queue_rows
+from chainsim.report.wording.money import urgent
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.market import Auction
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.wording.money import urgent
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.parties import with_labels
 from chainsim.support.text.quantities import per_second, percent, ppm_percent, seconds

@@ -6,8 +6,8 @@ import pytest
 
 import chainsim
 from chainsim.report.story.recovery import interruptions
+from chainsim.report.wording import money as wording
 from chainsim.results.values.service.periods import LONG_OUTAGE_US
-from chainsim.results.wording import money as wording
 from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import spoken
 from tests.cases import sized

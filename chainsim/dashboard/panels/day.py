@@ -10,7 +10,7 @@ from chainsim.dashboard.model.market.wording import sales, totals
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.sentences.wording import bar
 from chainsim.report.wording import credit as credit_wording
-from chainsim.results.wording import money as wording
+from chainsim.report.wording import money as wording
 
 MIN_CHART_ROWS: Final = 3
 

@@ -12,12 +12,12 @@ from chainsim.dashboard.model.scene import Scene, Statement
 from chainsim.dashboard.sentences import situation
 from chainsim.dashboard.sentences.wording import stamp
 from chainsim.report.wording import credit as credit_wording
+from chainsim.report.wording import money as wording
+from chainsim.report.wording.fork import guilt
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.totals import Column
 from chainsim.results.values.service.periods import LABELS, OUTAGE_STATES
 from chainsim.results.values.window import labelled
-from chainsim.results.wording import money as wording
-from chainsim.results.wording.fork import guilt
 from chainsim.support.text.prose import first_few, listed, sentences
 from chainsim.support.text.quantities import plural, seconds
 from chainsim.support.text.rejections import rejected

@@ -15,7 +15,7 @@ from chainsim.dashboard.model.market.items import Item
 from chainsim.dashboard.model.market.standing import waiting_state
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.sentences.wording import short_amount
-from chainsim.results.wording import money as amounts
+from chainsim.report.wording import money as amounts
 from scenarios.schema import LONG_RUN_US
 
 AMOUNT: Final = 18

@@ -10,8 +10,8 @@ from chainsim.dashboard.model.market.reader import Market
 from chainsim.dashboard.model.money import LedgerStatus, Money, SeriesStatus
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.programme import cap_gauge, licences
+from chainsim.report.wording import obligations as wording
 from chainsim.results.values.money.obligations import BREACHES, FAILURES
-from chainsim.results.wording import obligations as wording
 from chainsim.support.text.parties import labelled
 from chainsim.support.text.quantities import plural
 from nodes.ledger.conventions.currencies import COMMODITY_UNITS

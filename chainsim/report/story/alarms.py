@@ -11,12 +11,12 @@ from typing import Final
 from chainsim.checks.safety.durability import NEVER_EXECUTED
 from chainsim.checks.suite import RANKS
 from chainsim.report.story.steps import step_clauses
+from chainsim.report.wording.money import SOURCES, queue_overflow
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.quorum import quorum_alarm
 from chainsim.report.wording.verdict import concerns, recorded_losses
 from chainsim.results.judging.outcome import Outcome, idle_faults
 from chainsim.results.values.summary import CheckLine, RunSummary, Subject
-from chainsim.results.wording.money import SOURCES, queue_overflow
 from chainsim.support.text.prose import MAX_NAMED, first_few, listed
 from chainsim.support.text.quantities import plural
 from chainsim.trace.inability import Inability

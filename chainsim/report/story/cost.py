@@ -12,14 +12,14 @@ from msgspec.structs import replace
 from chainsim.report.story.business import CASH_ISSUE, NOUNS, counted, noun_of, verb_noun
 from chainsim.report.story.facts import Story
 from chainsim.report.story.grounds import ledger_reason
+from chainsim.report.wording import money as wording
+from chainsim.report.wording.obligations import hours
 from chainsim.results.values.changes import Cause, joint
 from chainsim.results.values.money.obligations import FAILURES, business_minutes
 from chainsim.results.values.money.orders import ORDER_NOUNS
 from chainsim.results.values.money.setbacks import Origin, Setback
 from chainsim.results.values.money.totals import Breach, Settlements, Sum
-from chainsim.results.wording import money as wording
 from chainsim.results.wording.changes import brief_cause
-from chainsim.results.wording.obligations import hours
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
 from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS

@@ -26,6 +26,8 @@ from chainsim.report.story.sites import (
 )
 from chainsim.report.story.steps import common_cause
 from chainsim.report.wording import credit as credit_wording
+from chainsim.report.wording import money as wording
+from chainsim.report.wording.fork import ForkAccount, account_of
 from chainsim.report.wording.names import Names, party_names
 from chainsim.report.wording.verdict import coming_stop
 from chainsim.results.figures.money.loss_attribution import plain_cause
@@ -40,8 +42,6 @@ from chainsim.results.values.highlights import (
 from chainsim.results.values.money.obligations import BREACHES
 from chainsim.results.values.money.totals import Settlements, Usage
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.wording import money as wording
-from chainsim.results.wording.fork import ForkAccount, account_of
 from chainsim.support.text.moments import Clock
 from consensus.types import Quorum
 from scenarios.schema import Scenario

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from chainsim.report.wording.obligations import LIMITS
 from chainsim.results.values.money.setbacks import Ground, Parties, Setback
 from chainsim.results.values.money.totals import Settlements
-from chainsim.results.wording.obligations import LIMITS
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal

@@ -17,13 +17,13 @@ from chainsim.report.story.faults import moment
 from chainsim.report.story.recovery import Recovery, interruptions
 from chainsim.report.story.steps import step_clauses
 from chainsim.report.wording import credit as credit_wording
+from chainsim.report.wording import money as wording
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.verdict import Phrase, business_wait, concerns, on_branch
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.money.orders import Escape
 from chainsim.results.values.money.setbacks import Setback
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.wording import money as wording
 from chainsim.support.text.prose import first_few, listed, times
 from chainsim.support.text.quantities import long_duration, plural
 

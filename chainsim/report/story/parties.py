@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from chainsim.report.wording import money as wording
 from chainsim.report.wording.names import Names
 from chainsim.results.figures.money.totals import MAX_PARTIES
 from chainsim.results.values.money.totals import Line, Settlements, Sum
-from chainsim.results.wording import money as wording
 from chainsim.support.text.scales import Scale
 
 

@@ -9,8 +9,8 @@ from typing import Final
 
 from chainsim.report.story import cost
 from chainsim.report.story.facts import Story
+from chainsim.report.wording import money as wording
 from chainsim.results.values.service.periods import State
-from chainsim.results.wording import money as wording
 from chainsim.support.text.prose import sentences, times
 from chainsim.support.text.quantities import long_duration, plural
 

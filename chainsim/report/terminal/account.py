@@ -5,8 +5,8 @@ from __future__ import annotations
 import textwrap
 from typing import Final
 
+from chainsim.report.wording import schedule as wording
 from chainsim.results.values.schedule import ScheduleRun
-from chainsim.results.wording import schedule as wording
 
 MAX_BRIEF_LINES: Final = 160
 """Outputs other than the timeline leave out an account with more lines."""

@@ -18,11 +18,11 @@ from chainsim.checks.suite import RANKS
 from chainsim.report.story.alarms import BROKEN
 from chainsim.report.terminal.layout import ASCII, UNICODE, grid
 from chainsim.report.terminal.stall import observations
+from chainsim.report.wording.fork import contrast, guilt
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.verdict import counted
 from chainsim.results.values.fork import Fork
 from chainsim.results.values.summary import CheckLine, RunSummary
-from chainsim.results.wording.fork import contrast, guilt
 from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural

@@ -15,6 +15,7 @@ from chainsim.report.terminal.layout import (
     grid,
 )
 from chainsim.report.terminal.queues import queue_rows
+from chainsim.report.wording.fork import side
 from chainsim.report.wording.verdict import RESOURCES
 from chainsim.results.figures.measures import REASONS
 from chainsim.results.values.summary import (
@@ -23,7 +24,6 @@ from chainsim.results.values.summary import (
     RunSummary,
     WatcherLine,
 )
-from chainsim.results.wording.fork import side
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.quantities import plural, ppm_percent, seconds

@@ -11,8 +11,8 @@ from rich.console import RenderableType, group
 from rich.text import Text
 
 from chainsim.report.terminal.layout import grid
+from chainsim.report.wording import obligations as wording
 from chainsim.results.values.money.obligations import BREACHES, Obligations
-from chainsim.results.wording import obligations as wording
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.quantities import plural
 

@@ -11,8 +11,8 @@ from rich.text import Text
 
 from chainsim.report.terminal.layout import grid
 from chainsim.report.terminal.obligations import STYLES, obligations_view
+from chainsim.report.wording import money as wording
 from chainsim.results.values.money.totals import COLUMNS, Line, Settlements
-from chainsim.results.wording import money as wording
 from chainsim.support.text.moments import Clock
 
 MAX_SHOWN: Final = 8

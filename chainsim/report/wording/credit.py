@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
+from chainsim.report.wording.money import MAX_ASSETS, rounded
 from chainsim.results.values.money.totals import Settlements
-from chainsim.results.wording.money import MAX_ASSETS, rounded
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import plural
 

@@ -9,6 +9,9 @@ from typing import Final, Literal, NamedTuple
 from msgspec import UNSET
 
 from chainsim.report.wording import credit as credit_wording
+from chainsim.report.wording import fork as fork_wording
+from chainsim.report.wording import money as wording
+from chainsim.report.wording.obligations import still_due
 from chainsim.report.wording.quorum import quorum_verdict
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import (
@@ -22,10 +25,7 @@ from chainsim.results.values.money.orders import ORDER_NOUNS
 from chainsim.results.values.outcome import Concern, Failure, Outcome
 from chainsim.results.values.service.periods import OUTAGE_STATES, Outage, Service
 from chainsim.results.values.summary import IGNORED, CheckLine, FaultLine, NodeLine, RunSummary
-from chainsim.results.wording import fork as fork_wording
-from chainsim.results.wording import money as wording
 from chainsim.results.wording.changes import outage_of
-from chainsim.results.wording.obligations import still_due
 from chainsim.simulation.meter import ResourceUse
 from chainsim.support.exit_codes import ExitCode
 from chainsim.support.text.prose import first_few, listed

@@ -8,6 +8,7 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.report.story.facts import Story, story_of
+from chainsim.report.wording import money as wording
 from chainsim.report.wording import verdict
 from chainsim.results.figures.harm.overrun import Overrun, overruns
 from chainsim.results.figures.harm.queued import Queued, queued
@@ -15,7 +16,6 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import Concern, outcome_of
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.settlements.rows.attempts import QUEUEING
-from chainsim.results.tables.settlements.valuation import Valuation
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.figures import money_figure, valued_assets
 from chainsim.results.values.money.obligations import Obligations
@@ -29,7 +29,7 @@ from chainsim.results.values.money.totals import (
     TotalHarm,
     Valued,
 )
-from chainsim.results.wording import money as wording
+from chainsim.results.values.money.valuation import Valuation
 from chainsim.runs.recorded import summarise
 from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import Scale, scale_of, spoken

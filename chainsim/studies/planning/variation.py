@@ -21,8 +21,8 @@ from chainsim.report.wording.complaints import complaints
 from chainsim.report.wording.verdict import missed_aside
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import Outcome, outcome_of
-from chainsim.results.tables.settlements.valuation import Valuation
 from chainsim.results.values.measured import Measured
+from chainsim.results.values.money.valuation import Valuation
 from chainsim.results.values.summary import FaultLine
 from chainsim.runs.build import build
 from chainsim.runs.schedule_run import ScheduledRun

@@ -4,8 +4,8 @@ import pytest
 
 from chainsim.report.observed import observe
 from chainsim.report.story.alarms import alarms
+from chainsim.report.wording.fork import account_of
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.wording.fork import account_of
 from scenarios.loader import load_text
 from tests.properties.voter_relations import PBFT, QBFT, RAFT, text_of
 from tests.unit.report.conftest import recorded

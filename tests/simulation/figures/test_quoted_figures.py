@@ -7,9 +7,9 @@ import datetime
 import pytest
 
 import chainsim
+from chainsim.report.wording.obligations import delays
 from chainsim.report.wording.verdict import full_verdict, verdict
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.wording.obligations import delays
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load, load_text

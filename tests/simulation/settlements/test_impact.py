@@ -5,8 +5,8 @@ from collections import Counter
 import pytest
 
 import chainsim
+from chainsim.report.wording import money as wording
 from chainsim.report.wording.verdict import full_verdict
-from chainsim.results.wording import money as wording
 from chainsim.runs.baseline import BESIDE
 from tests.cases import sized
 from tests.simulation.markets import euro_market

@@ -12,11 +12,11 @@ import pytest
 from chainsim.chain.export.tables import write_tables
 from chainsim.dashboard.app import App
 from chainsim.report.narrative import narrative
+from chainsim.report.wording.money import failed
 from chainsim.report.wording.verdict import verdict
 from chainsim.results.figures.run_result import receipts_of
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import from_json, to_json
-from chainsim.results.wording.money import failed
 from chainsim.runs.build import build
 from chainsim.runs.recorded import run_recorded
 from chainsim.support.exit_codes import ExitCode

@@ -8,7 +8,7 @@ from chainsim.report.tables import figure_names
 from chainsim.report.terminal.auction import auction_sections
 from chainsim.report.terminal.timeline import loads
 from chainsim.report.terminal.timeline_chart import timeline
-from chainsim.results.wording.obligations import result
+from chainsim.report.wording.obligations import result
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load_text
 from tests.unit.scenarios.bill_programme import TEXT

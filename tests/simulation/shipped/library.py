@@ -7,9 +7,9 @@ from pathlib import Path
 from chainsim.api.chains import verify_folder
 from chainsim.report.story.facts import story_of
 from chainsim.report.story.wording import sentences_of
+from chainsim.report.wording.money import defaulted
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.wording.money import defaulted
 from scenarios import loader
 from scenarios.schema import Scenario
 from tests.unit.cli.printed import brief, fits_one_screen

@@ -10,10 +10,10 @@ from chainsim.dashboard.app import App
 from chainsim.dashboard.model.scene import statements
 from chainsim.report.terminal.queues import queue_rows
 from chainsim.report.terminal.summary import print_summary
+from chainsim.report.wording import money as wording
 from chainsim.report.wording.verdict import full_verdict, verdict
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import from_json, to_json
-from chainsim.results.wording import money as wording
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from chainsim.studies.planning.variation import measure

@@ -12,11 +12,11 @@ from chainsim.report.money import money_table
 from chainsim.report.story.facts import story_of
 from chainsim.report.story.wording import sentences_of
 from chainsim.report.terminal.obligations import obligations_view
+from chainsim.report.wording import money as wording
 from chainsim.report.wording.names import Names
 from chainsim.results.figures.money.totals import MAX_PARTIES
 from chainsim.results.values.money.totals import Line, Settlements, Sum, Usage
 from chainsim.results.values.service.periods import Period
-from chainsim.results.wording import money as wording
 from chainsim.runs.baseline import BESIDE
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import brief

@@ -8,9 +8,9 @@ from typing import Final, NamedTuple
 
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.settlements.movement import Movement
-from chainsim.results.tables.settlements.valuation import Valuation
 from chainsim.results.values.money.obligations import FAILURES
 from chainsim.results.values.money.totals import COLUMN_OF, Sum
+from chainsim.results.values.money.valuation import Valuation
 from scenarios.plan.censoring import ROUTINE
 
 COLLECTIVE: Final = ("allotment", "buy-back", "refund", "coupon", "redemption")

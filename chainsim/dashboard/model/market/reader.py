@@ -20,8 +20,8 @@ from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.run_tables import Tables
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
-from chainsim.results.tables.settlements.valuation import Valuation
 from chainsim.results.values.money.totals import Settlements
+from chainsim.results.values.money.valuation import Valuation
 from chainsim.support.text.subjects import DEFINING, Subjects
 from consensus.types import NodeId
 from scenarios.plan.order import body_of

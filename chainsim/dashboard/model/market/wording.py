@@ -8,10 +8,10 @@ from typing import Final
 from chainsim.dashboard.model.market.items import Item, by_asset
 from chainsim.dashboard.model.market.reader import Market
 from chainsim.dashboard.model.market.standing import State
+from chainsim.report.wording import money as wording
+from chainsim.report.wording import obligations as row_wording
 from chainsim.results.figures.money.subjects import summarise
 from chainsim.results.history.request_log import RequestRow
-from chainsim.results.wording import money as wording
-from chainsim.results.wording import obligations as row_wording
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.refusals import REFUSALS

@@ -26,9 +26,9 @@ from msgspec.structs import replace
 from chainsim.results.comparison.harm import business_of
 from chainsim.results.figures.harm.turns import Turns
 from chainsim.results.tables.settlements.table import SettlementTable
-from chainsim.results.tables.settlements.valuation import Valuation
 from chainsim.results.values.money.obligations import FAILURES
 from chainsim.results.values.money.totals import HoldUp, LongerWaits
+from chainsim.results.values.money.valuation import Valuation
 from chainsim.results.values.spans import NEVER_US
 from scenarios.schema import Calendar
 from scenarios.values.units import CLOCK_DAY_US

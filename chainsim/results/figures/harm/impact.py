@@ -20,8 +20,8 @@ from chainsim.results.tables.requests.held_back import waits_for_orders
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
-from chainsim.results.tables.settlements.valuation import Valuation
 from chainsim.results.values.money.totals import Impact
+from chainsim.results.values.money.valuation import Valuation
 from chainsim.results.values.spans import NEVER_US, Spans
 from nodes.ledger.conventions.currencies import USD
 from scenarios.plan.attackers import client_parties

@@ -11,7 +11,7 @@ import msgspec
 
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
-from chainsim.results.tables.settlements.valuation import Valuation
+from chainsim.results.values.money.valuation import Valuation
 
 
 class Overrun(msgspec.Struct, frozen=True, kw_only=True):

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 import msgspec
 
 from chainsim.results.tables.settlements.table import SettlementTable
-from chainsim.results.tables.settlements.valuation import Valuation
+from chainsim.results.values.money.valuation import Valuation
 
 
 class Queued(msgspec.Struct, frozen=True):

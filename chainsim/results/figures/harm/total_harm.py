@@ -18,8 +18,8 @@ from msgspec.structs import replace
 from chainsim.results.comparison.harm import SALES
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
-from chainsim.results.tables.settlements.valuation import Valuation
 from chainsim.results.values.money.totals import COLUMN_OF, Column, TotalHarm
+from chainsim.results.values.money.valuation import Valuation
 
 
 class _Tally:

@@ -10,8 +10,8 @@ from itertools import accumulate, pairwise
 from typing import Final
 
 from chainsim.results.tables.settlements.table import SettlementTable
-from chainsim.results.tables.settlements.valuation import Valuation
 from chainsim.results.values.money.totals import Curve, CurvePoint, HoldUp
+from chainsim.results.values.money.valuation import Valuation
 from chainsim.support.text.moments import Clock
 from scenarios.values.units import HOUR_US
 

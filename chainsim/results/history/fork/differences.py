@@ -11,7 +11,6 @@ from chainsim.checks.money.books import Books
 from chainsim.checks.results import ENVELOPE_CODES
 from chainsim.results.figures.run_result import receipts_of
 from chainsim.results.history.fork.tree import BlockTree, Hashes
-from chainsim.results.tables.settlements.valuation import Valuation
 from chainsim.results.values.fork import (
     Branch,
     Contrast,
@@ -19,6 +18,7 @@ from chainsim.results.values.fork import (
     DisputedBalance,
     DisputedTransaction,
 )
+from chainsim.results.values.money.valuation import Valuation
 from chainsim.support.text.amounts import Units, tokens_of, unit_of
 from consensus.messages import Batch
 from nodes.block import Block

@@ -28,7 +28,7 @@ def of_figure(name: str, scenario: Scenario, facts: Facts) -> str:
 
 def of_asset(asset: str, facts: Facts) -> str:
     """The scope of a figure of money, and the assets that it leaves out for lack of a rate."""
-    from chainsim.results.wording import money as wording
+    from chainsim.report.wording import money as wording
 
     harm = facts.money.harm(asset)
     covered = f"{wording.rounded(facts.money, harm.value_due if harm else 0, asset)} that was due"
@@ -39,8 +39,8 @@ def of_asset(asset: str, facts: Facts) -> str:
 
 def harm_left_out(name: str, asset: str, facts: Facts) -> str:
     """The harm that the figure of money ``name`` in ``asset`` doesn't count; empty without any."""
+    from chainsim.report.wording import money as wording
     from chainsim.results.tables.requests.held_back import overtaking_move
-    from chainsim.results.wording import money as wording
 
     def shown(amounts: dict[str, int]) -> str:
         others = (it for it in amounts if it != asset and amounts[it])

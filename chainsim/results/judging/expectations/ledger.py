@@ -8,11 +8,11 @@ from typing import Final
 
 import msgspec
 
+from chainsim.report.wording import obligations as row_wording
 from chainsim.results.judging.expectations import coverage
 from chainsim.results.judging.expectations.facts import Facts, line
 from chainsim.results.judging.refusals import refused_steps
 from chainsim.results.values.summary import ExpectationLine, Shown
-from chainsim.results.wording import obligations as row_wording
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.receipts import Refusals
 from consensus.protocol import is_external

@@ -9,12 +9,12 @@ from typing import Final
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from chainsim.report.wording.fork import scope
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.judging.expectations.facts import NOT_DUE, Facts, excused, line, unjudged
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.checks import StepResult
 from chainsim.results.values.summary import IGNORED, ExpectationLine
-from chainsim.results.wording.fork import scope
 from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.refusals import limit_in, refusal

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from chainsim.report.wording.money import waits
+from chainsim.report.wording.obligations import hours
 from chainsim.results.values.money.totals import HoldUp
-from chainsim.results.wording.money import waits
-from chainsim.results.wording.obligations import hours
 from chainsim.studies.stress.findings import reasons
 from chainsim.studies.stress.findings.remedies import HALT_US
 from chainsim.studies.stress.findings.values import LargestHoldUp, Outage

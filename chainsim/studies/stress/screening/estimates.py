@@ -27,7 +27,7 @@ from chainsim.results.tables.settlements.credit import spliced
 from chainsim.results.tables.settlements.liquidity import Peaks
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
-from chainsim.results.tables.settlements.valuation import Valuation
+from chainsim.results.values.money.valuation import Valuation
 from chainsim.results.values.spans import NEVER_US, Spans
 from chainsim.runs.build import Simulation
 from chainsim.studies.planning.money import Harm, Money, has_queue

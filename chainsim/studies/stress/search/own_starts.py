@@ -9,7 +9,7 @@ from fractions import Fraction
 from math import ceil
 from typing import Final, NamedTuple
 
-from chainsim.results.tables.settlements.valuation import Valuation
+from chainsim.results.values.money.valuation import Valuation
 from chainsim.studies.stress.outages.key_times import closes
 from chainsim.studies.stress.outages.ranges import open_periods
 from chainsim.support.text.moments import clock_of

@@ -16,7 +16,7 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.results.figures.harm.held_up import HoldUpRule
-from chainsim.results.tables.settlements.valuation import Valuation
+from chainsim.results.values.money.valuation import Valuation
 from chainsim.results.values.spans import NEVER_US, Spans
 from chainsim.studies.stress.screening.estimates import Undisturbed
 from chainsim.studies.stress.search.queue_run import Move, QueueRun, SketchedPayment, SketchedStep

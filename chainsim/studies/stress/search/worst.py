@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from chainsim.results.figures.harm.held_up import HoldUpRule
-from chainsim.results.tables.settlements.valuation import Valuation
+from chainsim.results.values.money.valuation import Valuation
 from chainsim.results.values.spans import Spans
 from chainsim.runs.child_processes import Forks
 from chainsim.studies.stress.outages.planned import PlannedOutage, Target

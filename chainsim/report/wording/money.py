@@ -9,6 +9,7 @@ from typing import Final, get_args
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from chainsim.report.wording.obligations import subject
 from chainsim.results.values.changes import Cause, Changes
 from chainsim.results.values.money.extension import describe
 from chainsim.results.values.money.obligations import FAILURES, Total
@@ -27,7 +28,6 @@ from chainsim.results.values.money.totals import (
     Sum,
 )
 from chainsim.results.wording import changes as changes_wording
-from chainsim.results.wording.obligations import subject
 from chainsim.support.text.amounts import amount
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
