@@ -150,7 +150,7 @@ def _of_run(run: str) -> Iterator[_Source]:
 def _warn_of_fork(folder: Path) -> None:
     """A run's database has one branch, even if the validators hold several."""
     from chainsim.api.chains import stored_summary
-    from chainsim.report.wording.fork import headline, scope_with_holders
+    from chainsim.results.wording.branches import headline, scope_with_holders
 
     summary = stored_summary(folder)
     if summary is None:  # the ledger can be exported without it

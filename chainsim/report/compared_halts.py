@@ -6,7 +6,8 @@ from collections.abc import Iterator, Sequence
 
 import msgspec
 
-from chainsim.results.judging.remedy import DELAY_TOLERANCE_US, TOLERANCE, bounded
+from chainsim.report.wording.remedy import bounded
+from chainsim.results.judging.remedy import DELAY_TOLERANCE_US, TOLERANCE
 from chainsim.results.values.service.periods import Outage
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.prose import first_few, listed

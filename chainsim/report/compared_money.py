@@ -13,12 +13,14 @@ from chainsim.report.compared_halts import Halt, changed_halts
 from chainsim.report.story.recovery import interruptions
 from chainsim.report.wording import credit as credit_wording
 from chainsim.report.wording import money as wording
+from chainsim.report.wording import remedy as remedy_wording
 from chainsim.results.figures.legacy import recorded_harm
 from chainsim.results.judging import remedy
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.judging.remedy import Harm, Judgement
 from chainsim.results.values.money.totals import Column, Settlements
 from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.settlements import rounded
 from chainsim.support.text.prose import listed, sentences
 from nodes.ledger.values.codes import E_FROZEN
 from scenarios.tables.metrics import ESCAPED
@@ -109,7 +111,7 @@ def money_result(
         judgement = effect.judgement
         if any(breaches) or judgement.improved or judgement.worsened or judgement.overnight:
             show = _amounts(summaries)
-            clauses = [*remedy.clauses(judgement, show), *_other_business(effect, show)]
+            clauses = [*remedy_wording.clauses(judgement, show), *_other_business(effect, show)]
     has_debt = any("overnight" in outcome_of(run).concerns for run in summaries)
     if not any(breaches) and (clauses or not has_debt):
         clauses.append(f"nothing failed or was late in {'any' if names[2:] else 'either'} run")
@@ -138,15 +140,13 @@ def _harm(run: RunSummary) -> str:
     )
 
 
-def _amounts(summaries: Sequence[RunSummary]) -> remedy.ShowAmount:
+def _amounts(summaries: Sequence[RunSummary]) -> remedy_wording.ShowAmount:
     """Formats each asset by a run that has it, and so knows its unit."""
     knowing = {line.asset: run for run in summaries for line in run.money.totals}
-    return lambda minor, asset: wording.rounded(
-        knowing.get(asset, summaries[0]).money, minor, asset
-    )
+    return lambda minor, asset: rounded(knowing.get(asset, summaries[0]).money, minor, asset)
 
 
-def _other_business(effect: Effect, show: remedy.ShowAmount) -> Iterator[str]:
+def _other_business(effect: Effect, show: remedy_wording.ShowAmount) -> Iterator[str]:
     """Warns if another value was due, because leaving a payment out also reduces the harm."""
     old, new = ({part.asset: part.value_due for part in harm} for harm in effect.harm)
     for asset in effect.judgement.assets:
@@ -162,13 +162,15 @@ def losses_without_faults(
 ) -> str:
     """Each setting's losses without faults; empty if the runs have no faults, or no harm at all."""
     show = _amounts(summaries)
-    has_harm = any(remedy.losses(harm, show) for harm in (*effect.harm, *effect.without_faults))
+    has_harm = any(
+        remedy_wording.losses(harm, show) for harm in (*effect.harm, *effect.without_faults)
+    )
     if not (has_harm and any(run.faults for run in summaries)):
         return ""
     losses = {}
     for name, harm in zip(names, effect.without_faults, strict=True):
         if harm:
-            losses[name] = remedy.losses(harm, show) or "nothing unsettled or late"
+            losses[name] = remedy_wording.losses(harm, show) or "nothing unsettled or late"
     if all(effect.without_faults) and len(set(losses.values())) == 1:
         return f"Without faults, both settings have {losses[names[0]]}."
     clauses = [f"without faults, {name} has {loss}" for name, loss in losses.items()]

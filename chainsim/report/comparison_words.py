@@ -18,11 +18,11 @@ from chainsim.report.plain_words import plain
 from chainsim.report.story.alarms import holdings
 from chainsim.report.story.facts import story_of
 from chainsim.report.story.wording import sentences_of
-from chainsim.report.wording.fork import headline, scope
 from chainsim.report.wording.settings import Settings
 from chainsim.report.wording.verdict import verdict
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.branches import headline, scope
 from chainsim.support.text.prose import sentences
 from scenarios.syntax.overrides import parse_path
 from scenarios.tables.metrics import METRICS

@@ -14,6 +14,7 @@ from markupsafe import Markup
 from chainsim.report.templates import environment
 from chainsim.report.wording import money as wording
 from chainsim.results.values.money.totals import Curve, Settlements
+from chainsim.results.wording.settlements import rounded
 from chainsim.support.text.foreign import harmless
 from chainsim.support.text.moments import Clock
 from scenarios.values.units import MINUTE_US
@@ -73,7 +74,7 @@ def _held_up(money: Settlements, curve: Curve) -> str:
     hold_up = money.hold_up(curve.asset)
     if hold_up is None or not hold_up.value_held_up:
         return "nothing held up"
-    words = f"{wording.rounded(money, hold_up.value_held_up, curve.asset)} held up at the peak"
+    words = f"{rounded(money, hold_up.value_held_up, curve.asset)} held up at the peak"
     # Both lines start the day at zero, so their gap doesn't show what was already waiting.
     return f"{words}, counting earlier days" if curve.has_backlog else words
 

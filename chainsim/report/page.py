@@ -39,9 +39,10 @@ from chainsim.report.story.steps import failed_steps
 from chainsim.report.story.wording import sentences_of
 from chainsim.report.style import DASHES, STATES, Strokes
 from chainsim.report.templates import asset, environment
+from chainsim.report.wording import changes as changes_wording
 from chainsim.report.wording import money as money_wording
 from chainsim.report.wording import obligations as wording
-from chainsim.report.wording.fork import scope, side
+from chainsim.report.wording.fork import side
 from chainsim.report.wording.verdict import counted, missed_aside, notes, verdict
 from chainsim.results.figures.measures import REASONS
 from chainsim.results.judging.outcome import Tone
@@ -50,7 +51,7 @@ from chainsim.results.values.money.market import auction_overview
 from chainsim.results.values.money.obligations import BREACHES
 from chainsim.results.values.service.periods import LABELS, Service, State
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.wording import changes as changes_wording
+from chainsim.results.wording.branches import scope
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.foreign import harmless_json
 from chainsim.support.text.names import shown_node

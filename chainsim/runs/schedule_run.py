@@ -13,7 +13,6 @@ from chainsim.protocols.protocol_run.account import Teller
 from chainsim.protocols.protocol_run.notation import Notation
 from chainsim.protocols.protocol_run.run import run_steps
 from chainsim.protocols.protocol_run.tracing import trace
-from chainsim.report.wording.schedule import warning, with_blocks
 from chainsim.results.figures.measures import Measures
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.run_history import History
@@ -23,6 +22,7 @@ from chainsim.results.tables.run_tables import Tables
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.obligations import ValueDate
 from chainsim.results.values.schedule import ScheduleRun
+from chainsim.results.wording.schedule_notes import warning, with_blocks
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder

@@ -10,7 +10,7 @@ import sys
 from collections import Counter
 from typing import NamedTuple
 
-from chainsim.results.figures.run_result import receipts_of
+from chainsim.results.history.receipts import receipts_of
 from scenarios.support.rng import Stream
 from tests.simulation.markets.market_day import broken, leg, pay, run, script, step
 

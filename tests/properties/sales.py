@@ -1,6 +1,6 @@
 """Random crashes, partitions and censorship around an auction, an offer and a buy-back."""
 
-from chainsim.results.figures.run_result import receipts_of
+from chainsim.results.history.receipts import receipts_of
 from scenarios.support.rng import Stream
 from tests.simulation.markets.market_day import broken, down, run
 

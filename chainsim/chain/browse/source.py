@@ -21,9 +21,9 @@ from chainsim.chain.lookup import HeaderRow, ReceiptRow, RequestRow
 from chainsim.chain.origin import Origin, read_origin
 from chainsim.chain.schema import NO_LEDGER
 from chainsim.chain.state import LedgerState, NoState, read_state
-from chainsim.report.wording.fork import headline, scope_with_holders
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.branches import headline, scope_with_holders
 from chainsim.support.text.amounts import Units, unit_of
 from chainsim.support.text.deals import major
 from chainsim.support.text.moments import Clock

@@ -10,7 +10,7 @@ from chainsim.dashboard.model.market.wording import sales, totals
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.sentences.wording import bar
 from chainsim.report.wording import credit as credit_wording
-from chainsim.report.wording import money as wording
+from chainsim.results.wording.settlements import rounded
 
 MIN_CHART_ROWS: Final = 3
 
@@ -19,7 +19,7 @@ def day(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the day's progress, open sales, the totals of the run and, if it fits, a chart."""
     market, money = scene.market, scene.market.money
     due, settled = market.day.at(scene.now_us)
-    part, whole = (wording.rounded(money, value, market.currency) for value in (settled, due))
+    part, whole = (rounded(money, value, market.currency) for value in (settled, due))
     # Even a healthy network has payments under way, so they are no reason for a warning.
     under_way = sum(item.value.value for item in market.under_way if item.asset == market.currency)
     gauge = span(f" {bar(settled, due, 10)}", "ok" if settled + under_way >= due else "warn")

@@ -16,6 +16,7 @@ from chainsim.dashboard.model.market.standing import waiting_state
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.sentences.wording import short_amount
 from chainsim.report.wording import money as amounts
+from chainsim.results.wording.settlements import rounded
 from scenarios.schema import LONG_RUN_US
 
 AMOUNT: Final = 18
@@ -163,7 +164,7 @@ def parties(scene: Scene, width: int, height: int) -> list[Row]:
         to_pay = amounts.in_assets(market.money, {currency: party.to_pay})
         credit = ""
         if party.debt and (not to_pay or width >= WIDE):
-            credit = f"  credit {amounts.rounded(market.money, party.debt, currency):>{AMOUNT}}"
+            credit = f"  credit {rounded(market.money, party.debt, currency):>{AMOUNT}}"
         change = ""
         if party.change and not (to_pay or credit):  # they need the same space, and matter more
             change = f"  change {scene.ledger.signed(party.change, currency):>{AMOUNT}}"
@@ -173,7 +174,7 @@ def parties(scene: Scene, width: int, height: int) -> list[Row]:
                 span(name, "selected" if is_selected else ""),
                 span(f" {party.absence.upper():<9}", "bad") if party.absence else " connected",
                 span(" cash ", "dim"),
-                f"{amounts.rounded(market.money, party.cash, currency):>{AMOUNT}}",
+                f"{rounded(market.money, party.cash, currency):>{AMOUNT}}",
                 span(to_pay and f"  to pay {to_pay:>{AMOUNT}}", "warn"),
                 span(credit or change, "dim"),
             )

@@ -6,10 +6,10 @@ from collections.abc import Container, Iterable, Iterator
 from typing import Final
 
 from chainsim.report.wording import money as wording
-from chainsim.report.wording.fork import scope
 from chainsim.results.values.highlights import Highlights, VerbBusiness
 from chainsim.results.values.money.obligations import Kind
 from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.branches import scope
 from chainsim.support.text.prose import MAX_NAMED
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal

@@ -20,6 +20,7 @@ from chainsim.results.values.money.orders import ORDER_NOUNS
 from chainsim.results.values.money.setbacks import Origin, Setback
 from chainsim.results.values.money.totals import Breach, Settlements, Sum
 from chainsim.results.wording.changes import brief_cause
+from chainsim.results.wording.settlements import rounded
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
 from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
@@ -210,7 +211,7 @@ def escapes(story: Story) -> Iterator[str]:
     """Yield clauses on the value that escaped each order."""
     fates = iter(story.order_fates)
     for escape in (story.money.escapes or ())[:MAX_SETBACKS]:
-        value = wording.rounded(story.money, escape.value, escape.asset)
+        value = rounded(story.money, escape.value, escape.asset)
         fate = next(fates, "other")
         if fate == "lifted":
             yield f"{value} settled after {escape.order} had been lifted"
@@ -388,7 +389,7 @@ def held_up(story: Story) -> Iterator[str]:
     opening = "at the worst moment, the faults"
     waited = [each for each in money.hold_ups if each.value_held_up and not each.never_settled]
     for held in waited[: wording.MAX_ASSETS]:
-        value = wording.rounded(money, held.value_held_up, held.asset)
+        value = rounded(money, held.value_held_up, held.asset)
         if held.converted_from:
             own = {asset: Sum(1, minor) for asset, minor in held.converted_from.items()}
             value = f"{wording.in_assets(money, own)} (converted: {value})"
@@ -396,7 +397,7 @@ def held_up(story: Story) -> Iterator[str]:
         yield f"it waited {wording.waits(held)}"
         opening = "in another asset, they"
         if longer := held.longer:
-            value = wording.rounded(money, longer.value, held.asset)
+            value = rounded(money, longer.value, held.asset)
             if longer.is_converted:
                 value = f"the equivalent of {value}"
             yield f"at other times, {value} waited up to {long_duration(longer.duration_us)}"

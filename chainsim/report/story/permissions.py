@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from chainsim.report.wording.fork import scope
 from chainsim.report.wording.names import Names
 from chainsim.results.values.acts import AssetTotal
 from chainsim.results.values.highlights import (
@@ -14,6 +13,7 @@ from chainsim.results.values.highlights import (
     Reconfiguration,
 )
 from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.branches import scope
 from chainsim.support.text.prose import MAX_NAMED, first_few, listed
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.scales import spoken

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from chainsim.report.story.faults import sole_absence
-from chainsim.report.wording.fork import scope
 from chainsim.report.wording.names import Names
 from chainsim.results.values.summary import ExpectationLine, RunSummary
+from chainsim.results.wording.branches import scope
 from chainsim.support.text.quantities import plural
 
 

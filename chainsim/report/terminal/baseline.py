@@ -10,9 +10,10 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.report.terminal.layout import grid
+from chainsim.report.wording import changes as wording
 from chainsim.results.values.changes import Changes
 from chainsim.results.values.summary import Baseline
-from chainsim.results.wording import changes as wording
+from chainsim.results.wording.changes import cause as cause_clause
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.quantities import per_second, percent
 from consensus.declaration import Declaration
@@ -54,13 +55,13 @@ def change_lists(changes: Changes, clock: Clock) -> Iterator[RenderableType]:
             name = it.account + ("" if it.partition == "free" else f" ({it.partition})")
             amounts = (wording.money(changes, n, it.asset) for n in (it.disturbed, it.undisturbed))
             table.add_row(
-                Text(name), *amounts, Text("; ".join(dict.fromkeys(map(wording.cause, it.causes))))
+                Text(name), *amounts, Text("; ".join(dict.fromkeys(map(cause_clause, it.causes))))
             )
         yield Group("", table, *_rest(changes.balance_count - MAX_SHOWN))
     if changes.receipts:
         table = grid("planned", "receipt", "this run", "no faults", "cause")
         for receipt in changes.receipts[:MAX_SHOWN]:
-            step, cause = f"{receipt.type} of {receipt.party}", wording.cause(receipt.cause)
+            step, cause = f"{receipt.type} of {receipt.party}", cause_clause(receipt.cause)
             results = wording.results(receipt)
             table.add_row(clock.at(receipt.planned_us), Text(step), *results, Text(cause))
         yield Group("", table, *_rest(changes.receipt_count - MAX_SHOWN))

@@ -22,7 +22,7 @@ from chainsim.report.story.steps import failed_steps
 from chainsim.report.terminal.layout import ASCII, MISSED, UNICODE, figure_rows, grid, shown_rows
 from chainsim.report.wording import credit as credit_wording
 from chainsim.report.wording import money as wording
-from chainsim.report.wording.fork import scope, side
+from chainsim.report.wording.fork import side
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.verdict import (
     business_wait,
@@ -36,6 +36,7 @@ from chainsim.results.values.highlights import Highlights
 from chainsim.results.values.money.totals import Breach
 from chainsim.results.values.service.periods import OUTAGE_STATES, spans_of
 from chainsim.results.values.summary import OF_WORKLOAD, NodeLine, RunSummary
+from chainsim.results.wording.branches import scope
 from chainsim.results.wording.changes import entry_failure
 from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import first_few, listed

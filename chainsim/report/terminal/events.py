@@ -9,9 +9,9 @@ from rich.text import Text
 
 from chainsim.report.story.events import event_rows
 from chainsim.report.terminal.layout import grid, section
-from chainsim.report.wording.fork import scope
 from chainsim.report.wording.names import Names, party_names
 from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.branches import scope
 from scenarios.schema import Scenario
 
 

@@ -13,6 +13,7 @@ from chainsim.report.terminal.layout import grid
 from chainsim.report.terminal.obligations import STYLES, obligations_view
 from chainsim.report.wording import money as wording
 from chainsim.results.values.money.totals import COLUMNS, Line, Settlements
+from chainsim.results.wording.settlements import rounded
 from chainsim.support.text.moments import Clock
 
 MAX_SHOWN: Final = 8
@@ -75,7 +76,7 @@ def credit_table(money: Settlements) -> Table:
     for credit in money.credit or ():
         for day in credit.banks[:MAX_SHOWN]:
             amounts = (
-                "unknown" if minor is None else wording.rounded(money, minor, day.currency)
+                "unknown" if minor is None else rounded(money, minor, day.currency)
                 for minor in (day.line, day.peak_use, day.overnight)
             )
             table.add_row(Text(day.party), str(day.date or "whole run"), *amounts)

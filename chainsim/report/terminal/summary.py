@@ -37,7 +37,6 @@ from chainsim.report.terminal.service import service_table
 from chainsim.report.terminal.settlements import credit_table, liquidity_table, settlements_view
 from chainsim.report.terminal.short_summary import short_summary
 from chainsim.report.terminal.stall import observations
-from chainsim.report.wording.fork import scope
 from chainsim.report.wording.schedule import ending
 from chainsim.report.wording.verdict import counted, notes, verdict
 from chainsim.results.judging.outcome import outcome_of
@@ -46,6 +45,7 @@ from chainsim.results.values.summary import (
     RunSummary,
 )
 from chainsim.results.values.window import lengthening
+from chainsim.results.wording.branches import scope
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.parties import with_labels
 from chainsim.support.text.quantities import seconds

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from chainsim.report.wording.money import MAX_ASSETS, rounded
+from chainsim.report.wording.money import MAX_ASSETS
 from chainsim.results.values.money.totals import Settlements
+from chainsim.results.wording.settlements import rounded
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import plural
 

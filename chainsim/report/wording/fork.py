@@ -2,18 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from chainsim.results.values.fork import Branch, Differences, Fork
 from chainsim.results.values.summary import NodeLine, RunSummary
+from chainsim.results.wording.branches import (
+    MAX_NAMED,
+    Name,
+    few_names,
+    headline,
+    scope_with_holders,
+)
 from chainsim.support.text.moments import Clock
-from chainsim.support.text.prose import abridged, listed, sentences, spelled
+from chainsim.support.text.prose import listed, sentences, spelled
 from chainsim.support.text.quantities import plural
 from chainsim.trace.unsafe_quorum import NOT_GUILTY
 
-MAX_NAMED: Final = 8
-"""The number of validators or owners that a sentence names; it counts the others."""
 MAX_BALANCES: Final = 6
 """The number of balances that fit on a terminal's first screen below the branches."""
 
@@ -24,9 +29,6 @@ _WITHOUT_CULPRITS: Final = {
     "diverged": "a software bug explains the difference, so no validator is guilty of it",
 }
 _CONTRASTS: Final = {"order": "order of transactions", "time": "timestamp"}
-
-Name = Callable[[str], str]
-"""Gives the display name of an id."""
 
 
 class ForkAccount(NamedTuple):
@@ -68,36 +70,6 @@ def account_of(
     )
 
 
-def headline(fork: Fork) -> str:
-    """The clause with which a forked run's verdict begins."""
-    # If blocks are missing, an earlier conflict may be among them.
-    return f"the ledger forked {'at' if fork.differences else 'by'} block {fork.height:,}"
-
-
-def scope(fork: Fork) -> str:
-    """Says where the run's figures of money were measured, as in ``on branch A``."""
-    if fork.inquiry == "diverged" and not fork.measured:
-        return "as correct software would have it"
-    if len(fork.measured) > 1:
-        return f"on a mix of branches {listed(list(fork.measured))}"
-    return f"on branch {fork.measured[0]}" if fork.measured else "before the fork"
-
-
-def scope_with_holders(fork: Fork, name: Name = str) -> str:
-    """Like ``scope``, but also says whose ledger that is, and whose it is not."""
-    words = scope(fork)
-    measured = [branch for branch in fork.branches if branch.name in fork.measured]
-    if not measured:
-        return words
-    if len(measured) > 1:
-        return f"{words}, which no validator holds"
-    if holders := measured[0].validators:
-        words += f", the ledger of {_names(holders, name)}"
-    else:
-        words += ", which no honest validator holds any more"
-    return f"{words}; that leaves out {_names(fork.left_out, name)}" if fork.left_out else words
-
-
 def side(summary: RunSummary, node: NodeLine) -> str:
     """A node's state after a fork, when heights don't show who has caught up; otherwise empty."""
     fork, down = summary.fork, "" if node.up else f", {node.standing or 'down'}"
@@ -113,25 +85,21 @@ def side(summary: RunSummary, node: NodeLine) -> str:
     return f"proven guilty{down}" if node.id in fork.culprits else f"not compared{down}"
 
 
-def _names(ids: Iterable[str], name: Name) -> str:
-    return listed(abridged([name(id_) for id_ in dict.fromkeys(ids)], MAX_NAMED))
-
-
 def _branch(branch: Branch, name: Name) -> str:
     groups = {
         "held": [node for node in branch.validators if node not in branch.behind],
         "held in part": branch.behind,
         "abandoned": branch.abandoned_by,
     }
-    holders = (f"{verb} by {_names(ids, name)}" for verb, ids in groups.items() if ids)
+    holders = (f"{verb} by {few_names(ids, name)}" for verb, ids in groups.items() if ids)
     return f"branch {branch.name}, up to block {branch.height:,}: {'; '.join(holders)}"
 
 
 def _outside(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
     if fork.on_no_branch:
-        yield f"on no branch: {_names(fork.on_no_branch, name)}, whose blocks fit more than one"
+        yield f"on no branch: {few_names(fork.on_no_branch, name)}, whose blocks fit more than one"
     if unproven := [id_ for id_ in fork.not_compared if id_ not in (*fork.culprits, *cheats)]:
-        yield f"the branches leave out {_names(unproven, name)}, which can't be relied on"
+        yield f"the branches leave out {few_names(unproven, name)}, which can't be relied on"
 
 
 def guilt(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
@@ -139,7 +107,7 @@ def guilt(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
     if fork.unsafe_quorum:
         yield fork.unsafe_quorum.explanation
     if fork.culprits:
-        yield f"signed votes prove {_names(fork.culprits, name)} guilty of the fork"
+        yield f"signed votes prove {few_names(fork.culprits, name)} guilty of the fork"
     elif fork.unsafe_quorum:
         yield NOT_GUILTY
     else:
@@ -147,7 +115,7 @@ def guilt(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
     if not set(fork.culprits).issubset(fork.not_compared):
         yield "a proof shows no intent: a restart can make a validator forget its votes"
     if others := [id_ for id_ in cheats if id_ not in fork.culprits]:
-        yield f"other signed messages prove that {_names(others, name)} cheated"
+        yield f"other signed messages prove that {few_names(others, name)} cheated"
 
 
 def _doubt(fork: Fork, name: Name) -> Iterator[str]:
@@ -163,7 +131,7 @@ def _doubt(fork: Fork, name: Name) -> Iterator[str]:
     for account, asset, minor in fork.differences.spent_twice[:MAX_NAMED]:
         amount = fork.differences.units.text(minor, asset)
         yield f"{amount} of {account} was spent twice, in different payments on the branches"
-    owners = _names((balance.owner or balance.account for balance in balances), name)
+    owners = few_names((balance.owner or balance.account for balance in balances), name)
     yield f"the holdings of {owners} {'are' if fork.ledgers > 1 else 'were'} in doubt"
     largest = f"; these are the {spelled(MAX_BALANCES)} largest" if balances[MAX_BALANCES:] else ""
     yield f"the branches disagree on {plural(len(balances), 'balance')} {when}{largest}"

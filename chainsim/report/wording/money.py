@@ -9,9 +9,10 @@ from typing import Final, get_args
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from chainsim.report.wording.changes import difference
+from chainsim.report.wording.extension import describe
 from chainsim.report.wording.obligations import subject
 from chainsim.results.values.changes import Cause, Changes
-from chainsim.results.values.money.extension import describe
 from chainsim.results.values.money.obligations import FAILURES, Total
 from chainsim.results.values.money.orders import ORDER_NOUNS
 from chainsim.results.values.money.setbacks import Setback
@@ -27,11 +28,12 @@ from chainsim.results.values.money.totals import (
     Settlements,
     Sum,
 )
-from chainsim.results.wording import changes as changes_wording
+from chainsim.results.wording.changes import brief_cause
+from chainsim.results.wording.settlements import rounded
 from chainsim.support.text.amounts import amount
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
-from chainsim.support.text.scales import Scale, scale_of, spoken
+from chainsim.support.text.scales import Scale, scale_of
 
 HEADINGS: Final[dict[Column, str]] = {column: column.replace("_", " ") for column in COLUMNS}
 
@@ -49,11 +51,6 @@ MAX_ASSETS: Final = 2
 def money(summary: Settlements, minor: int, asset: str) -> str:
     """Format an amount of a currency, or of a series that occurs in ``summary``."""
     return amount(minor, asset, summary.units.get(asset, ""), summary.details.decimals)
-
-
-def rounded(summary: Settlements, minor: int, asset: str) -> str:
-    """Like ``money``, but rounded for a sentence."""
-    return spoken(minor, asset, summary.units.get(asset, ""), summary.details.decimals)
 
 
 def scale(summary: Settlements, amounts: Iterable[int], asset: str) -> Scale:
@@ -342,7 +339,7 @@ def changed(changes: Changes, *, with_party: bool = True, with_parts: bool = Fal
         return count
     gainers = {it.party for it in costs if it.difference > 0}
     costs.sort(key=lambda it: (it.party in gainers, it.asset in changes.units, it.difference > 0))
-    words = [changes_wording.difference(changes, it) for it in costs if it.party == costs[0].party]
+    words = [difference(changes, it) for it in costs if it.party == costs[0].party]
     words[MAX_ASSETS:] = ["other differences"] * bool(words[MAX_ASSETS:])
     return f"{costs[0].party} ends with {' and '.join(words)} ({count})"
 
@@ -350,7 +347,7 @@ def changed(changes: Changes, *, with_party: bool = True, with_parts: bool = Fal
 def main_cause(causes: Sequence[Cause]) -> str:
     """A phrase on the first of some causes, without the description of its outage."""
     label = "main cause" if len({cause.root for cause in causes}) > 1 else "cause"
-    return f"{label}: {changes_wording.brief_cause(causes[0])}" if causes else ""
+    return f"{label}: {brief_cause(causes[0])}" if causes else ""
 
 
 def impact_figure(summary: Settlements, it: Impact, name: str) -> str:

@@ -11,9 +11,10 @@ from chainsim.results.values.money.obligations import (
     Limit,
     Obligation,
     Obligations,
-    Outcome,
     Total,
 )
+from chainsim.results.wording.changes import cause
+from chainsim.results.wording.settlements import LABELS
 from chainsim.support.text.amounts import amount
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.quantities import long_duration, plural, seconds
@@ -29,15 +30,6 @@ _ISSUERS: Final = ("coupon", "redemption")
 """The kinds of obligation that an issuer owes; they are listed from their payment day on."""
 _REQUESTED: Final = ("transfer", "mint", "burn", "seizure")
 
-LABELS: Final[dict[Outcome, str]] = {
-    "unpaid": "unpaid",
-    "failed": "failed",
-    "unsold": "unsold",
-    "late": "paid late",
-    "open": "still open",
-    "on-time": "on time",
-    "void": "cancelled",
-}
 LIMITS: Final[dict[Limit, str]] = {
     "programme": "the programme's cap",
     "series": "the supply limit of the series",
@@ -132,20 +124,12 @@ def result(item: Obligation | Total, day_us: int = 0) -> str:
 
 def attribution(row: Obligation) -> str:
     """The part of the faults in a row's outcome; empty unless the runs were compared."""
-    from chainsim.results.wording.changes import cause
-
     other = row.baseline
     if other and other.shares(row.outcome):
         is_larger = (row.amount or 0) > (other.value or 0) > 0  # all that older summaries show
         is_larger = bool(other.harm) if other.is_shared else is_larger
         return f"{'in part ' * is_larger}also without the faults"
     return f"cause: {cause(other.cause)}" if other and other.cause else ""
-
-
-def counts(owed: Obligations, gap: str = ", ") -> str:
-    """The number of obligations by outcome, worst first."""
-    words = gap.join(f"{count:,} {LABELS[outcome]}" for outcome, count in owed.counts.items())
-    return words + (f" ({owed.delayed:,} of them delayed)" if owed.delayed else "")
 
 
 def delays(owed: Obligations, clock: Clock) -> Iterator[str]:

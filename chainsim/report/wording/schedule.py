@@ -9,8 +9,8 @@ from chainsim.results.values.schedule import (
     FalseField,
     Line,
     ScheduleRun,
-    UnknownName,
 )
+from chainsim.results.wording.schedule_notes import with_blocks
 from chainsim.support.text.quantities import plural
 from scenarios.tables.schedule_spec import TWIN
 
@@ -61,16 +61,6 @@ def ending(run: ScheduleRun) -> str:
     return f"{skipped} Then the network was healthy, but not all honest validators decided."
 
 
-def warning(unknown: UnknownName) -> str:
-    """Warns that steps may no longer fit the protocol."""
-    what = {
-        "message": "no node sent a message of the type",
-        "timer": "no node set the timer",
-        "field": "the message of a lie has no mutable field",
-    }[unknown.of]
-    return f'{what} "{unknown.name}"; if it was renamed or mistyped, correct the steps'
-
-
 def rows(account: Sequence[Line]) -> Iterator[tuple[str, Line, str]]:
     """Yield each line with its sentence, and with its round where that changes."""
     has_indexes = any(line.index > 1 for line in account if line.round is not None)
@@ -106,11 +96,6 @@ def chains(account: Sequence[Line]) -> list[str]:
 def sentence(line: Line) -> str:
     """One line of the account."""
     return with_blocks(_event(line), line.blocks)
-
-
-def with_blocks(text: str, blocks: Sequence[str]) -> str:
-    """A sentence, followed by the blocks that it names and that have not been shown."""
-    return f"{text} This refers to {'; '.join(blocks)}." if blocks else text
 
 
 def _event(line: Line) -> str:

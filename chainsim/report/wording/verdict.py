@@ -9,7 +9,6 @@ from typing import Final, Literal, NamedTuple
 from msgspec import UNSET
 
 from chainsim.report.wording import credit as credit_wording
-from chainsim.report.wording import fork as fork_wording
 from chainsim.report.wording import money as wording
 from chainsim.report.wording.obligations import still_due
 from chainsim.report.wording.quorum import quorum_verdict
@@ -25,6 +24,7 @@ from chainsim.results.values.money.orders import ORDER_NOUNS
 from chainsim.results.values.outcome import Concern, Failure, Outcome
 from chainsim.results.values.service.periods import OUTAGE_STATES, Outage, Service
 from chainsim.results.values.summary import IGNORED, CheckLine, FaultLine, NodeLine, RunSummary
+from chainsim.results.wording import branches as fork_wording
 from chainsim.results.wording.changes import outage_of
 from chainsim.simulation.meter import ResourceUse
 from chainsim.support.exit_codes import ExitCode

@@ -19,6 +19,7 @@ from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.run_tables import Tables
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.figures import MONEY_FORMULAS, money_figure
+from chainsim.results.values.money.obligations import Outcome
 from chainsim.results.values.service.periods import OUTAGE_STATES, UP_STATES, Service, State
 from chainsim.results.values.spans import NEVER_US
 from scenarios.values.units import CLOCK_DAY_US, HOUR_US, PPM
@@ -209,7 +210,7 @@ def _longest_delay(tables: Tables) -> Value:
     delays_us = [it.delay_us for it in tables.obligations if it.delay_us is not None]
     if not delays_us:
         return None
-    return AtLeast(max(delays_us)) if tables.settlements.owed.count("unpaid") else max(delays_us)
+    return AtLeast(max(delays_us)) if _obligations(tables, "unpaid") else max(delays_us)
 
 
 def _by_value_date(tables: Tables) -> Value:
@@ -228,6 +229,14 @@ def _findings(check: str, category: str, tables: Tables) -> Value:
     """The number of a check's findings in a category, or in all if that is empty."""
     findings = (it for each in tables.checks if each.name == check for it in each.findings)
     return sum(category in ("", finding.category) for finding in findings)
+
+
+def _obligations(tables: Tables, outcome: Outcome) -> int:
+    return sum(len(row.amounts) for row in tables.obligations if row.outcome == outcome)
+
+
+def _delayed_obligations(tables: Tables) -> int:
+    return sum(len(row.amounts) for row in tables.obligations if row.is_delayed)
 
 
 FORMULAS: Final[dict[str, Formula]] = {
@@ -264,10 +273,10 @@ FORMULAS: Final[dict[str, Formula]] = {
     "final_by_value_date_ppm": _by_value_date,
     "payments_missed_close": lambda t: it.count if (it := t.value_date.missed_close) else None,
     "late_coupon_days": _late_coupon_days,
-    "obligations_unpaid": lambda t: t.settlements.owed.count("unpaid"),
-    "obligations_failed": lambda t: t.settlements.owed.count("failed"),
-    "obligations_late": lambda t: t.settlements.owed.count("late"),
-    "obligations_delayed": lambda t: t.settlements.owed.delayed,
+    "obligations_unpaid": lambda t: _obligations(t, "unpaid"),
+    "obligations_failed": lambda t: _obligations(t, "failed"),
+    "obligations_late": lambda t: _obligations(t, "late"),
+    "obligations_delayed": _delayed_obligations,
     "obligation_delay_max": _longest_delay,
     "dvp_settled": lambda t: sum(
         it.kind == "trade" and it.settled_us is not None for it in t.obligations

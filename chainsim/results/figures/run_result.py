@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
-from typing import Final
+from collections.abc import Sequence
 
 import msgspec
 
 from chainsim.checks.base import CheckResult
 from chainsim.checks.context import RunEnd
-from chainsim.checks.results import all_receipts
 from chainsim.results.figures.highlights.unserved import unserved_parties
 from chainsim.results.figures.measures import Measures
 from chainsim.results.figures.money.totals import condense
@@ -42,8 +40,6 @@ from consensus.rejections import Rejection
 from consensus.types import Committee
 from consensus.types import Sequence as Height
 from nodes.block import Block
-from nodes.ledger.values.receipts import Receipt
-from scenarios.plan.probe import PROBE
 from scenarios.schema import Scenario
 
 
@@ -168,21 +164,3 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def watchers(self) -> tuple[WatcherLine, ...]:
         """One row per light observer."""
         return tuple(self.measures.tables.watchers)
-
-
-class Receipts:
-    """A re-iterable view of all receipts of a chain, except those of probes."""
-
-    def __init__(self, chain: Sequence[Block]) -> None:
-        self._chain: Final = chain
-
-    def __iter__(self) -> Iterator[Receipt]:
-        for block in self._chain:
-            probes = {n for n, it in enumerate(block.batch.requests) if it.operation == PROBE}
-            yield from (it for it in all_receipts(block) if it.index not in probes)
-
-
-def receipts_of(chain: Iterable[Block]) -> Iterator[Receipt]:
-    """All receipts of a chain, in the order in which they took effect."""
-    for block in chain:
-        yield from all_receipts(block)

@@ -2,5 +2,5 @@
 
 from consensus.module_aliases import forward_attributes
 
-# Earlier releases had the module ``run_history`` at this path.
+# In earlier releases, this path was that of a module, whose names stay importable.
 __getattr__ = forward_attributes(__name__, "run_history")

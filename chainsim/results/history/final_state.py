@@ -9,7 +9,7 @@ from functools import cache
 from msgspec.structs import replace
 
 from chainsim.checks.context import LedgerStatus, NodeStatus, RunEnd
-from chainsim.results.figures.run_result import receipts_of
+from chainsim.results.history.receipts import receipts_of
 from chainsim.simulation.world import World
 from consensus.common.waits import Halted, Idle
 from consensus.types import NodeId

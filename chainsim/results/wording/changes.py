@@ -1,29 +1,14 @@
-"""Formats the differences from the run without faults, for the terminal and the report."""
+"""Words the cause of a difference from the run without faults, also for the stored tables."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import Final
 
-from chainsim.results.values.changes import Cause, ChangedReceipt, Changes, Cost, Kind
-from chainsim.support.text.amounts import amount
+from chainsim.results.values.changes import Cause, Kind
 from chainsim.support.text.names import NODES_NAMED, names
 from chainsim.support.text.prose import first_few, listed
-from chainsim.support.text.quantities import long_duration, plural
-from chainsim.support.text.scales import spoken
 
-KINDS: Final[dict[Kind, str]] = {
-    "deadline": "a missed deadline",
-    "absent": "an absent party",
-    "race": "a race between steps",
-    "unfinished": "an unfinished step",
-    "fault": "a fault's own transaction",
-    "unknown": "an unknown cause",
-    "outage": "an outage",
-    "clock": "a leader's clock",
-    "slow": "a slow network",
-    "reordered": "a leader's reordering",
-}
 _CAUSES: Final[dict[Kind, str]] = {
     "deadline": "{type} of {party} missed a deadline",
     "absent": "{party} {was} absent",
@@ -82,50 +67,3 @@ def entry_failure(states: Mapping[str, str], *, is_present: bool = False) -> str
         verb = "are" if len(states) > 1 else "is"
     how = " or ".join(dict.fromkeys(states.values()))
     return f"entry {noun} ({listed(first_few(states))}) {verb} {how}"
-
-
-def money(changes: Changes, minor: int, asset: str) -> str:
-    """Formats an amount of cash or of a series that occurs in ``changes``."""
-    return amount(minor, asset, changes.units.get(asset, ""), changes.decimals)
-
-
-def headline(changes: Changes) -> str:
-    """The numbers of balances and receipts that differ, with the kinds of their causes."""
-    if not changes.balance_count and not changes.receipt_count:
-        return "no balance and no receipt differs from the run without faults"
-    balances, receipts = plural(changes.balance_count, "balance"), changes.receipt_count
-    labels = dict(KINDS)
-    absences = [it.cause for it in changes.receipts if it.cause.kind == "absent"]
-    if censored := sum(bool(it.censor) for it in absences):
-        is_all = censored == changes.by_cause["absent"]
-        labels["absent"] = "censorship" if is_all else "a censored or absent party"
-    kinds = ", ".join(f"{count:,} from {labels[kind]}" for kind, count in changes.by_cause.items())
-    counts = f"{balances} and {plural(receipts, 'receipt')} differ from the run without faults"
-    return f"{counts} ({kinds})" if kinds else counts
-
-
-def results(receipt: ChangedReceipt) -> tuple[str, str]:
-    """The results of a step with and without faults."""
-    if receipt.disturbed == receipt.undisturbed:
-        return f"{receipt.disturbed}, other amounts", receipt.undisturbed
-    return receipt.disturbed or "not executed", receipt.undisturbed or "not executed"
-
-
-def difference(changes: Changes, effect: Cost) -> str:
-    """A difference in final holdings: ``5.00 EUR more`` or ``5.00 EUR less of B31``."""
-    unit, direction = changes.units.get(effect.asset), "more" if effect.difference > 0 else "less"
-    size = spoken(abs(effect.difference), unit or effect.asset, decimals=changes.decimals)
-    return f"{size} {direction} of {effect.asset}" if unit else f"{size} {direction}"
-
-
-def cost(changes: Changes, found: Cost) -> str:
-    """Describe the faults' effect on a party, without its name: ``ends with 5.00 EUR less``."""
-    parts = []
-    if found.difference:
-        parts.append(f"ends with {difference(changes, found)}")
-    if found.delayed:
-        unit = changes.units.get(found.asset, "")
-        received = spoken(found.delayed, found.asset, unit, changes.decimals)
-        delay = long_duration(found.longest_delay_us)
-        parts.append(f"received {received} up to {delay} later")
-    return ", and ".join(parts)

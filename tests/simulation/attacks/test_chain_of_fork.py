@@ -8,7 +8,8 @@ import chainsim
 from chainsim.checks import CheckResult
 from chainsim.dashboard.app import App
 from chainsim.results.figures.money.totals import condense
-from chainsim.results.figures.run_result import RunResult, receipts_of
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.history.receipts import receipts_of
 from chainsim.runs.build import Simulation, build
 from nodes.ledger.context import TxContext
 from tests.simulation.attacks.forks import forgetting, forked

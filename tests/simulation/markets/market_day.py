@@ -1,6 +1,6 @@
 """A small market in real days, for tests of the order of steps and of what faults change."""
 
-from chainsim.results.figures.run_result import receipts_of
+from chainsim.results.history.receipts import receipts_of
 from chainsim.runs.build import build
 from scenarios.loader import load_text
 

@@ -5,7 +5,7 @@ Bank ``a`` has 100 EUR and bonds of 1,000 EUR; ``b`` has nothing.
 
 import pytest
 
-from chainsim.results.figures.run_result import receipts_of
+from chainsim.results.history.receipts import receipts_of
 from nodes.ledger import transactions as tx
 from tests.simulation.markets.market_day import broken, down, leg, pay, run, script, step
 

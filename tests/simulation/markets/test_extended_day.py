@@ -7,8 +7,8 @@ from datetime import date
 import msgspec
 import pytest
 
+from chainsim.report.wording.extension import describe
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.values.money.extension import describe
 from chainsim.results.values.money.totals import Settlements
 from chainsim.runs.build import build
 from scenarios.loader import ScenarioErrors

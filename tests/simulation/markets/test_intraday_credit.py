@@ -5,7 +5,7 @@ Bank ``a`` has 100 EUR and bonds of 1,000 EUR, so a haircut of 20 % lends it 800
 
 import pytest
 
-from chainsim.results.figures.run_result import receipts_of
+from chainsim.results.history.receipts import receipts_of
 from tests.simulation.markets.market_day import (
     HOUR,
     broken,

@@ -10,6 +10,7 @@ import pytest
 import chainsim
 from chainsim.dashboard.app import App
 from chainsim.report.story.facts import story_of
+from chainsim.report.wording import remedy as remedy_wording
 from chainsim.report.wording import verdict as closing
 from chainsim.results.judging import remedy
 from chainsim.results.values.money.totals import TotalHarm
@@ -136,7 +137,7 @@ def test_the_verdict_on_a_remedy_states_overnight_credit(debt, verdict, clause):
     after = remedy.average([[TotalHarm(asset="EUR", overnight_credit=owed)] for owed in (0, 100)])
     judgement = remedy.judge(before, after)
     assert judgement.verdict == verdict
-    assert clause in remedy.clauses(judgement, lambda minor, _asset: str(minor))
+    assert clause in remedy_wording.clauses(judgement, lambda minor, _asset: str(minor))
 
 
 def test_the_dashboard_shows_credit_and_calls_nothing_overnight_during_the_day():

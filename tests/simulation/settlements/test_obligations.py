@@ -14,7 +14,7 @@ from chainsim.dashboard.app import App
 from chainsim.report.narrative import narrative
 from chainsim.report.wording.money import failed
 from chainsim.report.wording.verdict import verdict
-from chainsim.results.figures.run_result import receipts_of
+from chainsim.results.history.receipts import receipts_of
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import from_json, to_json
 from chainsim.runs.build import build

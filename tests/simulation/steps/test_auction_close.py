@@ -3,7 +3,7 @@
 import pytest
 
 from chainsim.results.figures.money.market import settlement
-from chainsim.results.figures.run_result import receipts_of
+from chainsim.results.history.receipts import receipts_of
 from chainsim.runs.build import build
 from scenarios.loader import load
 from tests.properties import sales

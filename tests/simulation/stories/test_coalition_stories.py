@@ -4,7 +4,7 @@ import pytest
 
 from chainsim.report.story.facts import story_of
 from chainsim.report.story.wording import sentences_of
-from chainsim.results.wording.changes import headline
+from chainsim.report.wording.changes import headline
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text

@@ -2,7 +2,8 @@
 
 import pytest
 
-from chainsim.results.judging.remedy import average, clauses, judge, losses
+from chainsim.report.wording.remedy import clauses, losses
+from chainsim.results.judging.remedy import average, judge
 from chainsim.results.values.money.totals import TotalHarm
 from chainsim.support.text.scales import spoken
 

@@ -6,7 +6,8 @@ from functools import cache
 
 import pytest
 
-from chainsim.results.figures.run_result import RunResult, receipts_of
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.history.receipts import receipts_of
 from chainsim.runs.build import build
 from chainsim.simulation.status import Progress
 from chainsim.support.exit_codes import ExitCode

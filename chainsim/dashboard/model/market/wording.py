@@ -12,6 +12,7 @@ from chainsim.report.wording import money as wording
 from chainsim.report.wording import obligations as row_wording
 from chainsim.results.figures.money.subjects import summarise
 from chainsim.results.history.request_log import RequestRow
+from chainsim.results.wording.settlements import LABELS as OUTCOME_LABELS
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.refusals import REFUSALS
@@ -115,7 +116,7 @@ def result(market: Market, item: Item) -> tuple[str, str]:
     if row.settled_us is None:
         payers = f" for {_owners(market, item, 0)}" if row.kind == "allotment" else ""
         return (
-            f"{row_wording.LABELS[row.outcome]}{payers}: {REFUSALS.get(row.reason, row.reason)}",
+            f"{OUTCOME_LABELS[row.outcome]}{payers}: {REFUSALS.get(row.reason, row.reason)}",
             "bad",
         )
     if row.outcome == "late":

@@ -101,7 +101,7 @@ class DayValues:
             if day is None or row.is_void:
                 continue
             for account in row.amounts:
-                for asset, minor in valuation.amounts(row, account, row.value(account)):
+                for asset, minor in row.by_asset(account, row.value(account), valuation):
                     self._values[day, valuation.unit_of(asset)][asset] += minor or 0
 
     def at(self, at_us: int, unit: str) -> int:
@@ -183,10 +183,10 @@ def _flows(
             business = business_of(row, next(positions))
             intended_us = table.intended_us(row)
             if twin.settled_us is not None:
-                for asset, minor in valuation.amounts(row, account, twin.value):
+                for asset, minor in row.by_asset(account, twin.value, valuation):
                     expected[business, asset].append((twin.settled_us, minor or 0, intended_us))
             if row.settled_us is not None:
-                for asset, minor in valuation.amounts(row, account, row.value(account)):
+                for asset, minor in row.by_asset(account, row.value(account), valuation):
                     actual[business, asset].append((row.settled_us, minor or 0, intended_us))
     return expected, actual
 

@@ -96,7 +96,7 @@ def impacts(
             if harm == 0:
                 continue
             is_own = _is_own(table, row, account, requests.planned, away)
-            for asset, minor in valuation.amounts(row, account, harm):
+            for asset, minor in row.by_asset(account, harm, valuation):
                 tally = tallies[valuation.unit_of(asset)]
                 tally.assets.add(asset)
                 tally.add(row, valuation.worth(minor or 0, asset), is_own=is_own)
@@ -105,14 +105,14 @@ def impacts(
                     tally.has_unknown = True
 
     for row, account, _ in escaped_rows(table):
-        for asset, minor in valuation.amounts(row, account, row.value(account)):
+        for asset, minor in row.by_asset(account, row.value(account), valuation):
             tally = tallies[valuation.unit_of(asset)]
             tally.assets.add(asset)
             tally.escaped += valuation.worth(minor or 0, asset)
 
     for _, _, row in waits_for_orders(scenario, requests, table):
         for account in row.blocked_by:
-            for asset, _ in valuation.amounts(row, account, row.value(account)):
+            for asset, _ in row.by_asset(account, row.value(account), valuation):
                 tallies[valuation.unit_of(asset)].escaped_at_least = True
 
     # Liquidity is summed by day, because the same cash can serve again on the next one.

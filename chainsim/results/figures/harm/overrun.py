@@ -37,7 +37,7 @@ def overruns(table: SettlementTable, valuation: Valuation) -> tuple[Overrun, ...
             is_delayed = row.settled_us - twin.settled_us > table.tolerance_us
             if twin.settled_us > close_us and not is_delayed:
                 continue  # it is as late without the faults
-            for asset, minor in valuation.amounts(row, account, row.value(account)):
+            for asset, minor in row.by_asset(account, row.value(account), valuation):
                 unit = valuation.unit_of(asset)
                 values[unit][asset] += minor or 0
                 longest[unit] = max(

@@ -29,7 +29,7 @@ def queued(undisturbed: SettlementTable, valuation: Valuation) -> tuple[Queued, 
         if row.kind not in ("payment", "trade") or delay_us <= undisturbed.tolerance_us:
             continue
         for account in row.amounts:
-            for asset, minor in valuation.amounts(row, account, row.value(account)):
+            for asset, minor in row.by_asset(account, row.value(account), valuation):
                 if minor:
                     values[valuation.unit_of(asset)][asset] += minor
                     waited[valuation.unit_of(asset)][asset] += minor * delay_us

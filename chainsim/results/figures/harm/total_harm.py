@@ -120,7 +120,7 @@ def _harms(
         waits = column == "open" and (delay_us is not None or not table.clock.timed)
         for account in row.amounts:
             is_forbidden = heeds_orders and _is_forbidden(row, account)
-            for asset, minor in valuation.amounts(row, account, row.value(account)):
+            for asset, minor in row.by_asset(account, row.value(account), valuation):
                 tally = tallies[valuation.unit_of(asset)]
                 counting = [tally]
                 if account in row.comparisons and row.comparisons[account].escaped:

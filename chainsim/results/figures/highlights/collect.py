@@ -24,13 +24,14 @@ from chainsim.results.figures.highlights.steps import (
 )
 from chainsim.results.figures.measures import wait_of
 from chainsim.results.figures.money.loss_attribution import Portion, ground_of, portions
-from chainsim.results.figures.run_result import Receipts, RunResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.results.figures.validators.membership_votes import contested_votes
+from chainsim.results.history.receipts import Receipts
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.history.run_history import History
-from chainsim.results.judging.expectations.verbs import failed_issues
 from chainsim.results.tables.requests.held_back import held_back
 from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.requests.verbs import failed_issues
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.acts import AssetTotal

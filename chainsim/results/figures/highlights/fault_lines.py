@@ -7,7 +7,9 @@ from collections.abc import Iterable, Iterator
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from chainsim.results.figures.highlights.censored import censored_in
 from chainsim.results.history.run_history import History
+from chainsim.results.tables.requests.censorship import Censorship
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import FaultLine
@@ -22,8 +24,6 @@ from scenarios.schema import Scenario
 
 def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]:
     """The periods in which faults were active, by start time."""
-    from chainsim.results.figures.highlights.censored import censored_in
-    from chainsim.results.tables.requests.censorship import Censorship
 
     validators = [validator.id for validator in scenario.validators]
     history, censorship = requests.history, Censorship(requests, scenario.faults)

@@ -30,7 +30,7 @@ class _Settled:
             if (settled_us := row.settled_us) is None:
                 continue
             for account in row.amounts:
-                for asset, minor in valuation.amounts(row, account, row.value(account)):
+                for asset, minor in row.by_asset(account, row.value(account), valuation):
                     if minor and valuation.unit_of(asset) == unit:
                         amounts[asset][settled_us] += minor
         self.times_us: Final = sorted(set[int]().union(*amounts.values()))

@@ -9,8 +9,8 @@ from itertools import islice
 
 from chainsim.checks.money.books import Books
 from chainsim.checks.results import ENVELOPE_CODES
-from chainsim.results.figures.run_result import receipts_of
 from chainsim.results.history.fork.tree import BlockTree, Hashes
+from chainsim.results.history.receipts import receipts_of
 from chainsim.results.values.fork import (
     Branch,
     Contrast,

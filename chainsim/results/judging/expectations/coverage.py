@@ -8,9 +8,11 @@ from functools import partial
 from typing import Final
 
 from chainsim.results.judging.expectations.facts import Facts
+from chainsim.results.tables.requests.held_back import overtaking_move
 from chainsim.results.values.money.figures import valued_assets
 from chainsim.results.values.money.obligations import BREACHES, FAILURES
 from chainsim.results.values.window import stated_window
+from chainsim.results.wording.settlements import rounded
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios.schema import Scenario, light_observers
@@ -28,10 +30,8 @@ def of_figure(name: str, scenario: Scenario, facts: Facts) -> str:
 
 def of_asset(asset: str, facts: Facts) -> str:
     """The scope of a figure of money, and the assets that it leaves out for lack of a rate."""
-    from chainsim.report.wording import money as wording
-
     harm = facts.money.harm(asset)
-    covered = f"{wording.rounded(facts.money, harm.value_due if harm else 0, asset)} that was due"
+    covered = f"{rounded(facts.money, harm.value_due if harm else 0, asset)} that was due"
     if others := [other for other in valued_assets(facts.money) if other != asset]:
         covered += f", but not the settlements in {listed(first_few(others))}"
     return covered
@@ -39,12 +39,10 @@ def of_asset(asset: str, facts: Facts) -> str:
 
 def harm_left_out(name: str, asset: str, facts: Facts) -> str:
     """The harm that the figure of money ``name`` in ``asset`` doesn't count; empty without any."""
-    from chainsim.report.wording import money as wording
-    from chainsim.results.tables.requests.held_back import overtaking_move
 
     def shown(amounts: dict[str, int]) -> str:
         others = (it for it in amounts if it != asset and amounts[it])
-        return listed(first_few(wording.rounded(facts.money, amounts[it], it) for it in others))
+        return listed(first_few(rounded(facts.money, amounts[it], it) for it in others))
 
     harms, parts = facts.money.total_harm, []
     if failed := shown({harm.asset: harm.value_unsettled for harm in harms}):

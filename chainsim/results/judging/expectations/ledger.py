@@ -8,11 +8,11 @@ from typing import Final
 
 import msgspec
 
-from chainsim.report.wording import obligations as row_wording
 from chainsim.results.judging.expectations import coverage
 from chainsim.results.judging.expectations.facts import Facts, line
 from chainsim.results.judging.refusals import refused_steps
 from chainsim.results.values.summary import ExpectationLine, Shown
+from chainsim.results.wording import settlements as wording
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.receipts import Refusals
 from consensus.protocol import is_external
@@ -31,7 +31,7 @@ def obligations(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """Judges only obligations, but also counts the other settlements that were late or failed."""
     if wanted := scenario.expect.obligations:
         owed = facts.obligations
-        missed, got = owed.count("unpaid", "failed"), row_wording.counts(owed) or "none due"
+        missed, got = owed.count("unpaid", "failed"), wording.counts(owed) or "none due"
         if wanted == "on-time":
             missed += owed.count("late")
         elif lost := owed.never_binding:

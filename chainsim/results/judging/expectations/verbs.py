@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
-from typing import Final
+from collections.abc import Iterator
 
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.report.wording.fork import scope
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.judging.expectations.facts import NOT_DUE, Facts, excused, line, unjudged
-from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.requests.verbs import Verbs, plans_of
 from chainsim.results.values.checks import StepResult
 from chainsim.results.values.summary import IGNORED, ExpectationLine
+from chainsim.results.wording.branches import scope
 from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.refusals import limit_in, refusal
@@ -28,76 +26,15 @@ from chainsim.support.text.verbs import (
 )
 from nodes.ledger.conventions.currencies import Units
 from nodes.ledger.values.codes import OK
-from nodes.ledger.values.receipts import Receipt
 from scenarios.schema import Scenario, is_cut
-from scenarios.values.client_ids import party_of
-from scenarios.verbs.outcome import Stop, VerbOutcome, judge, with_changes, with_seat
-from scenarios.verbs.spec import ANY_CODE, NEEDLESS, Leftover, PlannedVerb
+from scenarios.verbs.outcome import VerbOutcome
+from scenarios.verbs.spec import ANY_CODE, PlannedVerb
 from scenarios.workload import Submission
-
-
-class _Verbs:
-    """The verbs of a run, which are judged by the receipts of the agreed chain."""
-
-    def __init__(self, requests: Requests) -> None:
-        self.steps: Final[dict[PlannedVerb, list[RequestRow]]] = defaultdict(list)
-        for row in requests.planned:
-            if row.plan and row.plan.verb:
-                self.steps[row.plan.verb].append(row)
-        self._stops: Final = requests.stops
-        self._seats: Final = requests.seats
-        self._leftovers: Final = requests.leftovers
-        self._clean_up: Final[dict[int | None, list[RequestRow]]] = defaultdict(list)
-        for row in requests.rows if self.steps else ():
-            if row.cleans_up is not None:
-                self._clean_up[row.cleans_up].append(row)
-
-    def outcome(self, verb: PlannedVerb, receipts: dict[tuple[str, int], Receipt]) -> VerbOutcome:
-        """The outcome of a verb, given the receipts by sender and request number."""
-
-        def receipt_of(row: RequestRow) -> Receipt | None:
-            return receipts.get((party_of(row.client), row.number))
-
-        rows, stop = self.steps[verb], None
-        clean_up: list[Receipt] = []
-        leftovers: list[Leftover] = []
-        for position, row in enumerate(rows):
-            clean_up += filter(None, map(receipt_of, self._clean_up.get(row.step, ())))
-            leftovers += self._leftovers.get(row.step, ())
-            if stop is None and row.step is not None and row.step in self._stops:
-                stop = Stop(position, self._stops[row.step])
-        skipped = {position for position, row in enumerate(rows) if row.reason == NEEDLESS}
-        own_receipts = [receipt_of(row) for row in rows]
-        outcome = judge(own_receipts, clean_up, stop, skipped, verb.purchase)
-        outcome, last = replace(outcome, leftovers=tuple(leftovers)), rows[-1].step
-        outcome = with_seat(outcome, verb.spec, None if last is None else self._seats.get(last))
-        operations = [plan.operation for plan in _plans(rows)]
-        return with_changes(outcome, verb.spec, own_receipts, operations)
-
-    def other_ending(
-        self, verb: PlannedVerb, receipts: dict[tuple[str, int], Receipt], code: str
-    ) -> tuple[RequestRow, str] | None:
-        """A transaction of a move that neither succeeded nor ended with ``code``, and its own code,
-        which is empty without a result. Only the first refusal is the outcome of a move."""
-        ended = set[str]()
-        for row in self.steps[verb]:
-            if not (row.plan and row.plan.lane) or row.reason == NEEDLESS:
-                continue
-            customer = row.plan.lane.customer
-            receipt = receipts.get((party_of(row.client), row.number))
-            own = receipt.code if receipt else ""
-            if not own and row.step is not None:
-                own = self._stops.get(row.step, "")
-            if own == code:
-                ended.add(customer)  # Its remaining transactions may never be sent.
-            elif own != OK and (own or customer not in ended):
-                return row, own
-        return None
 
 
 def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """A line for each verb."""
-    if facts.requests is None or not (verbs := _Verbs(facts.requests)).steps:
+    if facts.requests is None or not (verbs := Verbs(facts.requests)).steps:
         return
     receipts = {(receipt.client, receipt.number): receipt for receipt in facts.results()}
     details = Refusals(scenario, (step for step, _ in facts.submissions if step.verb))
@@ -108,7 +45,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         wanted = verb.spec.expect_code or OK
         if wanted == ANY_CODE:
             wanted = OK if outcome.ok else IGNORED
-        step = _plans(verbs.steps[judged])[outcome.position]
+        step = plans_of(verbs.steps[judged])[outcome.position]
         row = verbs.steps[judged][outcome.position]
         code, why = _result(outcome, judged, step, details, units)
         if not (outcome.code or outcome.receipt) and verb.spec.admit in facts.requests.candidates:
@@ -121,7 +58,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         if outcome.code not in ("", OK) and verb.spec.expect_code is None:
             got += f'; if that is intended, add expect_code = "{outcome.code}"'
         covered = remark(outcome, judged, units) if outcome.ok else ""
-        text, place = with_unit(verb.spec, units), verb.spec.origin or _plans(rows)[0].path
+        text, place = with_unit(verb.spec, units), verb.spec.origin or plans_of(rows)[0].path
         result = line(f"{text} ({place})", wanted in (outcome.code, IGNORED), wanted, got, covered)
         result = replace(result, remarks=tuple(remarks(outcome, judged, units)) or UNSET)
         is_open = not outcome.code and outcome.receipt is None
@@ -171,26 +108,12 @@ def _clause(ending: StepResult) -> str:
     return f'the step "{ending.text}" {ending.fate()} ({ending.code}; {ending.source})'
 
 
-def failed_issues(requests: Requests, chain: Iterable[Receipt]) -> tuple[str, ...]:
-    """The ids of the offers and auctions whose ``issue`` step has not succeeded."""
-    verbs = _Verbs(requests)
-    issues = [verb for verb in verbs.steps if verb.purchase]
-    if not issues:  # Most runs need no further pass over the chain.
-        return ()
-    receipts = {(it.client, it.number): it for it in chain if not requests.is_copy(it)}
-    return tuple(verb.id for verb in issues if not verbs.outcome(verb, receipts).ok)
-
-
 def _predicate(outcome: VerbOutcome, wanted: str) -> str:
     """The predicate of a sentence on a verb with an unexpected outcome."""
     words = "succeeded" if outcome.ok else "failed" if outcome.code else "did not finish"
     if wanted != OK:
         words = f"was meant to fail with {wanted}, but {words}"
     return words
-
-
-def _plans(rows: Sequence[RequestRow]) -> list[Submission]:
-    return [row.plan for row in rows if row.plan]
 
 
 def _result(

@@ -13,6 +13,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.requests.censorship import Censorship
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
@@ -178,7 +179,6 @@ def _was_delayed(order: RequestRow, requests: Requests, table: SettlementTable) 
 
 def _behind_censored(scenario: Scenario, requests: Requests) -> HeldBack | None:
     """The first held step that ``wait = false`` in a script would release; None without any."""
-    from chainsim.results.tables.requests.censorship import Censorship
 
     scripts = {n for n, workload in enumerate(scenario.workload) if isinstance(workload, Script)}
     if not scripts:

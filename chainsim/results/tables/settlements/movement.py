@@ -14,6 +14,7 @@ from chainsim.results.history.request_log import RequestRow
 from chainsim.results.values.money.ending import Ending
 from chainsim.results.values.money.obligations import BREACHES, Comparison, Kind, Outcome
 from chainsim.results.values.money.orders import AuthorityOrder
+from chainsim.results.values.money.valuation import Valuation
 from consensus.types import Digest
 from nodes.ledger.values.codes import E_CAP
 
@@ -223,6 +224,18 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         if self.kind == "buy-back":
             return Leg(account, "", self.series, quantity)
         return Leg(*self.sides(account), self.series, quantity)
+
+    def by_asset(
+        self, account: str, minor: int | None, valuation: Valuation
+    ) -> list[tuple[str, int | None]]:
+        """(asset, amount) of a row whose value is ``minor``. An exchange of two currencies counts
+        in both only if no rate connects them, since one total would otherwise have it twice."""
+        amounts = [(self.asset, minor)]
+        if self.kind == "trade" and self.series in valuation.currencies:
+            leg = self.goods.legs[account]
+            if valuation.unit_of(leg.asset) != valuation.unit_of(self.asset):
+                amounts.append((leg.asset, leg.amount))
+        return amounts
 
     def legs(self, account: str) -> Iterator[Leg]:
         """Yield the cash, the delivery and the tax of a row."""

@@ -13,7 +13,6 @@ from msgspec.structs import replace
 
 from chainsim.checks.money.settlements import Reconciliation
 from chainsim.checks.suite import CheckSuite
-from chainsim.results.figures.money.subjects import summarise
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.settlements.credit import CreditMeter
 from chainsim.results.tables.settlements.deadlines import Deadlines
@@ -142,11 +141,6 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             for row in self.rows
             if row.is_owed and (row.is_binding or row.outcome != "open")
         ]
-
-    @lazy
-    def owed(self) -> Obligations:
-        """The summary of the obligations."""
-        return summarise(self.obligations, self.clock.day_us, self.decimals)
 
     @property
     def valued(self) -> Settlements:

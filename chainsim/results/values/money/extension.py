@@ -1,4 +1,4 @@
-"""The extension of the business day that a run used or would have needed, and its wording.
+"""The extension of the business day that a run used or would have needed.
 
 Lengths are microseconds on the market's clock, like ``calendar.extension``, even if days are
 compressed. ``overtime`` derives the value from the table of settlements.
@@ -10,9 +10,6 @@ import datetime
 from typing import Literal
 
 import msgspec
-
-from chainsim.support.text.quantities import long_duration, plural
-from scenarios.values.units import MINUTE_US
 
 Kind = Literal["used", "needed", "impossible", "unknown"]
 """Whether an extension lets all outstanding rows keep their value date.
@@ -44,46 +41,3 @@ class Extension(msgspec.Struct, frozen=True, kw_only=True):
     """``calendar.extension``; 0 without it."""
     used_us: int
     """The longest time for which a day was kept open, up to the end of the run."""
-
-
-def describe(extension: Extension, failed: int = 0) -> str:
-    """A clause such as "the day was extended by 31 min", without a capital or a full stop.
-    ``failed`` is the number of failed settlements, less those that fail without faults too."""
-    if extension.kind == "used":
-        return _used(extension)
-    if not extension.used_us:
-        return _needed(extension, failed)
-    link = "; " if extension.kind == "impossible" and extension.settled else ", but "
-    return f"{_used(extension)}{link}{_needed(extension, failed)}"
-
-
-def _used(extension: Extension) -> str:
-    length = _length(min(_rounded_up(extension.used_us), extension.allowed_us))
-    if extension.days > 1:
-        return f"{extension.days:,} days were extended by up to {length}"
-    return f"the day was extended by {length}"
-
-
-def _needed(extension: Extension, failed: int) -> str:
-    length = _length(_rounded_up(extension.settled_within_us))
-    if extension.kind == "needed" and failed:
-        return f"an extension of {length} would have saved only late settlements, not failed ones"
-    if extension.kind == "needed":
-        return f"an extension of {length} would have been needed"
-    if extension.kind == "unknown":
-        # A longer run need not tell more: the chain may have stopped for good.
-        return "no extension up to the end of the run would have saved all that missed the close"
-    if extension.settled:
-        saved = plural(extension.settled, "settlement")
-        return f"an extension of {length} would have saved {saved}, but none saves the rest"
-    return "no extension up to midnight would have saved what was outstanding at the close"
-
-
-def _rounded_up(us: int) -> int:
-    """A length in whole minutes, so that a scenario which states it has enough."""
-    return -(-us // MINUTE_US) * MINUTE_US
-
-
-def _length(us: int) -> str:
-    minutes, rest_us = divmod(us, MINUTE_US)
-    return long_duration(us) if rest_us or minutes >= 60 else f"{minutes} min"

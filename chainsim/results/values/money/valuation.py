@@ -6,7 +6,6 @@ from collections.abc import Iterable, Mapping
 from fractions import Fraction
 from typing import Final
 
-from chainsim.results.tables.settlements.movement import Movement
 from chainsim.support.text.amounts import tokens_of
 from nodes.ledger.genesis import Genesis
 from scenarios.market.exchange_rates import stated_rates
@@ -20,7 +19,7 @@ class Valuation:
     def __init__(self, scenario: Scenario, genesis: Genesis, currency: str = "") -> None:
         """A ``currency`` takes the place of the home currency, and nothing is converted to it."""
         self.home: Final = currency or genesis.currency
-        self._currencies: Final = genesis.currencies
+        self.currencies: Final = genesis.currencies
         self._decimals: Final = tokens_of(genesis)
         self.per_usd_e4: Final = {} if currency else stated_rates(scenario.workload, genesis)
         """The units of each convertible currency for a US dollar, in 10^-4."""
@@ -39,22 +38,10 @@ class Valuation:
         """The exact value of amounts by asset, which all count in one unit."""
         return sum((self.worth(minor, asset) for asset, minor in amounts.items()), Fraction())
 
-    def amounts(
-        self, row: Movement, account: str, minor: int | None
-    ) -> list[tuple[str, int | None]]:
-        """(asset, amount) of a row whose value is ``minor``. An exchange of two currencies counts
-        in both only if no rate connects them, since one total would otherwise have it twice."""
-        amounts = [(row.asset, minor)]
-        if row.kind == "trade" and row.series in self._currencies:
-            leg = row.goods.legs[account]
-            if self.unit_of(leg.asset) != self.unit_of(row.asset):
-                amounts.append((leg.asset, leg.amount))
-        return amounts
-
     def ordered(self, units: Iterable[str]) -> list[str]:
         """The home currency, then other currencies, and then series."""
         return sorted(
-            units, key=lambda unit: (unit != self.home, unit not in self._currencies, unit)
+            units, key=lambda unit: (unit != self.home, unit not in self.currencies, unit)
         )
 
     def _per_usd(self, currency: str) -> int:

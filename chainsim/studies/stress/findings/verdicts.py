@@ -7,6 +7,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.report.wording import remedy as remedy_wording
 from chainsim.results.judging import remedy
 from chainsim.results.judging.remedy import Harm, Judgement, Shift
 from chainsim.studies.planning.money import Money
@@ -34,7 +35,7 @@ def verdict_on(
     ``results`` is a further clause on the tested outages."""
     judgement = setting.judgement
     assert judgement is not None
-    verdict, *reasons = remedy.clauses(judgement, money.spoken, setting.change)
+    verdict, *reasons = remedy_wording.clauses(judgement, money.spoken, setting.change)
     if setting.is_interrupted:
         return sentences([verdict]), sentences(
             ["the test was interrupted, and a verdict needs all its runs", results]
@@ -52,13 +53,13 @@ def verdict_on(
     # "Helped" alone would let a reader believe that all harm is gone.
     verdict += _gain_and_rest(judgement, setting.mean)
     if has_effect and is_brief:
-        reasons = [remedy.ALL_REPAID] if judgement.repays_credit else []
+        reasons = [remedy_wording.ALL_REPAID] if judgement.repays_credit else []
     elif changes_normal_day and not is_brief:
         remarks = replace(judgement, improved=(), worsened=())
         reasons = [
             f"on a day without an outage, {_shifts(normal_day, money)}",
             _effect_in_outages(in_outages, money),
-            *remedy.clauses(remarks, money.spoken)[1:],
+            *remedy_wording.clauses(remarks, money.spoken)[1:],
         ]
     elif has_effect:
         if setting.outages > 1:
@@ -98,7 +99,7 @@ def _shifts(judgement: Judgement, money: Money) -> str:
         worsened=judgement.worsened,
         assets=judgement.assets,
     )
-    return listed(remedy.clauses(bare, money.spoken)[1:])
+    return listed(remedy_wording.clauses(bare, money.spoken)[1:])
 
 
 def _effect_in_outages(judgement: Judgement, money: Money) -> str:
@@ -207,7 +208,7 @@ def losses_without_outage(settings: Sequence[Setting], money: Money) -> Iterator
     if not all(setting.without_outage for setting in settings):
         return
     losses = [
-        remedy.losses(setting.without_outage, money.spoken) or "nothing unsettled or late"
+        remedy_wording.losses(setting.without_outage, money.spoken) or "nothing unsettled or late"
         for setting in settings
     ]
     if len(set(losses)) == 1:

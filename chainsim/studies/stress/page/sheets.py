@@ -14,6 +14,7 @@ from chainsim.report.story.facts import Story
 from chainsim.report.story.recovery import Recovery
 from chainsim.report.story.wording import sentences_of
 from chainsim.report.templates import environment
+from chainsim.report.wording import remedy as remedy_wording
 from chainsim.results.judging import remedy
 from chainsim.studies.planning.money import Money
 from chainsim.studies.planning.variation import RunRow
@@ -90,7 +91,7 @@ def stress_page(
 
 def _losses(harm: remedy.Harm, money: Money) -> str:
     """A cell of the table of remedies. Whole minutes could hide the gain behind a verdict."""
-    words = remedy.losses(harm, money.spoken, remedy.exact_delay)
+    words = remedy_wording.losses(harm, money.spoken, remedy_wording.exact_delay)
     return words or ("no harm" if harm else "unknown")
 
 

@@ -1,0 +1,136 @@
+"""Words the verdict on a change of settings, and the losses under one setting."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from chainsim.results.judging.remedy import (
+    DELAY_TOLERANCE_US,
+    Figure,
+    Harm,
+    Judgement,
+    Shift,
+    Verdict,
+    unblocked,
+)
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import long_duration, seconds
+
+ShowAmount = Callable[[int, str], str]
+"""Formats minor units of an asset."""
+MAX_SHIFTS: Final = 3
+"""The number of falls, and of rises, that get a sentence."""
+ALL_REPAID: Final = "no credit stays overnight"
+NOUNS: Final[dict[Figure, str]] = {
+    "value_unsettled": "unsettled value",
+    "value_settled_late": "late value",
+    "value_escaped": "escaped value",
+    "mean_delay": "mean delay",
+    "overnight_credit": "overnight credit",
+}
+_HEADLINES: Final[dict[Verdict, str]] = {
+    "helps": "{} helped",
+    "worse": "{} made it worse",
+    "no-difference": "{} made no notable difference to unsettled value, late value or delay",
+    "trade-off": "{} is a trade-off",
+    "unknown": "it is unknown whether {} helped",
+}
+
+
+def clauses(judgement: Judgement, show: ShowAmount, subject: str = "the change") -> list[str]:
+    """The verdict on ``subject``, and then its reasons. ``prose.sentences`` joins them."""
+    words = [_HEADLINES[judgement.verdict].format(subject)]
+    if not judgement.assets:
+        return [*words, "the harm of at least one run is unknown"]
+    if judgement.verdict == "unknown" and not judgement.is_final:
+        words.append("some settlements were still open at the end, or have unknown amounts")
+    sides = list(map(_telling, (judgement.improved, judgement.worsened, judgement.offset)))
+    shifts = [shift for side in sides for shift in side]
+    shown = []
+    for side in sides:
+        # Money comes before delays, which would otherwise crowd out a second currency.
+        shown += sorted(side, key=lambda shift: shift.figure == "mean_delay")[:MAX_SHIFTS]
+    words += [_shift(shift, show, names_asset=len(judgement.assets) > 1) for shift in shown]
+    stated = {shift.asset for shift in shown if shift.figure == "overnight_credit"}
+    for asset, minor in judgement.overnight.items():
+        if asset not in stated:
+            words.append(f"{show(minor, asset)} of credit stays overnight")
+    if judgement.repays_credit:
+        words.append(ALL_REPAID)
+    if judgement.offset:
+        words.append("that change in late value doesn't count, because late is better than never")
+    if rest := [shift.asset for shift in shifts if shift not in shown]:
+        words.append(f"more figures changed in {listed(list(dict.fromkeys(rest)))}")
+    if not judgement.has_delay:
+        words.append("the mean delay was not recorded, so only values are compared")
+    return words
+
+
+def _telling(side: Sequence[Shift]) -> list[Shift]:
+    """Leave out each figure of urgent payments that only moves with its total."""
+    totals = {(shift.figure, shift.asset) for shift in side if not shift.is_urgent}
+    return [
+        shift for shift in side if not (shift.is_urgent and (shift.figure, shift.asset) in totals)
+    ]
+
+
+def _shift(shift: Shift, show: ShowAmount, *, names_asset: bool) -> str:
+    noun = NOUNS[shift.figure]
+    if shift.is_urgent:
+        noun += " of urgent payments"
+    if shift.figure == "mean_delay":
+        if names_asset:
+            noun += f" in {shift.asset}"
+        before, after = map(_delay, (shift.before, shift.after))
+        if before == after:  # both were rounded to the same minute
+            before, after = map(exact_delay, (shift.before, shift.after))
+    else:
+        before = show(shift.before, shift.asset)
+        after = show(shift.after, shift.asset)
+    verb = "fell" if shift.after < shift.before else "rose"
+    before = bounded(before, shift.before_at_least)
+    return f"the {noun} {verb} from {before} to {bounded(after, shift.after_at_least)}"
+
+
+def _delay(us: int) -> str:
+    """Like ``long_duration``, but a fall from 5 min to 181 s would look like a rise."""
+    minutes = (us + 500_000) // 60_000_000
+    return exact_delay(us) if minutes < 5 else long_duration(us)
+
+
+def exact_delay(us: int) -> str:
+    """A delay to the second, ``1 h 2 min 5 s``, which hides no difference that counts."""
+    minutes, rest = divmod((us + 500_000) // 1_000_000, 60)
+    if not minutes:
+        return seconds(us)
+    parts = zip((*divmod(minutes, 60), rest), ("h", "min", "s"), strict=True)
+    return " ".join(f"{count} {unit}" for count, unit in parts if count)
+
+
+def bounded(text: str, at_least: bool) -> str:
+    """A quantity, marked if it is only a lower bound."""
+    return f"at least {text}" if at_least else text
+
+
+def losses(harm: Harm, show: ShowAmount, show_delay: Callable[[int], str] = _delay) -> str:
+    """One setting's losses: ``5.00 EUR unsettled and a mean delay of at least 2 h``. It is empty
+    if nothing is unsettled, late or owed overnight, and the mean delay is at most a second."""
+    words = []
+    for part in unblocked(harm):
+        for value, state in (
+            (part.value_unsettled, "unsettled"),
+            (part.value_settled_late, "late"),
+        ):
+            if value:
+                words.append(f"{bounded(show(value, part.asset), part.at_least)} {state}")
+        if part.value_escaped:
+            words.append(f"{show(part.value_escaped, part.asset)} escaped")
+        if part.overnight_credit:
+            debt = bounded(show(part.overnight_credit, part.asset), bool(part.credit_at_least))
+            words.append(f"{debt} of overnight credit")
+        if part.mean_delay_us and part.mean_delay_us > DELAY_TOLERANCE_US:
+            delay = bounded(show_delay(part.mean_delay_us), part.delay_at_least)
+            asset = f" in {part.asset}" if len(harm) > 1 else ""
+            words.append(f"a mean delay of {delay}{asset}")
+    return listed(words)

@@ -1,0 +1,92 @@
+"""Groups the table of requests by verb, and finds the outcome of each verb."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.requests.table import Requests
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import Receipt
+from scenarios.values.client_ids import party_of
+from scenarios.verbs.outcome import Stop, VerbOutcome, judge, with_changes, with_seat
+from scenarios.verbs.spec import NEEDLESS, Leftover, PlannedVerb
+from scenarios.workload import Submission
+
+
+class Verbs:
+    """The verbs of a run, which are judged by the receipts of the agreed chain."""
+
+    def __init__(self, requests: Requests) -> None:
+        self.steps: Final[dict[PlannedVerb, list[RequestRow]]] = defaultdict(list)
+        for row in requests.planned:
+            if row.plan and row.plan.verb:
+                self.steps[row.plan.verb].append(row)
+        self._stops: Final = requests.stops
+        self._seats: Final = requests.seats
+        self._leftovers: Final = requests.leftovers
+        self._clean_up: Final[dict[int | None, list[RequestRow]]] = defaultdict(list)
+        for row in requests.rows if self.steps else ():
+            if row.cleans_up is not None:
+                self._clean_up[row.cleans_up].append(row)
+
+    def outcome(self, verb: PlannedVerb, receipts: dict[tuple[str, int], Receipt]) -> VerbOutcome:
+        """The outcome of a verb, given the receipts by sender and request number."""
+
+        def receipt_of(row: RequestRow) -> Receipt | None:
+            return receipts.get((party_of(row.client), row.number))
+
+        rows, stop = self.steps[verb], None
+        clean_up: list[Receipt] = []
+        leftovers: list[Leftover] = []
+        for position, row in enumerate(rows):
+            clean_up += filter(None, map(receipt_of, self._clean_up.get(row.step, ())))
+            leftovers += self._leftovers.get(row.step, ())
+            if stop is None and row.step is not None and row.step in self._stops:
+                stop = Stop(position, self._stops[row.step])
+        skipped = {position for position, row in enumerate(rows) if row.reason == NEEDLESS}
+        own_receipts = [receipt_of(row) for row in rows]
+        outcome = judge(own_receipts, clean_up, stop, skipped, verb.purchase)
+        outcome, last = replace(outcome, leftovers=tuple(leftovers)), rows[-1].step
+        outcome = with_seat(outcome, verb.spec, None if last is None else self._seats.get(last))
+        operations = [plan.operation for plan in plans_of(rows)]
+        return with_changes(outcome, verb.spec, own_receipts, operations)
+
+    def other_ending(
+        self, verb: PlannedVerb, receipts: dict[tuple[str, int], Receipt], code: str
+    ) -> tuple[RequestRow, str] | None:
+        """A transaction of a move that neither succeeded nor ended with ``code``, and its own code,
+        which is empty without a result. Only the first refusal is the outcome of a move."""
+        ended = set[str]()
+        for row in self.steps[verb]:
+            if not (row.plan and row.plan.lane) or row.reason == NEEDLESS:
+                continue
+            customer = row.plan.lane.customer
+            receipt = receipts.get((party_of(row.client), row.number))
+            own = receipt.code if receipt else ""
+            if not own and row.step is not None:
+                own = self._stops.get(row.step, "")
+            if own == code:
+                ended.add(customer)  # Its remaining transactions may never be sent.
+            elif own != OK and (own or customer not in ended):
+                return row, own
+        return None
+
+
+def failed_issues(requests: Requests, chain: Iterable[Receipt]) -> tuple[str, ...]:
+    """The ids of the offers and auctions whose ``issue`` step has not succeeded."""
+    verbs = Verbs(requests)
+    issues = [verb for verb in verbs.steps if verb.purchase]
+    if not issues:  # Most runs need no further pass over the chain.
+        return ()
+    receipts = {(it.client, it.number): it for it in chain if not requests.is_copy(it)}
+    return tuple(verb.id for verb in issues if not verbs.outcome(verb, receipts).ok)
+
+
+def plans_of(rows: Sequence[RequestRow]) -> list[Submission]:
+    """The planned transactions of some rows."""
+    return [row.plan for row in rows if row.plan]

@@ -1,0 +1,33 @@
+"""Words the counts and amounts of settlements that the lines of expectations store."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.results.values.money.obligations import (
+    Obligations,
+    Outcome,
+)
+from chainsim.results.values.money.totals import Settlements
+from chainsim.support.text.scales import spoken
+
+LABELS: Final[dict[Outcome, str]] = {
+    "unpaid": "unpaid",
+    "failed": "failed",
+    "unsold": "unsold",
+    "late": "paid late",
+    "open": "still open",
+    "on-time": "on time",
+    "void": "cancelled",
+}
+
+
+def counts(owed: Obligations, gap: str = ", ") -> str:
+    """The number of obligations by outcome, worst first."""
+    words = gap.join(f"{count:,} {LABELS[outcome]}" for outcome, count in owed.counts.items())
+    return words + (f" ({owed.delayed:,} of them delayed)" if owed.delayed else "")
+
+
+def rounded(summary: Settlements, minor: int, asset: str) -> str:
+    """Format an amount of a currency or series in ``summary``, rounded for a sentence."""
+    return spoken(minor, asset, summary.units.get(asset, ""), summary.details.decimals)
