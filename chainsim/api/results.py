@@ -14,11 +14,12 @@ from chainsim.api.varying import csv_lines, rank_cells
 from chainsim.chain.schema import NO_LEDGER
 from chainsim.explore.sweep.report import SweepReport
 from chainsim.explore.sweep.terminal import caveats, headline
-from chainsim.report.story.facts import story_of
+from chainsim.report.story.facts import fork_account
 from chainsim.report.terminal.fork import fork_text
 from chainsim.report.terminal.layout import UNICODE
 from chainsim.report.wording import money as wording
 from chainsim.report.wording.complaints import complaints
+from chainsim.report.wording.names import names_of
 from chainsim.report.wording.verdict import counted, full_verdict
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import outcome_of
@@ -249,7 +250,7 @@ class Run(Outcome):
         return UNICODE.of(outcome_of(self.summary).tone)
 
     def _lead(self) -> str:
-        account = self.fork and story_of(self.summary, self.scenario).fork
+        account = self.fork and fork_account(self.summary, names_of(self.summary, self.scenario))
         return fork_text(account) if account else ""
 
     def _heading(self) -> str:

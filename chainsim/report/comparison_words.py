@@ -16,14 +16,14 @@ from chainsim.report.compared_money import (
 from chainsim.report.compared_settings import MAX_SETTINGS, Edits, Setting, describe, edits_of
 from chainsim.report.plain_words import plain
 from chainsim.report.story.alarms import holdings
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
+from chainsim.report.summary.overview import overview_of
+from chainsim.report.wording.names import Names
 from chainsim.report.wording.settings import Settings
 from chainsim.report.wording.verdict import verdict
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import RunSummary
 from chainsim.results.wording.branches import headline, scope
-from chainsim.support.text.prose import sentences
+from chainsim.support.text.prose import MAX_NAMED, sentences
 from scenarios.syntax.overrides import parse_path
 from scenarios.tables.metrics import METRICS
 
@@ -61,7 +61,7 @@ def in_words(
     wordings: Sequence[Settings] = (),
     effect: Effect | None = None,
 ) -> str:
-    """Tells the result in money, the differing settings, their effect and the stories, in a line
+    """Tells the result in money, the differing settings, their effect and the openings, in a line
     each."""
     wordings = wordings or [Settings()] * len(names)
     edits = edits_of(settings)
@@ -79,7 +79,7 @@ def in_words(
         if effect:
             lines.append(sentences(halt_sentences(effect.halts, summaries[0].clock)))
             lines.append(losses_without_faults(names, summaries, effect))
-        lines += _stories(names, summaries, wordings, is_change=is_change)
+        lines += _openings(names, summaries, wordings, is_change=is_change)
     else:
         lines.append("These are runs of different scenarios.")
     if contrasts := list(_contrasts(summaries)):
@@ -90,22 +90,24 @@ def in_words(
     return "\n".join(filter(None, lines))
 
 
-def _stories(
+def _openings(
     names: Sequence[str],
     summaries: Sequence[RunSummary],
     wordings: Sequence[Settings],
     *,
     is_change: bool,
 ) -> Iterator[str]:
-    """Yields the story of the first run and, after a change, that of the second."""
+    """Yields the opening and the faults of the first run and, after a change, of the second."""
     for place in range(2 if is_change else 1):
         summary = summaries[place]
-        if summary.schedule:  # a story is about faults, service and ledgers, which it lacks
+        if summary.schedule:  # an opening is about faults, service and ledgers, which it lacks
             yield f"{names[place]}: {sentences(['the protocol ran alone', verdict(summary)])}"
             continue
-        story = story_of(summary, parties=wordings[place].parties)
-        if story.faults or is_change:
-            yield f"{names[place]}: {' '.join(sentences_of(story))}"
+        if summary.effective_faults or is_change:
+            overview = overview_of(summary, names=Names(summary, wordings[place].parties))
+            faults = overview.timeline.fault_texts(MAX_NAMED) if overview.timeline else ()
+            listing = f" Faults: {'; '.join(faults)}." if faults else ""
+            yield f"{names[place]}: {overview.opening}{listing}"
 
 
 def _safety(summary: RunSummary) -> str:

@@ -21,13 +21,12 @@ from chainsim.protocols.external.commands import flag, may_run
 from chainsim.report.messages import MessageLog
 from chainsim.report.recording import Recording, recording_of
 from chainsim.report.timeline import Timeline
-from chainsim.report.wording.names import Names, party_names
+from chainsim.report.wording.names import Names, names_of
 from chainsim.report.workload import Workload
 from chainsim.results.history.request_log import RequestLog
 from chainsim.results.history.run_history import History
 from chainsim.results.storage import run_folder
 from chainsim.results.tables.requests.table import Requests, read_requests
-from chainsim.results.values.service.voters import Voters
 from chainsim.results.values.summary import RunSummary, from_json
 from chainsim.runs.replay import REAL, UNREADABLE, replay
 from chainsim.runs.settings import parameters, world_settings
@@ -87,8 +86,6 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
     """Set if the data comes from the recording, because there is no complete replay."""
     plan: Sequence[tuple[Submission, str]] = ()
     """The planned steps with their clients; only a replay has them."""
-    replayed_voters: Voters | msgspec.UnsetType = msgspec.UNSET
-    """The record of voters from an equal replay, for a summary that is too old to have one."""
 
     @lazy
     def protocol(self) -> Declaration:
@@ -103,7 +100,7 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
 
     @lazy
     def names(self) -> Names:
-        return Names(self.summary, party_names(self.summary, self.scenario))
+        return names_of(self.summary, self.scenario)
 
     @property
     def validators(self) -> tuple[str, ...]:
@@ -208,8 +205,7 @@ def observe(
         baseline="unread",  # the stored summary has the comparison
     )
     if replayed.equal:
-        voters = replayed.summary.service.voters
-        return msgspec.structs.replace(observed, plan=replayed.plan, replayed_voters=voters)
+        return msgspec.structs.replace(observed, plan=replayed.plan)
     whole_trace = replayed.compared is not None and replayed.difference is None
     if whole_trace or (scenario.name, scenario.seed) != (summary.scenario, summary.seed):
         raise Diverged(str(replayed))

@@ -1,18 +1,14 @@
-"""Gives the uptime of the days on which service was interrupted, and who else lost service."""
+"""Gives the uptime of the days on which service was interrupted."""
 
 from __future__ import annotations
 
 import datetime
 from collections.abc import Iterator
-from itertools import groupby, pairwise
 from typing import NamedTuple
 
 from chainsim.report.story.recovery import interruptions
-from chainsim.report.wording.names import Names
-from chainsim.results.values.service.periods import OUTAGE_STATES, Absence, Service, spans_of
+from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.summary import RunSummary
-from chainsim.support.text.prose import MAX_NAMED
-from chainsim.support.text.quantities import long_duration
 from scenarios.support.rng import PPM
 
 
@@ -41,25 +37,3 @@ def days_with_outages(summary: RunSummary) -> Iterator[Day]:
             down_us = sum(service.counted_us(*span) for span in down.between(from_us, until_us))
             uptime_ppm = PPM * (covered_us - down_us) // covered_us
             yield Day(uptime_ppm, date, 100 * covered_us >= 99 * day_us)
-
-
-def absences(
-    service: Service, names: Names, width: int
-) -> list[tuple[str, list[tuple[bool, int]]]]:
-    """A label and a bar for each group of parties that lost service at the same times. A bar has
-    segments of (is absent, cells), and is empty if the times are not on record."""
-    alike: dict[tuple[str, tuple[Absence, ...]], list[str]] = {}
-    for client in service.clients:
-        times_us = {"down": client.down_us, "cut off": client.cut_off_us}
-        how = ", ".join(f"{state} for {long_duration(us)}" for state, us in times_us.items() if us)
-        alike.setdefault((how, client.absences or ()), []).append(client.id)
-    edges_us = [service.length_us * cell // width for cell in range(width + 1)]
-    bars = []
-    for (how, periods), ids in list(alike.items())[:MAX_NAMED]:
-        spans = spans_of(periods)
-        cells = (spans.within(*cell) > 0 for cell in pairwise(edges_us) if periods)
-        segments = [(is_absent, len([*run])) for is_absent, run in groupby(cells)]
-        bars.append((f"{names.of(ids)}: {how}", segments))
-    if rest := [id_ for ids in list(alike.values())[MAX_NAMED:] for id_ in ids]:
-        bars.append((f"{names.of(rest)}: also without service for a time", []))
-    return bars

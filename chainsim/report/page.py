@@ -25,30 +25,23 @@ from chainsim.protocols.external import hash_seed
 from chainsim.protocols.external.commands import flag
 from chainsim.report import charts, differences, ledger, load_charts, spacetime, tables
 from chainsim.report.backdrop import lanes_of
-from chainsim.report.cause import cause, money_cause
 from chainsim.report.curve import curve_figure
 from chainsim.report.differences import Comparison
 from chainsim.report.explorer import explorer_of
 from chainsim.report.money import money_table
-from chainsim.report.narrative import narrative, seats
 from chainsim.report.observed import Observed
-from chainsim.report.outages import absences
-from chainsim.report.story.events import event_rows
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.steps import failed_steps
-from chainsim.report.story.wording import sentences_of
+from chainsim.report.plain_words import ASSUMED
+from chainsim.report.story.parties import party_tables
 from chainsim.report.style import DASHES, STATES, Strokes
+from chainsim.report.summary import money_tables, network_tables
+from chainsim.report.summary.check_tables import check_table, expectation_table
+from chainsim.report.summary.lanes import Lane, Timeline
+from chainsim.report.summary.overview import overview_of
 from chainsim.report.templates import asset, environment
-from chainsim.report.wording import changes as changes_wording
 from chainsim.report.wording import money as money_wording
-from chainsim.report.wording import obligations as wording
-from chainsim.report.wording.fork import side
-from chainsim.report.wording.verdict import counted, missed_aside, notes, verdict
 from chainsim.results.figures.measures import REASONS
 from chainsim.results.judging.outcome import Tone
 from chainsim.results.storage.run_folder import SCENARIO
-from chainsim.results.values.money.market import auction_overview
-from chainsim.results.values.money.obligations import BREACHES
 from chainsim.results.values.service.periods import LABELS, Service, State
 from chainsim.results.values.summary import RunSummary
 from chainsim.results.wording.branches import scope
@@ -76,6 +69,13 @@ SCENARIO_BYTES: Final = 300_000
 
 STRIP_CELLS: Final = 600
 """The resolution of the service timeline; each cell shows its worst state."""
+
+MAX_LANES: Final = 12
+"""Limit on the faults that have a lane of their own."""
+LANE_CELLS: Final = 200
+
+MAX_ROWS: Final = 200
+"""Limit on the rows of a list of settlements, parties or periods."""
 
 MAX_DAYS: Final = 5_000
 """Charts give no dates for a run with more compressed days."""
@@ -109,7 +109,7 @@ def page(observed: Observed) -> str:
     drawn = {name: figure for name, figure in figures.items() if figure is not None}
     document, places = _document(drawn)
     contents, omissions = _contents(observed)
-    story = story_of(summary, observed.scenario)
+    overview = overview_of(summary, observed.scenario, observed.names)
     moments, left_out = tables.moments(observed)
     return (
         environment()
@@ -118,20 +118,18 @@ def page(observed: Observed) -> str:
             summary=summary,
             clock=summary.clock,
             names=observed.names,
-            tone=story.outcome.tone,
+            tone=overview.story.outcome.tone,
             tones=TONES,
-            verdict=verdict(summary),
-            notes=notes(summary),
-            caveats=[*missed_aside(summary), *(it.note for it in summary.expectations if it.note)],
-            story=story,
-            failed_steps=failed_steps(summary, observed.names),
-            business_events=event_rows(summary, observed.names),
-            sentences_of=sentences_of,
+            overview=overview,
+            lanes=_lanes(summary, overview.timeline),
+            objectives=money_tables.objective_table(summary, overview.story.recovery),
+            parties=list(party_tables(summary.money, observed.names)),
+            business_events=money_tables.event_table(summary, observed.names),
+            money_tables=money_tables,
+            network_tables=network_tables,
+            max_rows=MAX_ROWS,
             scope=scope,
-            side=side,
-            narrative=narrative(summary, observed.requests),
-            cause=cause(observed),
-            money_cause=money_cause(observed),
+            assumed=ASSUMED[summary.world],
             money=summary.money,
             curve_figure=curve_figure,
             money_table=money_table(summary, observed.names),
@@ -139,16 +137,10 @@ def page(observed: Observed) -> str:
             meanings=tables.key_figures(summary),
             headline=tables.figures(summary),
             market=tables.market(summary),
-            baseline=tables.baseline(summary),
             stages={name: seconds(us) for name, us in summary.finality_stages_us.items()},
-            checks=counted(summary),
-            # Script steps that went as they should are counted, not listed.
-            expectations=[
-                e for e in summary.expectations if not (e.is_met and e.subject == "step")
-            ],
+            checks=check_table(summary),
+            expectations=expectation_table(summary),
             strip=_strip(summary.service),
-            absences=absences(summary.service, observed.names, STRIP_CELLS),
-            seats=seats(summary, observed.names),
             states=LABELS,
             colours=STATES,
             shown_node=shown_node,
@@ -169,10 +161,6 @@ def page(observed: Observed) -> str:
             thinning=" ".join((_diagram_note(observed), *omissions)),
             traffic=tables.traffic(observed),
             settlement=tables.settlement(summary),
-            wording=wording,
-            changed=changes_wording,
-            breaches=BREACHES,
-            auction_overview=auction_overview,
             grouped=grouped,
             figure_names=tables.figure_names,
             ledger=ledger.measures(observed.folder, observed.scenario) or ledger.EMPTY,
@@ -208,6 +196,19 @@ def _strip(service: Service) -> list[tuple[State | None, int]]:
     """The report's availability bar, as segments of (service state, width in cells)."""
     states = service.worst_states(STRIP_CELLS, service.length_us)
     return [(state, len([*cells])) for state, cells in groupby(states)]
+
+
+def _lanes(
+    summary: RunSummary, timeline: Timeline | None
+) -> list[tuple[Lane, list[tuple[str, int]]]]:
+    """Each lane of the summary, with its segments of (state, width in cells)."""
+    if timeline is None:
+        return []
+    lanes = []
+    for lane in timeline.lanes(MAX_LANES, LANE_CELLS):
+        states = timeline.states(summary, lane, LANE_CELLS)
+        lanes.append((lane, [(state, len([*cells])) for state, cells in groupby(states)]))
+    return lanes
 
 
 def _days(summary: RunSummary) -> list[tuple[float, str]]:

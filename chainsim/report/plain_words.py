@@ -18,6 +18,14 @@ SUDDEN: Final = {kind: fault.PHRASE for kind, fault in FAULTS.items() if fault.S
 STALLS: Final = alarms.STALLS
 """Phrases for the causes of a stall, at their released import path."""
 
+ASSUMED: Final = {
+    "simulated": "The speeds of machines and connections are assumptions, and other random delays "
+    "may give another result.",
+    "processes": "The times are those of the machines and connections that were used, and another "
+    "run may come out differently.",
+}
+"""What the times of a run rest on, by its kind of world."""
+
 IN_HOURS: Final = {
     "uptime_ppm": "of the opening hours, the network was in service",
     "time_down": "of the opening hours were without service",
@@ -31,3 +39,13 @@ def plain(summary: RunSummary, name: str) -> str:
     if name == "uptime_ppm" and summary.service.lengthened_from_us:
         return f"was the uptime in {stated_window(summary.service)}"
     return (IN_HOURS.get(name) if summary.service.hours else None) or METRICS[name].plain
+
+
+def longest_wait(summary: RunSummary) -> str:
+    """Describes the longest wait of a user, or for older summaries the slowest answer."""
+    figures = summary.measured
+    if "longest_wait" in figures:
+        return f"the longest that a user waited was {figures['longest_wait']}"
+    if "finality_max" in figures:
+        return f"the longest time to a final answer was {figures['finality_max']}"
+    return "no waiting time was recorded"

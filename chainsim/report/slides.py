@@ -16,8 +16,8 @@ from matplotlib.figure import Figure
 
 from chainsim.report import figure_files
 from chainsim.report.figure_files import literal, own_settings
-from chainsim.report.narrative import longest_wait
 from chainsim.report.observed import read_summary, recorded_requests
+from chainsim.report.plain_words import longest_wait
 from chainsim.report.style import SERIES, time_unit
 from chainsim.report.wording.names import Names
 from chainsim.results.tables.requests.table import Requests

@@ -5,7 +5,6 @@ Each number from ``summary.json`` carries its path in that file, so that tests c
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Any, Final
 
 import msgspec
@@ -15,17 +14,16 @@ from chainsim.report.outages import Day, days_with_outages
 from chainsim.report.plain_words import plain
 from chainsim.report.story.recovery import interruptions
 from chainsim.report.style import Strokes
-from chainsim.report.terminal.log_delays import delay_lines
-from chainsim.report.terminal.queues import queue_rows
+from chainsim.report.summary.log_delays import delay_lines
+from chainsim.report.summary.queues import queue_rows
 from chainsim.report.wording.money import urgent
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.market import Auction
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.parties import with_labels
-from chainsim.support.text.quantities import per_second, percent, ppm_percent, seconds
+from chainsim.support.text.quantities import ppm_percent
 from consensus.protocol import known
-from scenarios.tables.metrics import METRICS
 
 KEY_FIGURES: Final = ("uptime_ppm", "time_down", "time_slow", "longest_wait", "finality_p50")
 """The figures that may appear on the report's first screen, most important first."""
@@ -102,37 +100,6 @@ def market(summary: RunSummary) -> list[Number]:
 
 def _figure(label: str, it: Measured) -> Number:
     return Number(label, str(it), it.value, it.metric.field or f"figures.{it.name}")
-
-
-def baseline(summary: RunSummary) -> list[tuple[Number, Number, str]]:
-    """Rows of (this run's figure, the fault-free baseline's figure, their ratio)."""
-    found, say = summary.beside, known(summary.protocol).say
-    if found is None:
-        return []
-    one, other = found.disturbed, found.undisturbed
-    rates = one.throughput_per_hour, other.throughput_per_hour
-    rows = [
-        (*_both("throughput", "throughput_per_hour", rates, per_second), summary.throughput_remark)
-    ]
-    for name in ("p50", "p99", "max"):
-        times = getattr(one.finality_us, name), getattr(other.finality_us, name)
-        pair = _both(METRICS[f"finality_{name}"].label, f"finality_us.{name}", times, seconds)
-        rows.append((*pair, percent(*times)))
-    for name in ("submitted", "final", "view_changes"):
-        counts = getattr(one, name), getattr(other, name)
-        rows.append((*_both(say(name.replace("_", " ")), name, counts, "{:,}".format), ""))
-    return rows
-
-
-def _both(
-    label: str, path: str, values: tuple[Any, Any], text: Callable[[Any], str]
-) -> tuple[Number, Number]:
-    names = ("disturbed", "undisturbed")
-    one, other = (
-        Number(label, text(value), value, f"beside.{name}.{path}")
-        for name, value in zip(names, values, strict=True)
-    )
-    return one, other
 
 
 def traffic(observed: Observed) -> list[tuple[Number, int, str]]:

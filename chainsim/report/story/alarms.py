@@ -1,4 +1,4 @@
-"""Describes broken rules, missed expectations and doubts about a run, without jargon.
+"""Describes broken rules and doubts about a run, without jargon.
 
 A failure is reported as one even if the scenario expects it.
 """
@@ -11,14 +11,11 @@ from typing import Final
 from chainsim.checks.safety.durability import NEVER_EXECUTED
 from chainsim.checks.suite import RANKS
 from chainsim.report.story.steps import step_clauses
-from chainsim.report.wording.money import SOURCES, queue_overflow
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.quorum import quorum_alarm
-from chainsim.report.wording.verdict import concerns, recorded_losses
-from chainsim.results.judging.outcome import Outcome, idle_faults
-from chainsim.results.values.summary import CheckLine, RunSummary, Subject
-from chainsim.support.text.prose import MAX_NAMED, first_few, listed
-from chainsim.support.text.quantities import plural
+from chainsim.results.judging.outcome import Outcome
+from chainsim.results.values.summary import CheckLine, RunSummary
+from chainsim.support.text.prose import listed
 from chainsim.trace.inability import Inability
 from nodes.byzantine import traits_of
 
@@ -53,27 +50,6 @@ STALLS: Final = {
 }
 """Phrase for each category of liveness failure, most severe first."""
 
-MISSED: Final[dict[Subject | None, str]] = {
-    None: "{name} is {got} (wanted: {wanted})",
-    "safety": "the outcome is not the expected one ({got}; wanted: {wanted})",
-    "liveness": "the service did not turn out as expected ({got}; wanted: {wanted})",
-    "min_height": "the ledger recorded less than it must",
-    "max_view_changes": "the validators changed their leader too often ({got}; wanted: {wanted})",
-    "finality_p99": "answers took too long (99 % came within {got}; wanted: {wanted})",
-    "obligations": "not every obligation was met in time",
-    "culprits": "caught cheating: {got}; expected: {wanted}",
-    "sometimes": "something that the scenario is about never happened",
-    "halt_alone_never": "validators of one kind, city or owner can stop the network by themselves",
-    "fork_alone_never": "validators of one kind, city or owner can split the ledger by themselves",
-    "max_downtime_per_year": "too much downtime is expected in a year ({got}; wanted: {wanted})",
-    "receipts": "the ledger did not accept or refuse what expect.receipts lists",
-    "step": "a step did not end as its expect_code says",
-    "refusals": "the ledger refused a step that had to succeed",
-    "verb": '"{name}" ended with {got}',
-    "balance": "an account does not hold what it must",
-}
-"""The phrase for an unmet expectation, by subject; the key None is the default."""
-
 
 def alarms(summary: RunSummary, outcome: Outcome, names: Names | None = None) -> Iterator[str]:
     """Yield the clauses that a reader must see before any figure."""
@@ -94,32 +70,6 @@ def alarms(summary: RunSummary, outcome: Outcome, names: Names | None = None) ->
         yield "nothing could be judged, so the run proves nothing"
     if summary.ended != "interrupted":
         yield from _expected(summary, outcome, names or Names(summary))
-
-
-def caveats(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
-    """Yield a clause for each concern that neither the settlements nor the outages show."""
-    if summary.money.source == "obligations":  # its totals leave these out
-        if summary.money.totals:
-            yield SOURCES["obligations"]
-        yield from recorded_losses(summary)
-        yield from _auctions(summary)
-    if overflow := queue_overflow(summary.money):
-        yield overflow
-    yield from (it.text for it in concerns(summary) if it.topic in ("doubt", "dropped", "held"))
-    if "liveness-not-judged" in outcome.concerns:
-        yield "whether the network serves its users in time could not be judged"
-    if summary.effective_faults and (idle := idle_faults(summary)):
-        yield f"{plural(len(idle), 'planned fault')} had no effect"
-
-
-def _auctions(summary: RunSummary) -> Iterator[str]:
-    auctions = summary.settlement.auctions
-    unsettled = dict.fromkeys(one.series for one in auctions if one.state != "SETTLED")
-    for series in list(unsettled)[:MAX_NAMED]:
-        yield f"an auction of {series} was not settled: its bidders got no securities"
-    lapsed = sum(row.outcome == "lapsed" for one in auctions for row in one.rows)
-    if lapsed:
-        yield f"{plural(lapsed, 'winning bid')} lapsed at settlement"
 
 
 def _broken(summary: RunSummary) -> list[str]:
@@ -171,14 +121,6 @@ def _is_users(check: CheckLine) -> bool:
     return ":" in check.name  # as in module:Class
 
 
-def doubts_record(summary: RunSummary, outcome: Outcome) -> bool:
-    """Whether a broken safety rule casts doubt on the ledger, which a user's own rule doesn't."""
-    if "safety" not in outcome.violated or has_only_false_receipts(summary):
-        return False
-    failed = [it for it in summary.checks if it.kind in ("safety", "money") and not it.ok]
-    return not all(map(_is_users, failed))
-
-
 def has_only_false_receipts(summary: RunSummary) -> bool:
     """Whether lies to users explain all broken safety rules, so that the ledger is intact."""
     checks = [check for check in summary.checks if check.kind in ("safety", "money")]
@@ -213,7 +155,7 @@ def _stall(summary: RunSummary, failed: Collection[CheckLine]) -> str:
 
 
 def _expected(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
-    """Says whether the scenario expects a failure, and lists the unmet expectations."""
+    """Says whether the scenario expects a failure, and counts the unexpected steps."""
     if outcome.violated and outcome.tone != "bad":
         yield (
             "the scenario permits this outcome, but it is a failure"
@@ -221,15 +163,6 @@ def _expected(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
             else "the scenario is designed to show this failure"
         )
     yield from step_clauses(summary, names)
-    words = first_few(
-        MISSED.get(it.subject, MISSED[None]).format(
-            name=it.title, got=it.shown.got, wanted=it.shown.wanted
-        )
-        for it in summary.expectations
-        if not (it.is_met or it.clause) and it.subject not in outcome.violated
-    )
-    if words:
-        yield f"the run misses its expectations: {'; '.join(words)}"
 
 
 def holdings(summary: RunSummary, *, is_cut_short: bool = False) -> str:

@@ -13,12 +13,14 @@ from chainsim.report.story.business import CASH_ISSUE, NOUNS, counted, noun_of, 
 from chainsim.report.story.facts import Story
 from chainsim.report.story.grounds import ledger_reason
 from chainsim.report.wording import money as wording
+from chainsim.report.wording.names import Names
 from chainsim.report.wording.obligations import hours
 from chainsim.results.values.changes import Cause, joint
 from chainsim.results.values.money.obligations import FAILURES, business_minutes
 from chainsim.results.values.money.orders import ORDER_NOUNS
 from chainsim.results.values.money.setbacks import Origin, Setback
-from chainsim.results.values.money.totals import Breach, Settlements, Sum
+from chainsim.results.values.money.totals import Breach, Settlements
+from chainsim.results.values.summary import RunSummary
 from chainsim.results.wording.changes import brief_cause
 from chainsim.results.wording.settlements import rounded
 from chainsim.support.text.prose import first_few, listed
@@ -32,57 +34,31 @@ _RESULTS: Final = {"unpaid": ("unpaid",), "failed": ("failed", "unsold"), "late"
 MIN_DELAY_US: Final = 60_000_000
 
 MAX_SETBACKS: Final = 6
-"""The number of setbacks that a paragraph describes; the rest are counted."""
+"""The number of groups of setbacks that are explained; the rest are counted."""
 
 
-def losses(story: Story) -> Iterator[str]:
-    """Yield clauses on all that went wrong with the money, the worst first."""
-    money = story.money
-    yield from escapes(story)
-    if money.escapes:  # further down, the same payments would read as additional ones
-        yield from story.reversals
-    groups = _losses(story)
+def explanations(story: Story) -> Iterator[tuple[str, str]]:
+    """Yield a label and a text for each order that value escaped, and for each group of setbacks
+    with one cause. Losses come first, and then setbacks such as what an order rightly blocked."""
+    for clause in escapes(story):
+        yield "escaped", clause
+    own = _of_origin(story.money, "anyway", "unknown")
+    groups = _losses(story) + _grouped(each for each in own if not _is_loss(story, each))
     for group in groups[:MAX_SETBACKS]:
-        is_first = group is groups[0]
-        yield from _passage(story, group, _in_all(story, group) if is_first else "")
-    yield _rest(groups)
-    if not money.escapes and (groups or money.count("extra")):
-        yield from story.reversals  # first, or else what settled would read as a benefit
-    if money.count("extra"):
-        yield wording.extra(money)
-    if "overnight" in story.outcome.concerns:
-        yield from story.credit
-    yield from balances(story)
-    if "open" in story.outcome.concerns:
-        yield wording.still_open(money)
-    if not money.details.count("unsold"):
-        yield wording.missed_bids(money)
-    if "extended" in story.outcome.concerns:
-        yield wording.extension(money)
-    yield from held_back(story)
+        yield "cause", "; ".join(filter(None, _passage(story, group)))
+    rest = (setback for group in groups[MAX_SETBACKS:] for setback in group)
+    if count := sum(setback.count for setback in rest if setback.result != "delayed"):
+        yield "cause", f"{plural(count, 'further settlement')} did not settle on time"
 
 
-def lesser_setbacks(story: Story) -> Iterator[str]:
-    """Yield clauses on the setbacks that are no losses, such as what an order rightly blocked."""
-    money = story.money
-    own = _of_origin(money, "anyway", "unknown")
-    groups = _grouped(setback for setback in own if not _is_loss(story, setback))
-    for group in groups[:MAX_SETBACKS]:
-        yield _own(story, group)
-    yield _rest(groups)
-    is_notable = story.is_cut_short or money.waits_only_for_orders or not money.count("on_time")
-    if is_notable and "open" not in story.outcome.concerns:
-        yield wording.still_open(money)
-
-
-def comparison_hint(story: Story) -> str:
+def comparison_hint(summary: RunSummary, story: Story) -> str:
     """Advice for a run in which only a comparison could tell what the faults caused."""
     # A reason on record, such as a lack of cash, may itself be an effect of the faults. But no
     # fault changes the plan.
     grounds = {setback.ground for setback in _of_origin(story.money, "anyway", "unknown")}
-    may_be_caused = story.faults and grounds - {"no-step", "planned-late"}
+    may_be_caused = summary.effective_faults and grounds - {"no-step", "planned-late"}
     is_unreliable = story.fork or "safety" in story.outcome.violated
-    if not may_be_caused or story.money.is_compared or story.changed or is_unreliable:
+    if not may_be_caused or story.money.is_compared or summary.changes or is_unreliable:
         return ""
     return "a complete run with --set expect.beside=undisturbed shows what the faults added"
 
@@ -134,29 +110,19 @@ def defaults(story: Story) -> Iterator[str]:
         yield from _passage(story, group)
 
 
-def _passage(story: Story, group: Sequence[Setback], total: str = "") -> Iterator[str]:
-    """Yield the clauses on a group of setbacks; the first ends with ``total``."""
+def _passage(story: Story, group: Sequence[Setback]) -> Iterator[str]:
+    """Yield the clauses on a group of setbacks."""
     first = group[0]
     if first.origin != "faults":
-        yield _own(story, group) + total
+        yield _own(story, group)
         return
-    yield f"{_what(story, group)}, {_because(story, group)}{total}"
+    yield f"{_what(story, group)}, {_because(story, group)}"
     is_refused = len(group) == 1 and first.result == "failed" and first.code.startswith("E_")
     if first.order or is_refused:
         yield ledger_reason(story.money, first)
     if first.result == "later":
         baseline = _lateness(story.money, max(setback.baseline_us for setback in group), group)
         yield f"without the faults, it settles {baseline}"
-
-
-def _in_all(story: Story, group: Sequence[Setback]) -> str:
-    """The total to add to the first setback, which a reader would otherwise take for the whole."""
-    is_failure = group[0].result in FAILURES
-    alike = breaches(story, "failed" if is_failure else "late")
-    if len(alike) == len(group):
-        return ""
-    verb = "stayed unsettled" if is_failure else "settled late"
-    return f"; in all, {wording.in_assets(story.money, wording.by_asset(alike))} {verb}"
 
 
 def _is_default(group: Sequence[Setback]) -> bool:
@@ -187,26 +153,6 @@ def _waited_for_steps(story: Story, setback: Setback) -> bool:
     return setback.ground == "not-sent"
 
 
-def delays(story: Story) -> Iterator[str]:
-    """Yield clauses on what the faults only held up, as the run without them shows."""
-    money = story.money
-    if not money.is_compared:
-        return
-    held = list(held_up(story))
-    yield from held
-    if _of_origin(money, "faults"):
-        return
-    if not held:
-        yield story.delayed
-    if money.totals and story.faults and not story.is_cut_short:
-        if money.count("open"):
-            yield "by the end of the run, the faults had made no settlement miss its deadline"
-        else:
-            yield "the faults made no settlement fail or miss its deadline"
-        if not story.changed and not story.fork:  # only one of a fork's ledgers was compared
-            yield "all final balances are the same as without them"
-
-
 def escapes(story: Story) -> Iterator[str]:
     """Yield clauses on the value that escaped each order."""
     fates = iter(story.order_fates)
@@ -222,10 +168,13 @@ def escapes(story: Story) -> Iterator[str]:
             yield f"the {ORDER_NOUNS[escape.order.type]} was never sent"
 
 
-def held_back(story: Story) -> Iterator[str]:
+def held_back(summary: RunSummary, names: Names) -> Iterator[str]:
     """State the cooperation on which the result rests, and how to run without it."""
-    if not (step := story.held_back) or step.is_expected:
+    step = summary.highlights and summary.highlights.held_back
+    if not step or step.is_expected:
         return
+    censored_party = names.party(step.censored_party)
+    step = replace(step, party=names.party(step.party), censored_party=censored_party)
     if step.blocked == "moved":
         order = f"the {ORDER_NOUNS[step.censored_type]} by {step.censored_party}"
         yield f"a move took holdings of {step.party} out of the reach of {order}, which was overdue"
@@ -280,12 +229,6 @@ def _grouped(setbacks: Iterable[Setback]) -> list[list[Setback]]:
         key = setback.result, setback.order, setback.is_extra, setback.is_foreseen, why
         groups.setdefault(key, []).append(setback)
     return list(groups.values())
-
-
-def _rest(groups: Sequence[Sequence[Setback]]) -> str:
-    rest = (setback for group in groups[MAX_SETBACKS:] for setback in group)
-    count = sum(setback.count for setback in rest if setback.result != "delayed")
-    return f"{plural(count, 'further settlement')} did not settle on time" if count else ""
 
 
 def _what(story: Story, group: Sequence[Setback], payer: str = "") -> str:
@@ -365,8 +308,6 @@ def _because(story: Story, group: Sequence[Setback]) -> str:
     is_unsold = group[0].result == "unsold"
     if cause and is_absence and is_unsold and set(cause.parties) <= set(story.late_bidders):
         return f"because {listed(first_few(cause.parties))} missed the auction"
-    if cause and is_absence and not cause.entry_nodes and not cause.others:
-        return f"because {story.absences.get(cause.party) or brief_cause(cause)}"
     return _because_of(cause)
 
 
@@ -380,34 +321,3 @@ def _because_of(cause: Cause | None) -> str:
     if cause.kind == "absent" and cause.outage:  # in either order
         return f"because {brief_cause(replace(cause, outage=UNSET))} and the network was out"
     return f"because {brief_cause(replace(cause, type=f'a {noun_of([cause.type])}'))}"
-
-
-def held_up(story: Story) -> Iterator[str]:
-    """Yield clauses on the most value that waited at one moment, if all of it settled later.
-    Value that never settled may have been refused on arrival, and is told as a setback."""
-    money = story.money.shown
-    opening = "at the worst moment, the faults"
-    waited = [each for each in money.hold_ups if each.value_held_up and not each.never_settled]
-    for held in waited[: wording.MAX_ASSETS]:
-        value = rounded(money, held.value_held_up, held.asset)
-        if held.converted_from:
-            own = {asset: Sum(1, minor) for asset, minor in held.converted_from.items()}
-            value = f"{wording.in_assets(money, own)} (converted: {value})"
-        yield f"{opening} held up {value}"
-        yield f"it waited {wording.waits(held)}"
-        opening = "in another asset, they"
-        if longer := held.longer:
-            value = rounded(money, longer.value, held.asset)
-            if longer.is_converted:
-                value = f"the equivalent of {value}"
-            yield f"at other times, {value} waited up to {long_duration(longer.duration_us)}"
-
-
-def balances(story: Story) -> Iterator[str]:
-    """Yield clauses on changed balances, unless a setback explains them."""
-    money = story.money
-    is_told = money.is_compared and money.has_harm_by_faults
-    if story.changed and not is_told and not story.is_cut_short:
-        # Without a common cause, the phrase names the faults itself.
-        cause = story.cause_of_change
-        yield f"{_because_of(cause)}, {story.changed}" if cause else story.changed

@@ -10,9 +10,8 @@ from msgspec.structs import replace
 
 from chainsim.report.story.business import noun_of
 from chainsim.report.wording.names import Names
-from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import FaultLine, RunSummary
-from chainsim.support.text.prose import MAX_NAMED, listed
+from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import percent, plural, seconds
 from consensus.messages import Vote
 from nodes.byzantine import is_users, traits_of
@@ -28,8 +27,6 @@ from scenarios.faults.process import Crash, Restart
 from scenarios.schema import Scenario, conduct
 from scenarios.values.client_ids import party_of
 from scenarios.values.units import PPM
-
-MAX_SENTENCES: Final = 7
 
 _PROPOSALS: Final = {
     "add-validator": "{who} {was} proposed as a validator",
@@ -51,21 +48,6 @@ def moment(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
     if local is None or is_one_day or is_same_day:
         return clock.time(at_us)
     return f"{clock.time(at_us)} on {local:%A} {local.day} {local:%B}"
-
-
-def fault_clauses(
-    summary: RunSummary, names: Names, scenario: Scenario | None
-) -> Iterator[tuple[int, str]]:
-    """Yield a clause for each fault that had an effect, with its first time. Repeated faults share
-    one, and the last clause counts any that are left out."""
-    grouped = {deed: lines for (_, deed), lines in by_deed(summary, names, scenario).items()}
-    # If some must be left out, a validator that cheats matters more than one that fails.
-    ranked = sorted(grouped, key=lambda deed: not grouped[deed][0].hostile)
-    for deed, lines in grouped.items():
-        if deed in ranked[:MAX_SENTENCES]:
-            yield lines[0].from_us, f"{_when(summary, lines)}, {deed}"
-    if rest := sum(len(grouped[deed]) for deed in ranked[MAX_SENTENCES:]):
-        yield NEVER_US, f"the run had {plural(rest, 'further fault')}"
 
 
 def by_deed(
@@ -149,15 +131,6 @@ def _fitting(behaviour: str, deeds: Deeds) -> str:
 
 def _only_withheld(deeds: Deeds) -> bool:
     return deeds.counts.keys() == {"withheld"}
-
-
-def _when(summary: RunSummary, lines: Sequence[FaultLine]) -> str:
-    if len(lines) <= MAX_NAMED:
-        return listed([_period(summary, line) for line in lines])
-    first_us = min(line.from_us for line in lines)
-    last_us = max(line.until_us or summary.virtual_time_us for line in lines)
-    span = f"{moment(summary, first_us)} and {moment(summary, last_us, first_us)}"
-    return f"in {len(lines):,} periods between {span}"
 
 
 def _period(summary: RunSummary, line: FaultLine) -> str:
@@ -260,10 +233,3 @@ def _fate(fault: Mangle | Link) -> str:
         fates["held back"] = fault.hold
         fates["replayed"] = fault.replay
     return " or ".join(fate for fate, is_set in fates.items() if is_set)
-
-
-def unreliable_links(scenario: Scenario | None) -> str:
-    """A clause on the messages that the network loses without any fault; empty if it loses none."""
-    if scenario is None or not scenario.network.loss:
-        return ""
-    return f"the links were set to lose {100 * scenario.network.loss / PPM:g} % of all messages"

@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from msgspec.structs import replace
-
 from chainsim.report.story import cost
 from chainsim.report.story.facts import Story
 from chainsim.report.story.faults import moment
@@ -37,7 +35,6 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
         full_text[:0] = [Phrase("alarm", clause) for clause in (*story.alarms, story.holdings)]
     if story.fork or story.is_cut_short or "safety" in story.outcome.violated:
         return full_text  # every amount is in doubt
-    story = replace(story, absences={})  # the lane has the times of an absence
     found = [*_losses(summary, story), *_other_concerns(summary, story, names)]
     phrases, is_long = found[:1], "outage" in story.outcome.concerns
     absent_us = max((line.absent_us for line in summary.unserved), default=0)
@@ -45,7 +42,7 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
     if not story.money.is_compared and absent_us > down_us:
         # No cause of a loss is known, but readers take the next sentence for it.
         phrases += (phrase for phrase in found[1:] if phrase.topic == "unserved")
-    if story.faults or story.recovery.outages:
+    if any(fault.began for fault in summary.effective_faults) or story.recovery.outages:
         is_worse = is_long and phrases and phrases[0].topic == "unserved"
         phrases.insert(0 if is_worse else len(phrases), _service(summary, story))
     phrases.append(_business(summary, story, is_calm=not (full_text or story.outcome.concerns)))

@@ -19,7 +19,6 @@ from chainsim.results.values.money.market import (
     Auction,
     AuctionRow,
     Figure,
-    auction_overview,
 )
 from chainsim.support.text.quantities import grouped
 
@@ -37,17 +36,8 @@ _NO_FIGURE: Final = Figure(ours="")
 
 
 def auction_sections(auctions: Sequence[Auction], good: str, bad: str) -> Iterator[RenderableType]:
-    """A section for each auction. Many auctions share a table, and only a few notable ones get
-    a section too."""
-    if overview := auction_overview(auctions):
-        headings, *rows = overview
-        table = grid(*headings[:3], *(f">{name}" for name in headings[3:]))
-        table.padding = (0, 1, 0, 0)
-        for column in table.columns:
-            column.overflow = "fold"
-        for row in rows:
-            table.add_row(*map(Text, row))
-        yield section("Auctions (the report lists all bids)", table)
+    """A section for each auction or, if there are many, for a few notable ones."""
+    if len(auctions) > MAX_DETAILED_AUCTIONS:
         notable = [it for it in auctions if not it.is_routine]
         auctions = sorted(notable, key=lambda it: not it.differing)[:MAX_DETAILED_AUCTIONS]
     for auction in auctions:

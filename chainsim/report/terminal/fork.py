@@ -13,10 +13,10 @@ from chainsim.report.terminal.layout import grid
 from chainsim.report.wording.fork import ForkAccount
 
 
-def fork_view(account: ForkAccount, console: Console) -> RenderableType:
-    """The account for a console. Long lines wrap, and nothing is cut off."""
-    drawing = Padding(Group(*_drawing(account, console)), (1, 0, 1, 2), expand=False)
-    parts: list[RenderableType] = [Text(account.heading, "bold red"), drawing]
+def branches_view(account: ForkAccount, console: Console) -> RenderableType:
+    """The branches, the culprits and the balances. Long lines wrap, and nothing is cut off."""
+    drawing = Padding(Group(*_drawing(account, console)), (0, 0, 1, 2), expand=False)
+    parts: list[RenderableType] = [drawing]
     parts += map(Text, account.findings)
     if account.balances:
         (first, *branches), *rows = account.balances
@@ -26,7 +26,7 @@ def fork_view(account: ForkAccount, console: Console) -> RenderableType:
         for row in rows:
             table.add_row(*map(Text, row))
         parts.append(Padding(table, (0, 0, 0, 2), expand=False))
-    return Group(*parts, Text(account.remarks))
+    return Group(*parts)
 
 
 def fork_text(account: ForkAccount) -> str:
@@ -35,7 +35,8 @@ def fork_text(account: ForkAccount) -> str:
     console = Console(
         file=file, width=80, color_system=None, force_jupyter=False, legacy_windows=False
     )
-    console.print(fork_view(account, console))
+    branches = branches_view(account, console)
+    console.print(Group(Text(account.heading), Text(), branches, Text(account.remarks)))
     return "\n".join(line.rstrip() for line in file.getvalue().splitlines())
 
 

@@ -1,41 +1,24 @@
-"""The timeline of the short summary: a lane for the service, and one for each fault.
-
-A lane names its nodes, and its remark says what they are, what happened to them, and when. A fault
-that repeats has one lane, and so have like faults that begin and end together. The moves to standby
-sites have a lane of their own, because a run doesn't record which fault made a node move.
-"""
+"""Draws the timeline of the short summary with characters."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from textwrap import wrap
-from typing import Final, NamedTuple
+from typing import Final
 
 from rich.cells import cell_len
 from rich.console import Console
 from rich.text import Text
 
-from chainsim.report.story.faults import EVENTS, by_deed
-from chainsim.report.story.opening import outage_length
-from chainsim.report.story.recovery import Recovery, interruptions
-from chainsim.report.story.targets import Targets
+from chainsim.report.summary.lanes import Lane, Timeline
 from chainsim.report.terminal.layout import shown_rows
-from chainsim.results.values.highlights import Move
-from chainsim.results.values.service.periods import LONG_OUTAGE_US, OUTAGE_STATES
-from chainsim.results.values.summary import FaultLine, RunSummary
-from chainsim.support.text.names import fit_names
-from chainsim.support.text.prose import first_few, times
-from chainsim.support.text.quantities import long_duration, plural
-from scenarios.schema import Scenario
-from scenarios.values.client_ids import party_of
+from chainsim.results.values.service.periods import OUTAGE_STATES
+from chainsim.results.values.summary import RunSummary
 
 MAX_LINES: Final = 8
 """The lines of all lanes. If there are too many faults, the last line counts the rest."""
-NAME_CELLS: Final = 18
 MIN_CELLS: Final = 12
 """The least length of a strip; a remark that leaves less room takes a second line."""
-ABSENCES: Final = ("crash", "pause", "isolate", "partition", "late-start", "power-loss")
-"""The kinds of fault that take a node away for their whole period."""
 MARKS: Final = {
     "serving": ("━", "=", "green"),
     "closed": ("·", ".", "dim"),
@@ -47,118 +30,29 @@ MARKS: Final = {
 """The Unicode symbol, the ASCII symbol and the style of each state of a cell."""
 
 
-class Lane(NamedTuple):
-    """A line of the timeline. Only the lanes of faults have ``periods``."""
-
-    name: str
-    what: str
-    when: str
-    periods: Sequence[FaultLine] = ()
-
-
-def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
-    """A lane for each fault that had an effect, the worst first."""
-    targets, outages = Targets(summary, scenario), summary.service.outages()
-    lanes = []
-    for (nodes, deed), periods in by_deed(summary, targets, scenario, targets.shown).items():
-        what = " ".join(deed.split())  # The phrase has a gap in the place of its verb.
-        when = _when(summary, periods)
-        if any(_is_left_behind(summary, period) for period in periods):
-            when += " or until a move"
-        lanes.append(Lane(fit_names(nodes, NAME_CELLS), what, when, periods))
-
-    def gravity(lane: Lane) -> tuple[bool, bool, int, bool, int]:
-        first, spans = lane.periods[0], [_span(summary, period) for period in lane.periods]
-        stopped_us = sum(
-            max(0, min(until_us, outage.until_us) - max(from_us, outage.from_us))
-            for from_us, until_us in spans
-            for outage in outages
-        )
-        length_us = sum(until_us - from_us for from_us, until_us in spans)
-        is_absence = first.kind in ABSENCES  # it explains an outage better than a slow link does
-        return first.hostile, is_absence and stopped_us > 0, stopped_us, is_absence, length_us
-
-    return sorted(lanes, key=gravity, reverse=True)
-
-
-def timeline(
-    summary: RunSummary, recovery: Recovery, scenario: Scenario | None, console: Console
-) -> Iterator[Text]:
-    """The axis and the lanes; nothing for a calm run."""
-    service, end_us = summary.service, summary.service.length_us
-    lanes = fault_lanes(summary, scenario)
-    if not lanes and all(period.state == "serving" for period in service.periods):
-        return
-    indent = max(cell_len(name) for name in ("service", *(it.name for it in lanes))) + 4
+def timeline_lines(summary: RunSummary, timeline: Timeline, console: Console) -> Iterator[Text]:
+    """The axis and the lanes."""
+    indent = max(cell_len(lane.name) for lane in (timeline.service, *timeline.faults)) + 4
     room = max(console.width - indent - MIN_CELLS - 2, MIN_CELLS)
-    top, standbys = _service_lane(summary, recovery), list(_standby_lane(summary))
-    free_lines = MAX_LINES - sum(len(_remark(lane, room)) for lane in (top, *standbys))
-    lanes = [top, *_worst(lanes, room, free_lines), *standbys]
+    fixed = (timeline.service, *timeline.standbys)
+    free_lines = MAX_LINES - sum(len(_remark(lane, room)) for lane in fixed)
+    count = shown_rows([len(_remark(lane, room)) for lane in timeline.faults], free_lines)
+    lanes = timeline.lanes(count, room)
     remarks = [_remark(lane, room) for lane in lanes]
     longest = max(cell_len(line) for lines in remarks for line in lines)
     cells = max(MIN_CELLS, console.width - indent - longest - 2)
 
-    start, end = _time(summary, 0), _time(summary, end_us)
-    yield Text(f"{'':{indent}}{start} {end.rjust(cells - len(start) - 1)}", "dim")
+    end = timeline.end.rjust(cells - len(timeline.start) - 1)
+    yield Text(f"{'':{indent}}{timeline.start} {end}", "dim")
     for lane, (first, *further) in zip(lanes, remarks, strict=True):
         line = Text.assemble((f"  {lane.name}", "dim"))
         line.pad_right(indent - line.cell_len)
-        states = service.strip(cells) if lane is top else _strip(summary, lane.periods, cells)
-        for symbol, plain, style in (MARKS[state] for state in states):
+        for state in timeline.states(summary, lane, cells):
+            symbol, plain, style = MARKS[state]
             line.append(plain if console.options.ascii_only else symbol, style)
         yield line.append(f"  {first}")
         for rest in further:
             yield Text(" " * (indent + cells + 2) + rest)
-
-
-def _moves(summary: RunSummary) -> Sequence[Move]:
-    return (summary.highlights and summary.highlights.moves) or ()
-
-
-def _is_left_behind(summary: RunSummary, fault: FaultLine) -> bool:
-    """Whether a node changed its site during a fault, which then stayed with the old site."""
-    from_us, until_us = _span(summary, fault)
-    nodes = set(fault.nodes).difference(fault.standbys or ())
-    return any(move.node in nodes and from_us < move.at_us < until_us for move in _moves(summary))
-
-
-def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
-    """The uptime, and the length of all outages."""
-    service, outages = summary.service, interruptions(summary)
-    down = _downtime(summary, recovery) if outages else ""
-    uptime = summary.measured.get("uptime_ppm")
-    if uptime and service.lengthened_from_us:
-        # Uptime leaves out the added time in service, so it is no share of this strip.
-        return Lane("service", down or "no outage", "")
-    share = f"uptime {uptime or 'unknown'}"
-    if service.hours and outages:
-        share += f" of {long_duration(service.counted_us(0, service.length_us))} open"
-    return Lane("service", share, down)
-
-
-def _downtime(summary: RunSummary, recovery: Recovery) -> str:
-    """The length of all outages, their part within the opening hours, and the longest one."""
-    outages = interruptions(summary)
-    words = f"down for {outage_length(summary, recovery)}"
-    open_us = sum(summary.service.counted_us(it.from_us, it.until_us) for it in outages)
-    if open_us < sum(outage.length_us for outage in outages):
-        words += f" ({long_duration(open_us)} while open)" if open_us else " while closed"
-    longest = max(outages, key=lambda outage: outage.length_us)
-    if outages[1:] and longest.length_us >= LONG_OUTAGE_US:
-        length = long_duration(longest.length_us)
-        words += f"; longest stop {length}, from {_time(summary, longest.from_us)}"
-    return words
-
-
-def _standby_lane(summary: RunSummary) -> Iterator[Lane]:
-    """Yield a lane that says when nodes resumed at their other sites, if any did."""
-    together: dict[str, list[str]] = {}
-    for move in _moves(summary):
-        node = f"client {party_of(move.node)}" if move.is_client else move.node
-        together.setdefault(_time(summary, move.at_us), []).append(node)
-    moves = (f"{fit_names(nodes, NAME_CELLS)} at {when}" for when, nodes in together.items())
-    if together:
-        yield Lane("standby", f"moves: {'; '.join(first_few(moves))}", "")
 
 
 def _remark(lane: Lane, width: int) -> list[str]:
@@ -169,62 +63,3 @@ def _remark(lane: Lane, width: int) -> list[str]:
     if cell_len(f"{lines[-1]} {lane.when}") <= width:
         return [*lines[:-1], f"{lines[-1]} {lane.when}"]
     return lines + wrap(lane.when, width, break_on_hyphens=False)
-
-
-def _worst(lanes: list[Lane], room: int, max_lines: int) -> list[Lane]:
-    """The first lanes in the order of their times, and one that counts and draws the others."""
-    count = shown_rows([len(_remark(lane, room)) for lane in lanes], max_lines)
-    shown = sorted(lanes[:count], key=lambda lane: lane.periods[0].from_us)
-    if rest := lanes[count:]:
-        periods = [period for lane in rest for period in lane.periods]
-        what = f"{plural(len(rest), 'more fault')}: "
-        faults = [f"{lane.periods[0].kind} {lane.name}" for lane in rest]
-        shown.append(Lane("others", what + fit_names(faults, room - len(what)), "", periods))
-    return shown
-
-
-def _span(summary: RunSummary, fault: FaultLine) -> tuple[int, int]:
-    if fault.kind in EVENTS:
-        return fault.from_us, fault.from_us
-    return fault.from_us, summary.service.length_us if fault.until_us is None else fault.until_us
-
-
-def _time(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
-    """A time, with its day in a run of several real days, unless ``since_us`` is on that day."""
-    clock = summary.clock
-    local = clock.moment(at_us)
-    is_one_day = clock.date(0) == clock.date(max(at_us, summary.service.length_us))
-    is_same_day = since_us is not None and clock.date(since_us) == clock.date(at_us)
-    if local is None or is_one_day or is_same_day:
-        return clock.time(at_us)
-    return f"{local.day} {local:%b} {clock.time(at_us)}"
-
-
-def _when(summary: RunSummary, periods: Sequence[FaultLine]) -> str:
-    if len(periods) == 2:  # one may lie inside the other
-        return " and ".join(dict.fromkeys(_when(summary, [period]) for period in periods))
-    from_us = periods[0].from_us
-    until_us = max(_span(summary, period)[1] for period in periods)
-    start = _time(summary, from_us)
-    if any(it.until_us is None and it.kind not in EVENTS for it in periods):
-        words = f"{start} to the end"
-    elif start == _time(summary, until_us):
-        words = f"at {start}"
-    elif not periods[1:] and any(it.last_us == until_us for it in periods[0].deeds or ()):
-        # These are the times of a cheat's acts; its fault may have begun earlier.
-        words = f"first at {start}, last at {_time(summary, until_us, from_us)}"
-    else:
-        words = f"{start} to {_time(summary, until_us, from_us)}"
-    return f"{times(len(periods))} within {words}" if periods[1:] else words
-
-
-def _strip(summary: RunSummary, periods: Sequence[FaultLine], cells: int) -> list[str]:
-    """The state of each cell. However short a period is, it takes a cell; an absence is on top."""
-    length_us = max(summary.service.length_us, 1)
-    states = ["serving" if periods else "blank"] * cells
-    for period in sorted(periods, key=lambda period: period.kind in ABSENCES):
-        from_us, until_us = _span(summary, period)
-        last_us = min(max(from_us, until_us - 1), length_us - 1)
-        for cell in range(from_us * cells // length_us, last_us * cells // length_us + 1):
-            states[cell] = "absent" if period.kind in ABSENCES else "impaired"
-    return states

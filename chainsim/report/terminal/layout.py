@@ -14,8 +14,6 @@ from rich.text import Text
 
 from chainsim.results.judging.outcome import Tone, outcome_of
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.values.window import labelled
-from chainsim.support.text.quantities import seconds
 
 
 class Marks(msgspec.Struct, frozen=True):
@@ -34,8 +32,6 @@ class Marks(msgspec.Struct, frozen=True):
 
 UNICODE: Final = Marks("✓", "✗", "·", "○")
 ASCII: Final = Marks("ok", "X", "-", "?")
-MISSED: Final = "! missed"
-"""The label of an unmet expectation that doesn't fail the run."""
 COLOURS: Final[dict[Tone, str]] = {"good": "green", "warning": "yellow", "bad": "red"}
 
 
@@ -64,16 +60,3 @@ def verdict_line(summary: RunSummary, marks: Marks, words: str) -> Text:
     """The words of a verdict, with the symbol and the colour of the run's outcome."""
     tone = outcome_of(summary).tone
     return Text(f"{marks.of(tone)} {words}", f"bold {COLOURS[tone]}")
-
-
-def figure_rows(summary: RunSummary, gap: str) -> dict[str, str]:
-    """Groups the summary's figures by display row; returns each row's text by its label."""
-    rows: dict[str, list[str]] = {}
-    for figure in summary.shown("row"):
-        text = labelled(figure, summary.service, summary.virtual_time_us)
-        rows.setdefault(figure.metric.row, []).append(text)
-    if summary.service.unknown_us:
-        rows["service"] = [f"availability unknown for {seconds(summary.service.unknown_us)}"]
-    if hours := summary.service.hours:
-        rows["opening hours"] = [f"{hours.text}; rates, up and down count only these"]
-    return {row: gap.join(words) for row, words in rows.items()}

@@ -1,4 +1,4 @@
-"""Renders a run's settlements: what was due in each asset, the worst rows, and liquidity."""
+"""Renders a run's settlements: what was due in each asset, and which payers fell short."""
 
 from __future__ import annotations
 
@@ -10,20 +10,16 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.report.terminal.layout import grid
-from chainsim.report.terminal.obligations import STYLES, obligations_view
 from chainsim.report.wording import money as wording
 from chainsim.results.values.money.totals import COLUMNS, Line, Settlements
-from chainsim.results.wording.settlements import rounded
-from chainsim.support.text.moments import Clock
 
+STYLES: Final = {"failed": "red", "late": "yellow"}
 MAX_SHOWN: Final = 8
-"""The number of parties that each list shows."""
+"""The number of parties that the list of payers shows."""
 
 
 @group()
-def settlements_view(
-    found: Settlements, clock: Clock, dot: str, is_cut_short: bool
-) -> Iterator[RenderableType]:
+def settlements_view(found: Settlements, dot: str, is_cut_short: bool) -> Iterator[RenderableType]:
     """Renders the summary's section on settlements."""
     totals = grid("", ">", ">", header=False)
     for line in found.totals:
@@ -38,7 +34,6 @@ def settlements_view(
     yield from (Text(f"urgent payments: {words}") for words in wording.urgent(found))
     if limit := wording.SOURCES[found.source]:
         yield Text(limit, "dim")
-    yield Group("", obligations_view(found.details, clock))
     if payers := [it for it in found.payers if it.late or it.failed]:
         yield Group("", _payers(found, payers, dot, is_cut_short))
 
@@ -54,30 +49,4 @@ def _payers(found: Settlements, lines: Sequence[Line], dot: str, is_cut_short: b
         table.add_row(Text(line.party or "others"), Text(f" {dot} ".join(words)))
     if lines[MAX_SHOWN:]:
         table.add_row("", "and others; chainsim export --format csv lists all", style="dim")
-    return table
-
-
-def liquidity_table(found: Settlements) -> Table:
-    """A table of the largest net debits that parties had within a day."""
-    table = grid("party", "day", ">largest net debit", *[">without the faults"] * found.is_compared)
-    for it in found.liquidity[:MAX_SHOWN]:
-        amounts = (
-            wording.money(found, n, it.currency)
-            for n in (it.used, it.baseline_used)
-            if n is not None
-        )
-        table.add_row(Text(it.party), str(it.date or "whole run"), *amounts)
-    return table
-
-
-def credit_table(money: Settlements) -> Table:
-    """A table of the banks' largest overnight debts and uses of credit."""
-    table = grid("bank", "day", ">credit line", ">peak use", ">overnight")
-    for credit in money.credit or ():
-        for day in credit.banks[:MAX_SHOWN]:
-            amounts = (
-                "unknown" if minor is None else rounded(money, minor, day.currency)
-                for minor in (day.line, day.peak_use, day.overnight)
-            )
-            table.add_row(Text(day.party), str(day.date or "whole run"), *amounts)
     return table

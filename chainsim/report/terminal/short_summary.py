@@ -1,90 +1,119 @@
-"""The short summary of a run: the same parts in the same order, on one screen."""
+"""Fits the short summary of a run on one screen."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Final
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
 
 from rich.console import Console, Group, RenderableType
+from rich.padding import Padding
 from rich.text import Text
 
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.opening import opening
-from chainsim.report.terminal.brief import tables
-from chainsim.report.terminal.findings import findings
-from chainsim.report.terminal.fork import fork_view
-from chainsim.report.terminal.lanes import timeline
-from chainsim.report.terminal.layout import (
-    ASCII,
-    UNICODE,
-    verdict_line,
-)
-from chainsim.report.wording.names import Names, party_names
-from chainsim.report.wording.verdict import result_line
-from chainsim.results.values.summary import (
-    RunSummary,
-)
-from chainsim.results.values.window import lengthening
-from chainsim.support.text.parties import with_labels
-from chainsim.support.text.prose import sentences
-from chainsim.support.text.quantities import long_duration, plural
-from consensus.protocol import PROTOCOLS
-from scenarios.schema import Scenario
+from chainsim.report.summary.overview import Overview
+from chainsim.report.summary.table import Row
+from chainsim.report.terminal.fork import branches_view
+from chainsim.report.terminal.lanes import timeline_lines
+from chainsim.report.terminal.layout import ASCII, UNICODE, shown_rows, verdict_line
+from chainsim.report.terminal.stall import observations
+from chainsim.report.terminal.tables import row_grid
+from chainsim.results.values.summary import RunSummary
+from chainsim.support.text.quantities import plural
 
 SCREEN_LINES: Final = 23
 """The lines that a terminal of 80x24 shows above its prompt."""
+SHARED_LINES: Final = 16
+"""The lines of the timeline, the steps and the figures together."""
+STEP_LINES: Final = 4
+"""The most lines that steps and limits take."""
+MIN_FIGURE_LINES: Final = 5
+"""The lines that they leave to the rows of figures in any case."""
 
 
-def short_summary(
-    summary: RunSummary, scenario: Scenario | None, console: Console, offers: list[Text]
-) -> tuple[Group, list[Text]]:
-    """The short summary and its commands. Its parts are always the same, and each has a limit."""
-    marks = ASCII if console.options.ascii_only else UNICODE
-    labelled, story = with_labels(summary, summary.party_names), story_of(summary, scenario)
-    names = Names(summary, party_names(summary, scenario) if scenario else None)
-    phrases = opening(labelled, story, names)
-    has_failed = story.fork or story.outcome.violated
-    digest = "" if has_failed else f"digest {summary.digest[:16]} {marks.dot} "
-    lanes = list(timeline(summary, story.recovery, scenario, console))
-    parts: list[Sequence[RenderableType]] = [
-        [_heading(summary)],
-        [fork_view(story.fork, console)] if story.fork else [],
-        [Text(text)] if (text := sentences(phrase.text for phrase in phrases)) else [],
-        lanes,
-        *tables(labelled, names, {phrase.topic for phrase in phrases}, len(lanes), console),
-        list(findings(summary, names, console)),
-        [
-            verdict_line(summary, marks, result_line(labelled)),
-            Text(f"  {digest}--verbose prints everything", style="dim"),
-        ],
-    ]
-    groups = [Group(*part) for part in parts if part]
-    # What is said never depends on the room. A full screen only does without further commands,
-    # and then without empty lines. A violation scrolls anyway.
-    gaps = len(groups) - 1
-    if not has_failed and len(console.render_lines(Group(*groups, *offers))) + gaps > SCREEN_LINES:
-        offers = offers[:1]
-        gaps = min(gaps, SCREEN_LINES - len(console.render_lines(Group(*groups, *offers))))
+class Fitted(NamedTuple):
+    """Some rows within a number of lines. The last one counts those that are ``left_out``."""
+
+    shown: list[Row]
+    left_out: list[Row]
+    height: int
+
+
+class ShortSummary:
+    """The parts of the short summary. They are always the same, and each has a limit."""
+
+    def __init__(self, summary: RunSummary, overview: Overview, console: Console) -> None:
+        self._console: Final = console
+        lanes = []
+        if overview.timeline:
+            lanes = list(timeline_lines(summary, overview.timeline, console))
+        free_lines = SHARED_LINES - len(lanes)
+        steps = self._fitted(overview.steps, min(STEP_LINES, free_lines - MIN_FIGURE_LINES))
+        figures = self._fitted(overview.figures, free_lines - steps.height)
+        self.left_out: Final = [*steps.left_out, *figures.left_out]
+        """The rows that the summary only counts."""
+        fork, marks = overview.story.fork, ASCII if console.options.ascii_only else UNICODE
+        self._may_scroll: Final = bool(fork or overview.story.outcome.violated)
+        self.verdict: Final = verdict_line(summary, marks, overview.verdict)
+        digest = "" if self._may_scroll else f"digest {summary.digest[:16]} {marks.dot} "
+        self._footer: Final = Text(f"  {digest}--verbose prints everything", style="dim")
+        parts: list[Sequence[RenderableType]] = [
+            [Text.assemble((summary.scenario, "bold"), f": {overview.setting}")],
+            [Text(overview.opening)] if overview.opening else [],
+            lanes,
+            self._grid(steps.shown),
+            self._grid(figures.shown),
+            # A summary that scrolls has what went wrong on its last screen.
+            [branches_view(fork, console)] if fork else [],
+            [*_clues(summary), *self._grid(overview.findings)],
+        ]
+        self._parts: Final = [Group(*part) for part in parts if part]
+
+    def before_tables(self) -> Group:
+        """The summary as the beginning of the full one."""
+        return _spaced([*self._parts, self.verdict], len(self._parts))
+
+    def alone(self, commands: list[Text]) -> tuple[Group, list[Text]]:
+        """The summary on a screen of its own, and the commands for which that has room."""
+        parts = [*self._parts, Group(self.verdict, self._footer)]
+        gaps = len(self._parts)
+        # What is said never depends on the room. A full screen only does without further commands,
+        # and then without empty lines.
+        if not self._may_scroll and self._height([*parts, *commands]) + gaps > SCREEN_LINES:
+            commands = commands[:1]
+            gaps = min(gaps, SCREEN_LINES - self._height([*parts, *commands]))
+        return _spaced(parts, gaps), commands
+
+    def _height(self, parts: Sequence[RenderableType]) -> int:
+        return len(self._console.render_lines(Group(*parts)))
+
+    def _grid(self, rows: Sequence[Row]) -> list[RenderableType]:
+        return [row_grid(rows, self._console)] if rows else []
+
+    def _fitted(self, rows: list[Row], max_lines: int) -> Fitted:
+        label_cells = max((len(row.label) for row in rows), default=0)
+        width = max(self._console.width - label_cells - 4, 20)
+        heights = [len(Text(row.text).wrap(self._console, width, overflow="fold")) for row in rows]
+        count = shown_rows(heights, max_lines)
+        shown, left_out = rows[:count], rows[count:]
+        if nouns := Counter(row.noun for row in left_out):
+            counts = [plural(number, f"more {noun}") for noun, number in nouns.items()]
+            shown.append(Row("", f"and {', '.join(counts)}"))
+        return Fitted(shown, left_out, sum(heights[:count]) + bool(left_out))
+
+
+def _spaced(parts: Sequence[RenderableType], gaps: int) -> Group:
+    """The parts, with an empty line before each of the last ``gaps`` ones."""
     body: list[RenderableType] = []
-    for place, group in enumerate(groups):
-        body.append(group)
-        if 0 < len(groups) - 1 - place <= gaps:
+    for place, part in enumerate(parts):
+        if place and place >= len(parts) - gaps:
             body.append(Text())
-    return Group(*body), offers
+        body.append(part)
+    return Group(*body)
 
 
-def _heading(summary: RunSummary) -> Text:
-    """Names the scenario, the network, the measured time and the seed."""
-    # The story tells who joined or left later.
-    founders = [node for node in summary.nodes if not node.terms or node.terms[0].from_height <= 1]
-    size = plural(len(founders), "validator")
-    protocol = summary.protocol.upper() if summary.protocol in PROTOCOLS else summary.protocol
-    time = long_duration(summary.service.length_us or summary.virtual_time_us)
-    if summary.world == "processes":
-        time += " of real processes"
-    if lengthened := lengthening(summary.service):  # The date would make the line too long.
-        time += f" ({lengthened})"
-    elif summary.clock.is_real and summary.world != "processes":
-        time += f" from {summary.clock.date(0)}"
-    facts = f": {size} under {protocol}, {time}, seed {summary.seed}"
-    return Text.assemble((summary.scenario, "bold"), facts)
+def _clues(summary: RunSummary) -> Iterator[RenderableType]:
+    """What was observed of a stall. Under an opaque protocol, its cause is often unknown."""
+    violation = summary.first_violation
+    if violation and violation.stall and violation.stall.observations:
+        yield Padding(Text(violation.stall.activity), (0, 0, 0, 2))
+        yield observations(violation.stall.observations)

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
-from chainsim.report.wording.money import MAX_ASSETS
 from chainsim.results.values.money.totals import Settlements
 from chainsim.results.wording.settlements import rounded
-from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural
 
 
@@ -60,41 +59,3 @@ def totals(money: Settlements) -> Iterator[str]:
         if credit.missed_draws:
             text += f", {plural(len(credit.missed_draws), 'bank')} could not draw"
         yield text
-
-
-def story(money: Settlements, name: Callable[[str], str]) -> Iterator[str]:
-    """Yield the clauses of a run's story. ``name`` gives a party's display name."""
-    lent = [credit for credit in money.credit or () if credit.line]
-    ranked = sorted(lent, key=lambda credit: not credit.overnight)
-    for credit in ranked[:MAX_ASSETS]:
-        line = rounded(money, credit.line, credit.currency)
-        if credit.days > 1:
-            line = f"up to {line} a day"
-        use = rounded(money, credit.peak_use, credit.currency)
-        used = f"at most {use}" if credit.peak_use else "none"
-        yield f"the central bank lent {line} against securities, and banks used {used} of it"
-    missed = sorted({bank for credit in money.credit or () for bank in credit.missed_draws})
-    if missed:
-        banks = listed(first_few(map(name, missed)))
-        yield f"{banks} could not draw a day's credit, so the need for credit may be understated"
-    if money.short_borrowers:
-        # The unused total is no reserve, because a bank can't use another's line.
-        banks = listed(first_few(map(name, money.short_borrowers)))
-        yield f"each bank has its own credit line, and payments of {banks} still lacked cash"
-    if owed := overnight_explained(money):
-        yield owed
-        first, *others = ranked[0].banks
-        debt = first.overnight or 0
-        night = f" in the night after {first.date}" if ranked[0].days > 1 else ""
-        if any(row.overnight for row in others) or ranked[1:]:
-            amount = rounded(money, debt, first.currency)
-            yield f"{name(first.party)} had the largest debt: {amount}{night}"
-        else:
-            yield f"{name(first.party)} owed it{night}"
-    if any(credit.is_open for credit in ranked):
-        yield "the last day has not ended, so its overnight credit is unknown"
-    elif ranked and not owed:
-        yield "all credit was repaid on its day"
-        if anyway := _without_faults(money):
-            # The faults can spare a bank its debt by costing it the purchase.
-            yield f"without the faults, {anyway} would have stayed overnight"

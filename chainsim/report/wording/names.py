@@ -137,3 +137,15 @@ class Names:
         hit = fault.places or [*dict.fromkeys(map(party_of, fault.nodes))]
         who = listed(first_few(map(city_name if fault.places else target, hit))) or "a participant"
         return template.format(who=who, was="were" if hit[1:] else "was", kind=fault.kind)
+
+
+class Ids(Names):
+    """Calls parties by their ids, which take less room than their names."""
+
+    def party(self, id_: str) -> str:
+        return self.account(id_)
+
+
+def names_of(summary: RunSummary, scenario: Scenario | None) -> Names:
+    """The names of a run's parties. Without the ``scenario``, only validators have names."""
+    return Names(summary, party_names(summary, scenario) if scenario else None)

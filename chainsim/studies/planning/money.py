@@ -7,7 +7,6 @@ from typing import Final, Literal
 
 import msgspec
 
-from chainsim.report.story.facts import Story, story_of
 from chainsim.report.wording import money as wording
 from chainsim.report.wording import verdict
 from chainsim.results.figures.harm.overrun import Overrun, overruns
@@ -31,6 +30,7 @@ from chainsim.results.values.money.totals import (
 )
 from chainsim.results.values.money.valuation import Valuation
 from chainsim.runs.recorded import summarise
+from chainsim.studies.planning.stored_story import StoredStory, stored_story
 from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import Scale, scale_of, spoken
 from scenarios.values.money import places_of
@@ -81,7 +81,7 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     """What the faults cost; empty without ``expect.beside``."""
     queue_overflow: int | msgspec.UnsetType = msgspec.UNSET
     """The number of payments and trades that the ledger refused because its queue was full."""
-    story: Story | msgspec.UnsetType = msgspec.UNSET
+    story: StoredStory | msgspec.UnsetType = msgspec.UNSET
     """The story of a full run with faults, for a stress test's page; JSON leaves it out."""
     total_harm: tuple[TotalHarm, ...] = ()
     """The run's harm from any cause, the home currency first."""
@@ -187,9 +187,9 @@ def has_queue(requests: Requests) -> bool:
 def money_of(result: RunResult, valuation: Valuation) -> Money:
     """The totals of a finished run."""
     found, concerns = result.money, outcome_of(result).concerns
-    story: Story | msgspec.UnsetType = msgspec.UNSET
+    story: StoredStory | msgspec.UnsetType = msgspec.UNSET
     if (scenario := result.scenario) and scenario.faults:
-        story = story_of(summarise(scenario, result, 0), scenario)
+        story = stored_story(summarise(scenario, result, 0), scenario)
     table, baseline = result.measures.tables.settlements, result.measures.tables.baseline
     return Money(
         harms=tuple(dict.fromkeys(_HARMS[it] for it in concerns if it in _HARMS)),

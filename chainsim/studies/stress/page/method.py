@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 from typing import Final
 
-from chainsim.report.narrative import ASSUMED
+from chainsim.report.plain_words import ASSUMED
 from chainsim.report.wording.names import city_name
 from chainsim.studies.planning.variation import Point
 from chainsim.studies.stress.findings.analysis import Analysis

@@ -6,17 +6,15 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from markupsafe import Markup
-from msgspec.structs import replace
 
 from chainsim import __version__
 from chainsim.report.curve import curve_figure
-from chainsim.report.story.facts import Story
 from chainsim.report.story.recovery import Recovery
-from chainsim.report.story.wording import sentences_of
 from chainsim.report.templates import environment
 from chainsim.report.wording import remedy as remedy_wording
 from chainsim.results.judging import remedy
 from chainsim.studies.planning.money import Money
+from chainsim.studies.planning.stored_story import StoredStory
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings import opening
 from chainsim.studies.stress.findings.analysis import Analysis
@@ -50,7 +48,7 @@ class Case(NamedTuple):
 
     outage: Outage
     row: RunRow
-    story: Story
+    story: StoredStory
 
 
 def stress_page(
@@ -83,7 +81,6 @@ def stress_page(
         time_to_recover=_time_to_recover,
         assumptions=list(method.assumptions(ranking, analysis.scenarios)),
         command=command,
-        sentences_of=sentences_of,
         summary=opening.best_remedy([own.setting for own in findings.remedies], money),
         version=__version__,
     )
@@ -122,9 +119,6 @@ def _cases(analysis: Analysis) -> Iterator[Case]:
         rows.append(max([*rows, *full], key=lambda row: round(row.halt_us / MINUTE_US)))
     for row in {(row.point, row.seed): row for row in rows}.values():
         if story := row.money.story:
-            if row.verdict == "unmet":
-                # The expectations were written for the scenario's own fault. A note counts them.
-                story = replace(story, alarms=())
             yield Case(analysis.outage(row, ""), row, story)
 
 

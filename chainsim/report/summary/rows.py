@@ -1,25 +1,17 @@
-"""The tables of the short summary: unexpected steps and missed limits, and the rows of figures.
-
-The tables share a fixed number of lines with the timeline. Their rows come the worst first, and the
-last line of each counts those that are left out.
-"""
+"""The rows of the short summary: unexpected steps and missed limits, and the figures."""
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Container, Iterator, Sequence
-from typing import Final, Literal, NamedTuple
-
-from rich.console import Console, RenderableType
-from rich.padding import Padding
-from rich.text import Text
+from typing import Final, Literal
 
 from chainsim.report.story.cost import MIN_DELAY_US
 from chainsim.report.story.faults import moment
 from chainsim.report.story.opening import warnings
-from chainsim.report.story.sites import failed_by_entry
 from chainsim.report.story.steps import failed_steps
-from chainsim.report.terminal.layout import ASCII, MISSED, UNICODE, figure_rows, grid, shown_rows
+from chainsim.report.summary import validator_rows
+from chainsim.report.summary.check_tables import FAILS, MISSED
+from chainsim.report.summary.table import Row
 from chainsim.report.wording import credit as credit_wording
 from chainsim.report.wording import money as wording
 from chainsim.report.wording.fork import side
@@ -36,6 +28,7 @@ from chainsim.results.values.highlights import Highlights
 from chainsim.results.values.money.totals import Breach
 from chainsim.results.values.service.periods import OUTAGE_STATES, spans_of
 from chainsim.results.values.summary import OF_WORKLOAD, NodeLine, RunSummary
+from chainsim.results.values.window import labelled
 from chainsim.results.wording.branches import scope
 from chainsim.results.wording.changes import entry_failure
 from chainsim.support.text.names import fit_names, shown_node
@@ -44,13 +37,11 @@ from chainsim.support.text.quantities import long_duration, plural, seconds
 from chainsim.support.text.scales import spoken
 from consensus.protocol import known
 from nodes.ledger.values.codes import OK
+from scenarios.schema import Scenario
 
-SHARED_LINES: Final = 16
-"""The lines of the timeline and both tables together."""
-STEP_LINES: Final = 4
-"""The most lines that steps and limits take."""
-MIN_FIGURE_LINES: Final = 5
-"""The lines that they leave to the rows of figures in any case."""
+GAP: Final = " · "
+NOTABLE_ENTRY_US: Final = 1_000_000
+"""A client that only passes a dead node, after a time-out that had another cause, loses less."""
 NAME_CELLS: Final = 24
 """The room for the names of the nodes in one state."""
 SHOWN_ELSEWHERE: Final = (
@@ -65,51 +56,9 @@ SHOWN_ELSEWHERE: Final = (
 """The concerns that the timeline, the table of steps or rows of their own show."""
 
 
-class Row(NamedTuple):
-    """A row of a table. A row that is left out is counted as one ``noun``."""
-
-    label: str
-    text: str
-    noun: str = "note"
-    style: str = ""
-
-
-def tables(
-    summary: RunSummary, names: Names, told: Container[str], timeline_lines: int, console: Console
-) -> Iterator[list[RenderableType]]:
-    """Yield the two tables. ``told`` has the topics of the opening, which no warning repeats."""
-    marks = ASCII if console.options.ascii_only else UNICODE
-    steps = list(unexpected(summary, names, f"{marks.bad} FAILS"))
-    free_lines = SHARED_LINES - timeline_lines
-    table, height = _table(steps, min(STEP_LINES, free_lines - MIN_FIGURE_LINES), console)
-    yield table
-    rows = [row for row in figures(summary, told, f" {marks.dot} ") if row.text]
-    yield _table(list(dict.fromkeys(rows)), free_lines - height, console)[0]
-
-
-def _table(rows: list[Row], max_lines: int, console: Console) -> tuple[list[RenderableType], int]:
-    """The table, unless it is empty, and its height."""
-    if not rows:
-        return [], 0
-    label_cells = max(len(row.label) for row in rows)
-    width = max(console.width - label_cells - 4, 20)
-    heights = [len(Text(row.text).wrap(console, width, overflow="fold")) for row in rows]
-    count = shown_rows(heights, max_lines)
-    shown = rows[:count]
-    if rest := Counter(row.noun for row in rows[count:]):
-        counts = [plural(number, f"more {noun}") for noun, number in rest.items()]
-        shown.append(Row("", f"and {', '.join(counts)}"))
-    table = grid("", "", header=False)
-    table.columns[0].style, table.columns[0].no_wrap = "dim", True
-    table.columns[1].overflow = "fold"
-    for row in shown:
-        table.add_row(Text(row.label, row.style), Text(row.text, row.style))
-    return [Padding(table, (0, 0, 0, 2))], sum(heights[:count]) + bool(rest)
-
-
-def unexpected(summary: RunSummary, names: Names, fails: str) -> Iterator[Row]:
+def unexpected(summary: RunSummary, names: Names) -> Iterator[Row]:
     """The first step of each root cause, the missed limits, and then the steps that depend on
-    others. ``fails`` is the label of a limit that fails the run."""
+    others."""
     if summary.ended == "interrupted":
         return
     roots, dependent = list[Row](), list[Row]()
@@ -121,15 +70,16 @@ def unexpected(summary: RunSummary, names: Names, fails: str) -> Iterator[Row]:
     # Those that fail the run go first, and among them the refusals, which cause others.
     for line in sorted(unmet, key=lambda line: (line.ok, line.subject not in OF_WORKLOAD)):
         text = f"{line.title}: wanted {line.shown.wanted}, got {line.shown.got}"
-        label, style = (MISSED, "yellow") if line.ok else (fails, "red")
-        yield Row(label, text, "expectation", style)
+        mark = MISSED if line.ok else FAILS
+        yield Row(mark.text, text, "expectation", mark.style)
     yield from dependent
 
 
-def figures(summary: RunSummary, told: Container[str], gap: str) -> Iterator[Row]:
-    """The three rows that every run has, then costs, warnings and notes. Some have no text."""
+def figures(summary: RunSummary, scenario: Scenario | None, told: Container[str]) -> Iterator[Row]:
+    """The three rows that every run has, then costs, causes, warnings and notes. Some have no
+    text. ``told`` has the topics of the opening, which no warning repeats."""
     yield Row("blocks", _blocks(summary))
-    yield Row("finality", _finality(summary, gap))
+    yield Row("finality", _finality(summary))
     yield Row("settled", _settled(summary))
     # What a pass leaves out comes next, because no other part of the summary shows it.
     for line in summary.expectations:
@@ -137,41 +87,48 @@ def figures(summary: RunSummary, told: Container[str], gap: str) -> Iterator[Row
             yield Row("set aside", line.got, "warning")
     for phrase in warnings(summary):
         if phrase.topic == "liveness-not-judged" and phrase.topic not in told:
-            yield Row("warning", phrase.text, "warning", "yellow")
+            yield Row("warning", phrase.text, "warning", "warning")
     yield from _losses(summary)
     if "overnight" not in told:
         owed = on_branch(summary, credit_wording.overnight_explained(summary.money))
-        yield Row("overnight", owed, "amount", "yellow")
+        yield Row("overnight", owed, "amount", "warning")
     delays_us = [it.longest_us for it in summary.money.setbacks or () if it.result == "delayed"]
     if summary.effective_faults and max(delays_us, default=0) >= MIN_DELAY_US:
         yield Row("delayed", wording.delayed(summary.money), "amount")
+    yield from validator_rows.outage_rows(summary, scenario)
+    faulty = validator_rows.faulty_validators(summary, scenario)
+    if faulty.exceeds_tolerance or "safety" in outcome_of(summary).violated:
+        yield faulty.row
+    yield from validator_rows.censorship_rows(summary)
+    yield from validator_rows.divergence_rows(summary)
     yield from _lost_service(summary)
-    yield Row("validators", gap.join(_states(summary, summary.nodes)))
+    yield Row("validators", GAP.join(_states(summary, summary.nodes)))
     if summary.unserved and "unserved" not in told:
         who = listed(first_few(line.party for line in summary.unserved))
-        yield Row("waited", f"{who}: {business_wait(summary.unserved)}", "warning", "yellow")
+        yield Row("waited", f"{who}: {business_wait(summary.unserved)}", "warning", "warning")
     for text in _warnings(summary, told):
-        yield Row("warning", text, "warning", "yellow")
+        yield Row("warning", text, "warning", "warning")
     if summary.culprits and not summary.fork:
         yield Row("evidence", f"signed proof that {listed(first_few(summary.culprits))} cheated")
-    yield Row("observers", gap.join(_states(summary, summary.observers)))
+    yield Row("observers", GAP.join(_states(summary, summary.observers)))
     for fault in idle_faults(summary) if "idle-faults" in outcome_of(summary).concerns else ():
         who = f" of {fit_names(fault.places or fault.nodes, NAME_CELLS)}" if fault.nodes else ""
         when = f" at {moment(summary, fault.from_us)}" if fault.began else ""
         text = f"the {fault.kind} fault{who}{when} did nothing: {fault.no_effect}"
-        yield Row("warning", text, "warning", "yellow")
+        yield Row("warning", text, "warning", "warning")
     for sale in sorted(summary.settlement.auctions, key=lambda sale: -sale.differing):
         if sale.compared:
             share = f"{sale.compared - sale.differing} of {sale.compared}"
             yield Row("auction", f"{sale.series}: {share} figures as published")
     yield from (Row("credit", text) for text in credit_wording.totals(summary.money))
-    yield Row("refused", _refused(summary, gap))
+    yield Row("refused", _refused(summary))
     yield from (Row("note", text) for text in remarks(summary))
 
 
 def _lost_service(summary: RunSummary) -> Iterator[Row]:
     """The time that parties lost while the network served the others, the longest first."""
-    service, by_entry = summary.service, failed_by_entry(summary)
+    service = summary.service
+    by_entry = [client for client in service.clients if (client.entry_us or 0) >= NOTABLE_ENTRY_US]
     served = ~service.spans(*OUTAGE_STATES)
     alike: dict[tuple[int, str, str], list[str]] = {}
     idle = {fault.index for fault in idle_faults(summary)}
@@ -202,7 +159,7 @@ def _lost_service(summary: RunSummary) -> Iterator[Row]:
 def _losses(summary: RunSummary) -> Iterator[Row]:
     money = summary.money
     if escaped := wording.escaped_value(money):
-        yield Row("escaped", on_branch(summary, escaped), "amount", "yellow")
+        yield Row("escaped", on_branch(summary, escaped), "amount", "warning")
     columns: list[Literal[Breach, "open"]] = ["failed", "late", "open"]
     if not any(it.caused("failed") for it in money.totals):  # what the faults cost comes first
         columns.sort(key=lambda it: it != "late" or not money.has_harm_by_faults)
@@ -216,13 +173,13 @@ def _losses(summary: RunSummary) -> Iterator[Row]:
                 text += f"; of the total, {wording.blocked(money)}"
             yield Row(wording.heading(column, summary.is_cut_short), text, "amount")
     if money.count("extra"):  # it offsets what failed because of the faults
-        yield Row("extra", wording.extra(money), "amount", "yellow")
+        yield Row("extra", wording.extra(money), "amount", "warning")
     for firm in (summary.highlights or Highlights()).custody or ():
         if firm.is_stranded:
             decimals = money.details.decimals
             amounts = (spoken(it.amount, it.asset, it.unit, decimals) for it in firm.holdings)
             text = on_branch(summary, f"{listed(first_few(amounts))} at {firm.custodian}")
-            yield Row("stranded", text, "amount", "yellow")
+            yield Row("stranded", text, "amount", "warning")
 
 
 def _warnings(summary: RunSummary, told: Container[str]) -> Iterator[str]:
@@ -239,9 +196,22 @@ def _warnings(summary: RunSummary, told: Container[str]) -> Iterator[str]:
             yield f"observer {watcher.id} stopped: {watcher.stopped}"
 
 
-def _finality(summary: RunSummary, gap: str) -> str:
+def figure_rows(summary: RunSummary) -> dict[str, str]:
+    """Groups the summary's figures by display row; returns each row's text by its label."""
+    rows: dict[str, list[str]] = {}
+    for figure in summary.shown("row"):
+        text = labelled(figure, summary.service, summary.virtual_time_us)
+        rows.setdefault(figure.metric.row, []).append(text)
+    if summary.service.unknown_us:
+        rows["service"] = [f"availability unknown for {seconds(summary.service.unknown_us)}"]
+    if hours := summary.service.hours:
+        rows["opening hours"] = [f"{hours.text}; rates, up and down count only these"]
+    return {row: GAP.join(words) for row, words in rows.items()}
+
+
+def _finality(summary: RunSummary) -> str:
     # The row's label is the first word of "finality p50" and "finality p99".
-    words = figure_rows(summary, gap).get("finality", "").replace("finality ", "")
+    words = figure_rows(summary).get("finality", "").replace("finality ", "")
     wait, outage = summary.load.waits_us.get("earlier-steps"), summary.service.longest_outage()
     # Delays add up along a chain of steps, which is how a wait can outlast the outage. With an
     # absent client, the same figure includes the wait for that, which finality leaves out.
@@ -278,7 +248,7 @@ def _settled(summary: RunSummary) -> str:
     return f"{words}, measured {scope(summary.fork)}" if summary.fork else words
 
 
-def _refused(summary: RunSummary, gap: str) -> str:
+def _refused(summary: RunSummary) -> str:
     """Counts the refused transactions. They are called steps if the scenario expects them all."""
     verbs = (it for it in summary.expectations if it.subject == "verb" and it.applicable)
     expected = sum(it.is_met and it.asked and it.got != OK for it in verbs)
@@ -286,7 +256,7 @@ def _refused(summary: RunSummary, gap: str) -> str:
     if summary.transactions.failed > expected:
         count = plural(summary.transactions.failed, "transaction")
         words.append(f"{count} in all" if expected else count)
-    return gap.join(words)
+    return GAP.join(words)
 
 
 def _states(summary: RunSummary, nodes: Sequence[NodeLine]) -> Iterator[str]:

@@ -1,0 +1,48 @@
+"""The rows and tables that the terminal and the pages both show."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Literal, NamedTuple
+
+Style = Literal["", "good", "warning", "bad", "dim"]
+
+
+class Row(NamedTuple):
+    """A labelled fact. A row that a short summary leaves out is counted as one ``noun``."""
+
+    label: str
+    text: str
+    noun: str = "note"
+    style: Style = ""
+
+
+class Cell(NamedTuple):
+    """A cell with a style, or with a number that ``summary.json`` has at the dotted ``path``."""
+
+    text: str
+    style: Style = ""
+    path: str = ""
+    value: int | None = None
+
+
+class Table(NamedTuple):
+    """A table of plain texts, which may have several lines. One without rows is not shown."""
+
+    title: str
+    columns: Sequence[str]
+    """The headings. One that begins with ">" is that of a column of numbers or times."""
+    rows: Sequence[Sequence[Cell | str]]
+    note: str = ""
+    """A line below the table, such as the number of the rows that it leaves out."""
+    page_only: Sequence[str] = ()
+    """The columns for which a terminal has no room."""
+    times_us: Sequence[int] = ()
+    """For each row, the moment that a page offers to show in its diagram."""
+
+
+def left_out(count: int, remedy: str = "") -> str:
+    """The note of a table that lacks ``count`` rows; empty if it is complete."""
+    if count <= 0:
+        return ""
+    return f"and {count:,} more; {remedy}" if remedy else f"and {count:,} more"

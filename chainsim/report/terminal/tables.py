@@ -1,0 +1,58 @@
+"""Lays out the summary's rows and tables for a terminal."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from rich.console import Console, Group, RenderableType
+from rich.padding import Padding
+from rich.text import Text
+
+from chainsim.report.summary.table import Cell, Row, Style, Table
+from chainsim.report.terminal.layout import ASCII, UNICODE, grid, section
+
+STYLES: Final[dict[Style, str]] = {
+    "": "",
+    "good": "green",
+    "warning": "yellow",
+    "bad": "red",
+    "dim": "dim",
+}
+_IN_ASCII: Final = {
+    ord(getattr(UNICODE, mark)): getattr(ASCII, mark) for mark in UNICODE.__struct_fields__
+}
+
+
+def cell_text(cell: Cell | str, console: Console) -> Text:
+    """A cell with its colour, and with marks that the console can print. It is never markup."""
+    text, style = (cell, "") if isinstance(cell, str) else (cell.text, STYLES[cell.style])
+    return Text(text.translate(_IN_ASCII) if console.options.ascii_only else text, style)
+
+
+def row_grid(rows: Sequence[Row], console: Console) -> RenderableType:
+    """Labelled rows, indented."""
+    lines = grid("", "", header=False)
+    lines.columns[0].no_wrap = True
+    lines.columns[1].overflow = "fold"
+    for row in rows:
+        label, text = Cell(row.label, row.style or "dim"), Cell(row.text, row.style)
+        lines.add_row(cell_text(label, console), cell_text(text, console))
+    return Padding(lines, (0, 0, 0, 2))
+
+
+def table_section(table: Table, console: Console) -> Iterator[RenderableType]:
+    """Yield a table below its title, unless it has no rows."""
+    if not table.rows:
+        return
+    shown = [place for place, name in enumerate(table.columns) if name not in table.page_only]
+    headings = [table.columns[place] for place in shown]
+    lines = grid(*headings, header=any(headings))
+    for column in lines.columns:
+        # Text breaks into lines where it must, but a number or a time stays whole.
+        column.overflow = "fold"
+        column.no_wrap = column.justify == "right"
+    for row in table.rows:
+        lines.add_row(*(cell_text(row[place], console) for place in shown))
+    notes = [Text(table.note, "dim")] if table.note else []
+    yield section(table.title, Group(lines, *notes))

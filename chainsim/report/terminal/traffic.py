@@ -1,0 +1,92 @@
+"""The full summary's table of messages, transactions, figures and resources."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from rich.columns import Columns
+from rich.table import Table
+from rich.text import Text
+
+from chainsim.report.summary.queues import queue_rows
+from chainsim.report.summary.rows import GAP, figure_rows
+from chainsim.report.terminal.layout import (
+    Marks,
+    grid,
+)
+from chainsim.report.wording.verdict import RESOURCES
+from chainsim.results.figures.measures import REASONS
+from chainsim.results.values.summary import (
+    RunSummary,
+)
+from chainsim.support.text.quantities import plural, ppm_percent, seconds
+from consensus.protocol import known
+
+MIN_SHOWN_WAIT_US: Final = 1_000
+"""Shorter request delays are not shown."""
+
+
+def traffic_table(summary: RunSummary, marks: Marks) -> Table:
+    """The counts of messages and transactions, the figures, and the busiest resources."""
+    protocol = known(summary.protocol)
+    table = grid("", "", header=False)
+    gap = f" {marks.dot} "
+    sent = summary.messages
+    table.add_row(
+        "messages",
+        f"{sent.sent:,} sent{gap}{sent.delivered:,} delivered{gap}{sent.dropped:,} dropped",
+    )
+    table.add_row("by type", _counts(sent.by_type, first=protocol.course))
+    work = summary.transactions
+    counts = f"{work.total}{gap}{work.final:,} final{gap}{work.failed:,} refused"
+    counts += f"{gap}{plural(work.repeats, 'repeat')}" if work.repeats else ""
+    counts += f"{gap}{work.open:,} open" if work.open else ""
+    table.add_row("transactions", counts)
+    if work.without_result:
+        table.add_row("no result", _counts(work.without_result))
+    if executed := work.executed_without_result:
+        table.add_row("", f"{executed:,} of these executed: the requests table has the codes")
+    if work.failed or work.repeats:
+        table.add_row("by code", _counts(work.by_code, first=("OK",)))
+    if trades := summary.settlement.dvp:
+        table.add_row("DvP trades", _counts(trades, first=tuple(trades)))
+    if summary.settlement.queues:
+        for row in queue_rows(summary.settlement.queues, gap, summary.obligations.decimals):
+            table.add_row(*row)
+    for label, text in figure_rows(summary).items():
+        table.add_row(label, text.replace(GAP, gap))
+    waits = {
+        it: wait for it, wait in summary.load.waits_us.items() if wait.max >= MIN_SHOWN_WAIT_US
+    }
+    if waits.keys() - {"pool"}:
+        lines = (
+            f"{wait.requests:,} waited {REASONS.get(name, name)} (longest: {seconds(wait.max)})"
+            for name, wait in waits.items()
+        )
+        table.add_row("requests", "\n".join(lines))
+    if summary.finality_stages_us:
+        stages = [f"{name} {seconds(us)}" for name, us in summary.finality_stages_us.items()]
+        table.add_row("median steps", Columns(stages, padding=(0, 3)))
+    changes, attempted = summary.view_changes, summary.view_changes_attempted
+    count = f"{changes} completed{gap}{attempted} attempted" if attempted > changes else changes
+    table.add_row(protocol.say("view changes"), str(count))
+    for resource, label in RESOURCES.items():
+        uses = [use for use in summary.resources if use.resource == resource and use.busy_ppm]
+        if uses:
+            use = max(uses, key=lambda use: use.busy_ppm)
+            busy = f"{use.node}{gap}busy {ppm_percent(use.busy_ppm)}"
+            table.add_row(f"busiest {label}", f"{busy}{gap}queued up to {seconds(use.max_wait_us)}")
+    if summary.misbehaviour:
+        caught = (f"{line.node}: {line.kind}" for line in summary.misbehaviour)
+        table.add_row("caught", Text(gap.join(caught), style="yellow"))
+    table.columns[0].style = "dim"
+    table.columns[0].no_wrap = True
+    return table
+
+
+def _counts(counts: Mapping[str, int], first: tuple[str, ...] = ()) -> Columns:
+    """Lays out ``name count`` pairs in columns, starting with the names in ``first``."""
+    names = [name for name in first if name in counts]
+    names += sorted(name for name in counts if name not in first)
+    return Columns([f"{name} {counts[name]:,}" for name in names], padding=(0, 3))

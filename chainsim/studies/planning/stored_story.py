@@ -1,0 +1,109 @@
+"""What a row keeps of its run's summary, for the page and the journal of a stress test."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.report.story.parties import PartyTable, party_tables
+from chainsim.report.story.recovery import Recovery, interruptions
+from chainsim.report.summary.overview import overview_of
+from chainsim.report.summary.validator_rows import cut_off_by
+from chainsim.report.wording.fork import ForkAccount
+from chainsim.report.wording.names import names_of
+from chainsim.results.judging.outcome import Outcome, outcome_of
+from chainsim.results.values.changes import Cause
+from chainsim.results.values.highlights import HeldBack, OrderFate, VerbBusiness
+from chainsim.results.values.money.totals import Settlements, Usage
+from chainsim.results.values.summary import RunSummary
+from chainsim.support.text.moments import Clock
+from consensus.types import Quorum
+from scenarios.schema import Scenario
+
+MAX_FAULTS: Final = 7
+ROUTINE: Final = ("blocks", "finality", "refused", "repair", "hint")
+"""The rows that say nothing of harm."""
+
+
+class StoredStory(msgspec.Struct, frozen=True, kw_only=True):
+    """The facts and texts of one run. Parties have their display names, and the size doesn't grow
+    with that of the run."""
+
+    outcome: Outcome
+    clock: Clock = Clock()
+    """It has no dates in the stories that releases up to 0.10.0 stored."""
+    is_cut_short: bool
+    money: Settlements
+    """The totals, impacts and setbacks, without the lists of parties and rows."""
+    parties: tuple[PartyTable, ...]
+    recovery: Recovery
+    fork: ForkAccount | None = None
+    cut_off_by: str = ""
+    """The cause of the longest outage, if no party could reach the ledger in it."""
+    alarms: tuple[str, ...] = ()
+    """The opening of the summary."""
+    faults: tuple[str, ...] = ()
+    """The lanes of the faults that had an effect."""
+    moves: tuple[str, ...] = ()
+    """The lane of the moves to standby sites."""
+    rows: tuple[tuple[str, str], ...] = ()
+    """The label and text of the summary's rows on harm and its causes; none up to 0.15.0."""
+
+    # The journals of releases up to 0.15.0 have these parts of a longer story. They stay empty.
+    business: tuple[str, ...] = ()
+    reversals: tuple[str, ...] = ()
+    links: str = ""
+    defences: tuple[str, ...] = ()
+    aftermath: tuple[str, ...] = ()
+    has_planned_faults: bool = True
+    delayed: str = ""
+    holdings: str = ""
+    late_bidders: tuple[str, ...] = ()
+    changed: str = ""
+    cause_of_change: Cause | None = None
+    caveats: tuple[str, ...] = ()
+    held_back: HeldBack | None = None
+    order_fates: tuple[OrderFate, ...] = ()
+    credit: tuple[str, ...] = ()
+    entry_failures: tuple[str, ...] = ()
+    set_quorum: Quorum | None = None
+    stopped_at: str = ""
+    hint: str = ""
+    coming_stop: str = ""
+    unserved: tuple[str, ...] = ()
+    verb_business: tuple[VerbBusiness, ...] = ()
+    absences: dict[str, str] = {}
+    cause_of_steps: str = ""
+    stranded: tuple[str, ...] = ()
+    rulings: tuple[str, ...] = ()
+    has_faulty_leader: bool = False
+    held_up: tuple[str, ...] = ()
+    need: Usage | None = None
+    early_refusals: tuple[tuple[str, str], ...] = ()
+
+
+def stored_story(summary: RunSummary, scenario: Scenario) -> StoredStory:
+    """The story of a run whose faults a study has chosen."""
+    names = names_of(summary, scenario)
+    # The scenario's limits were written for its own faults, and the study counts those missed.
+    verbs = tuple(line for line in summary.expectations if line.subject == "verb")
+    overview = overview_of(replace(summary, expectations=verbs), scenario, names)
+    story, timeline = overview.story, overview.timeline
+    longest = max(interruptions(summary), key=lambda outage: outage.length_us, default=None)
+    rows = [*overview.figures, *overview.findings, *overview.details]
+    return StoredStory(
+        outcome=outcome_of(summary),
+        clock=summary.clock,
+        is_cut_short=summary.is_cut_short,
+        money=story.money,
+        parties=tuple(party_tables(summary.money, names)),
+        recovery=story.recovery,
+        fork=story.fork,
+        cut_off_by=cut_off_by(longest, names.party) if longest else "",
+        alarms=(overview.opening,),
+        faults=tuple(timeline.fault_texts(MAX_FAULTS)) if timeline else (),
+        moves=tuple(lane.remark for lane in timeline.standbys) if timeline else (),
+        rows=tuple((row.label, row.text) for row in rows if row.label not in ROUTINE),
+    )
