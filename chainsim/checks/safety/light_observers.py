@@ -62,7 +62,7 @@ class LightObservers(Check):
         self._compared: dict[str, set[tuple[object, ...]]] = {
             what: set() for what in ("blocks", "receipt", "balance")
         }
-        """Distinct (observer, subject) pairs by kind of proof, as in ``validators.observers``."""
+        """Distinct (observer, subject) pairs by kind of proof, as in ``history.observers``."""
 
     def on_record(self, record: Record) -> None:
         if type(record) is Executed:

@@ -1,4 +1,4 @@
-"""The formula of each figure in ``scenarios.tables.metrics``; see also ``money.figures``.
+"""The formula of each figure in ``scenarios.tables.metrics``; see also ``MONEY_FORMULAS``.
 
 A formula is a pure function of a run's ``Tables``. It returns None if the figure is unknown, and
 ``AtLeast`` if a wait was not over at the end. Arithmetic is exact, and only its result is rounded.

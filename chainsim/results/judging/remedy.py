@@ -119,7 +119,16 @@ def _in_asset(harm: Harm, asset: str) -> TotalHarm:
 
 def judge(before: Harm, after: Harm) -> Judgement:
     """Judges the change from ``before`` to ``after``. Both must cover the same outages, in
-    scenarios that end at the same time: what never settles counts as delayed until that end."""
+    scenarios that end at the same time: what never settles counts as delayed until that end.
+
+    A gain or loss is *certain* unless open settlements could undo it. The first case decides.
+
+        a certain gain and a certain loss                        trade-off
+        a certain gain, no loss, and nothing open after          helps
+        a certain loss, no gain, and nothing open before         worse
+        nothing open on either side, and both delays are known   no-difference
+        otherwise                                                unknown
+    """
     if not (before and after):
         return Judgement(verdict="unknown")
     before, after = unblocked(before), unblocked(after)

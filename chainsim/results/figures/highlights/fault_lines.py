@@ -24,7 +24,6 @@ from scenarios.schema import Scenario
 
 def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]:
     """The periods in which faults were active, by start time."""
-
     validators = [validator.id for validator in scenario.validators]
     history, censorship = requests.history, Censorship(requests, scenario.faults)
 

@@ -93,7 +93,22 @@ def short_borrowers(table: SettlementTable) -> tuple[str, ...]:
 
 
 def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Portion]:
-    """Split a row that failed, was late or was delayed into what the faults added and the rest."""
+    """Split a row that failed, was late or was delayed into what the faults added and the rest.
+
+    The row's *twin* is its record in the run without faults. The first case that applies decides.
+
+        case                                                origin
+        1. No run without faults was made.                  unknown
+        2. The comparison recorded nothing for the row.     anyway
+        3. The row was only delayed, and met its deadline.  faults if later than its twin, or anyway
+        4. Without the faults it doesn't settle at all.     anyway, marked as extra
+        5. Its twin doesn't share the failure or lateness.  faults
+        6. The faults increased the value that was hit.     faults for the increase; the rest anyway
+        7. Both are late, and the row is later.             faults, with the result "later"
+        8. Otherwise, both went wrong alike.                anyway
+
+    "Later" means by more than ``table.tolerance_us``, the longest wait that is normal.
+    """
     value = row.value(account)
     if row.outcome in BREACHES:
         whole = Portion(row, account, cast(Result, row.outcome), "anyway", value, row.lateness.us)
@@ -141,7 +156,22 @@ def plain_cause(cause: Cause | None) -> Cause | None:
 
 
 def ground_of(row: Movement, table: SettlementTable) -> tuple[Ground, str]:
-    """The reason that a row has on record for its setback, and the code of any refusal."""
+    """The reason that a row has on record for its setback, and the code of any refusal.
+
+    What the ledger recorded outranks what the plan suggests. The first case that applies decides.
+
+        case                                                  ground
+        1. The row ended without settling.                    its ending, or queued if it expired
+                                                              in the ledger's queue
+        2. Its agreement, or an earlier attempt, was refused. refused
+        3. It waited in the ledger's queue.                   queued
+        4. It was only delayed, or the run has no plan.       unknown
+        5. No step was planned for it.                        no-step if it is collective and has no
+                                                              ending; otherwise unknown
+        6. Its step was planned after its deadline.           planned-late
+        7. A single step would have settled it.               not-received
+        8. Otherwise.                                         unknown
+    """
     ending = row.ending
     if ending and ending.kind != "settled":
         if ending.kind == "expired" and _has_queued(row, table):

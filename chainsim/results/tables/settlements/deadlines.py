@@ -71,6 +71,16 @@ class Deadlines(NamedTuple):
         return bool(is_calm and step and step.verb and step.verb.spec.at is None)
 
     def _outcome(self, row: Movement, due: Due) -> Outcome:
+        """The first case that applies decides. An auction is unsold instead of unpaid or failed.
+
+        no ending, and overdue or refused for good            unpaid
+        no ending                                             open
+        ended, and not meant to settle                        void
+        ended without settling                                failed
+        settled, but neither owed nor planned                 unplanned
+        settled after its value date, or after its due time   late
+        settled                                               on-time
+        """
         ending, is_auction = row.ending, row.kind == "auction"
         if ending is None:
             until_us = self.until_us
