@@ -80,24 +80,23 @@ def setback_table(summary: RunSummary, names: Names, limit: int) -> Table:
     owed, clock = summary.money.details, summary.clock
     by_outcome = [list(group) for _, group in groupby(owed.listed, attrgetter("outcome"))]
     shown = [row for group in by_outcome for row in group[: limit // len(by_outcome)]]
-    # A cause that all rows share is told once, below them.
-    causes = {row_wording.attribution(row) for row in shown}
-    shared_cause = causes.pop() if len(causes) == 1 and shown[1:] else ""
+    previous_cause = ""
     rows: list[Sequence[Cell | str]] = []
     for row in shown:
         lines = [row_wording.result(row, owed.day_us)]
         # Only a block expires a payment, so on an idle chain no other line shows when it failed.
         if row.outcome == "unpaid" and row.kind == "payment" and row.due_us is not None:
             lines.append(f"due {clock.at(row.due_us)}")
-        if not shared_cause:
-            lines.append(row_wording.attribution(row))
+        cause = row_wording.attribution(row)
+        lines.append("(as above)" if cause and cause == previous_cause else cause)
+        previous_cause = cause
         outcome = Cell("\n".join(filter(None, lines)), STYLES.get(row.outcome, "warning"))
         asset = "" if row.currency else f"of {row.series}"  # a face value would read as cash
         subject = " ".join(filter(None, (row.kind, row.reference, asset)))
         parties = names.account(row.debtor), names.account(row.creditor)
         amounts = "\n".join(row_wording.amounts(owed, row))
         rows.append((*parties, subject, row.series, amounts, *_times(row, clock), outcome))
-    notes = [shared_cause, left_out(owed.count(*BREACHES) + owed.delayed - len(rows), EXPORT)]
+    notes = [left_out(owed.count(*BREACHES) + owed.delayed - len(rows), EXPORT)]
     if owed.count("unpaid", "late"):
         notes.append(row_wording.time_scale(owed.day_us))
     times = (">due by", ">planned", ">settled or failed")
