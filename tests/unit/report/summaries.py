@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
 from chainsim.results.values.money.market import Settlement
 from chainsim.results.values.summary import (
     CheckLine,
@@ -21,6 +19,7 @@ from chainsim.results.values.summary import (
     Transactions,
 )
 from scenarios.schema import Scenario
+from tests.unit.cli.printed import told
 
 
 def member(id_: str, role: str = "exchange", *, up: bool = True) -> NodeLine:
@@ -116,5 +115,4 @@ FORKED = replace(
 
 
 def banner(summary: RunSummary, scenario: Scenario | None = None) -> str:
-    sentences = sentences_of(story_of(summary, scenario))
-    return " ".join(sentences)
+    return told(summary, scenario)
