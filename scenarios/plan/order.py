@@ -276,13 +276,14 @@ class _Placer:
         """The debits that a step states, or those of the trade that it agrees to."""
         match body:
             case tx.DvpPropose():
-                self._trades.setdefault(body.id, _stated_debits(body))
+                self._trades.setdefault(body.id, stated_debits(body))
             case tx.DvpAccept() | tx.DvpMatch():
                 return self._trades.get(body.id, ())
             case tx.Body() if tx.deal_kind(body) != "mint":
-                return _stated_debits(body)
+                return stated_debits(body)
         return ()
 
 
-def _stated_debits(body: tx.Body) -> tuple[Debit, ...]:
+def stated_debits(body: tx.Body) -> tuple[Debit, ...]:
+    """What the legs of a transaction take from their sources."""
     return tuple(((leg.source, leg.amount.asset), leg.amount.amount) for leg in body.legs())

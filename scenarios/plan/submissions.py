@@ -20,6 +20,7 @@ from scenarios.market.genesis import cheap_keys, make_genesis
 from scenarios.market.genesis_spec import plain_role
 from scenarios.plan.context import context_of as context_of  # noqa: PLC0414
 from scenarios.plan.context import fault_changes
+from scenarios.plan.fallback import paid_by_fallback
 from scenarios.plan.membership import membership_changes
 from scenarios.plan.newcomers import newcomers
 from scenarios.plan.opposition import as_signed
@@ -61,6 +62,8 @@ def price_days(steps: Iterable[Submission]) -> dict[DvpPropose, datetime.date]:
     for step in steps:
         if step.priced_on and isinstance(proposal := body_of(step), DvpPropose):
             days[proposal] = step.priced_on
+            if step.fallback and isinstance(other := paid_by_fallback(step).body, DvpPropose):
+                days[other] = step.priced_on
     return days
 
 

@@ -1,15 +1,19 @@
 """Chooses the account for the cash of a ``sell`` or an ``issue``.
 
-A party's name means its usual account. There is a choice only if a verb names a securities account
-at another custodian. The cash then uses the first of these that applies:
+A verb states it with ``pay_from`` or ``proceeds_to``. Otherwise, a party's name means its usual
+account, and there is a choice only if a verb names a securities account at another custodian. The
+cash then uses the first of these that applies:
 
 1. That account's ``cash_account``, or an account at its custodian that starts with the currency.
 2. The named account, if the plan uses it for cash: an earlier step pays the currency into it, or
    the deal is a sale and a later step spends the currency from it.
 3. The named account, if the usual one is frozen, or its custodian has lost its licence.
-4. The usual account.
+4. The usual account. If it can't pay for a purchase and the named one can, the run uses that
+   (``chainsim.simulation.dispatch.purchases``), unless the verb expects a refusal.
 
-The plan alone decides, so neither a delay nor an expectation changes an account.
+Rules 2 to 4 are a guess, of which ``scenarios.warning.cash_guesses`` warns. **It is frozen.**
+Released files depend on each of its answers, and both earlier changes broke some of them. Don't
+refine it: a file for which it is wrong states its accounts.
 """
 
 from __future__ import annotations
@@ -18,14 +22,42 @@ from bisect import insort
 from collections import defaultdict
 from collections.abc import Iterator
 from operator import attrgetter
-from typing import Final, Literal
+from typing import Final, Literal, NamedTuple
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.values.records import Account
+from nodes.ledger.values.codes import OK
 from scenarios.verbs.names import Names
 from scenarios.verbs.register import PlannedChange, Register
-from scenarios.verbs.spec import Verb
+from scenarios.verbs.spec import ANY_CODE, Fallback, Verb
 from scenarios.verbs.surroundings import Surroundings
+
+Side = Literal["from", "to"]
+CASH_FIELDS: Final[dict[Side, str]] = {"from": "proceeds_to", "to": "pay_from"}
+"""The field that states the cash account of a deal's seller, and that of its buyer."""
+
+
+class CashChoice(NamedTuple):
+    """The cash account of one side of a deal."""
+
+    account: str
+    reserve: str = ""
+    """The account that pays for a purchase if ``account`` can't; empty if none may."""
+
+    def fallback(self, currency: str, price: int) -> Fallback | None:
+        """What the run must know to use the ``reserve``. The price is in minor units."""
+        return Fallback(self.account, self.reserve, currency, price) if self.reserve else None
+
+
+class CashGuess(NamedTuple):
+    """A choice between the usual and the named account, which neither verb nor genesis states."""
+
+    verb: Verb
+    side: Side
+    at_us: int
+    currency: str
+    usual: str
+    named: str
+    choice: CashChoice
 
 
 class CashAccounts:
@@ -39,31 +71,51 @@ class CashAccounts:
         self._last_debit_us: Final[dict[tuple[str, str], int]] = {}
         self._orders: Final[dict[str, list[PlannedChange]]] = defaultdict(list)
         """By account or firm: the orders on its freeze or its licence, in order of time."""
+        self.guesses: Final[list[CashGuess]] = []
         self._has_read_plan = False
         self._has_read_unordered = False
 
-    def choose(self, verb: Verb, side: Literal["from", "to"], currency: str, at_us: int) -> Account:
+    def choose(self, verb: Verb, side: Side, currency: str, at_us: int) -> CashChoice:
         """The cash account of a deal's seller or buyer. Raises ``VerbError``."""
+        if stated := self.stated(verb, side):
+            return CashChoice(stated)
         names, release = self._names, self._surroundings.as_release
         name = str(verb.from_ if side == "from" else verb.to)
-        usual = names.usual_cash_account(name, currency, side)
-        if name in names.roles or names.share_custodian(name, usual.id) or release == "0.13.0":
-            return usual
-        if stated := names.cash_account_beside(name, currency):
-            return stated
-        named = names.account(name, currency, side)
+        usual = names.usual_cash_account(name, currency, side).id
+        if name in names.roles or names.share_custodian(name, usual) or release == "0.13.0":
+            return CashChoice(usual)
+        if beside := names.cash_account_beside(name, currency):
+            return CashChoice(beside.id)
         if release == "0.14.0":
-            return named
+            return CashChoice(name)
 
         self._read_plan(verb)
-        holding = name, currency
+        expects_refusal = verb.expect_code not in (None, "", OK, ANY_CODE)
+        if self._plan_selects(name, usual, side, currency, at_us):
+            choice = CashChoice(name)
+        elif side == "to" and not expects_refusal and release != "0.15.0":
+            choice = CashChoice(usual, reserve=name)
+        else:
+            choice = CashChoice(usual)
+        self.guesses.append(CashGuess(verb, side, at_us, currency, usual, name, choice))
+        return choice
+
+    def stated(self, verb: Verb, side: Side) -> str:
+        """The account in ``proceeds_to`` or ``pay_from``; else empty. Raises ``VerbError``."""
+        id_ = getattr(verb, CASH_FIELDS[side])
+        if id_ is None:
+            return ""
+        owner = self._names.owner(str(verb.from_ if side == "from" else verb.to), side)
+        return self._names.stated_account(id_, owner, CASH_FIELDS[side]).id
+
+    def _plan_selects(self, named: str, usual: str, side: Side, currency: str, at_us: int) -> bool:
+        """Whether rule 2 or rule 3 applies."""
+        holding = named, currency
         if holding in self._first_credit_us and self._first_credit_us[holding] <= at_us:
-            return named
+            return True
         if side == "from" and self._last_debit_us.get(holding, -1) >= at_us:
-            return named
-        if self._is_frozen(usual, at_us) or self._has_lost_licence(usual, at_us):
-            return named
-        return usual
+            return True
+        return self._is_frozen(usual, at_us) or self._has_lost_licence(usual, at_us)
 
     def note(self, planned: PlannedChange) -> None:
         """Take account of a planned transaction. Noting it again changes nothing."""
@@ -106,18 +158,18 @@ class CashAccounts:
                 for leg in body.legs():
                     yield leg.source, leg.target, leg.amount.asset
 
-    def _is_frozen(self, account: Account, at_us: int) -> bool:
+    def _is_frozen(self, account: str, at_us: int) -> bool:
         in_force = set()
-        for planned in self._orders_until(account.id, at_us):
+        for planned in self._orders_until(account, at_us):
             if isinstance(planned.body, tx.FreezeOrder) and planned.body.amount is None:
                 in_force.add(planned.body.order)
             elif isinstance(planned.body, tx.UnfreezeOrder):
                 in_force.discard(planned.body.order)
         return bool(in_force)
 
-    def _has_lost_licence(self, account: Account, at_us: int) -> bool:
+    def _has_lost_licence(self, account: str, at_us: int) -> bool:
         """Whether the licence of an account's custodian is suspended or revoked."""
-        custodian = min(self._names.custodians_of(account.id))
+        custodian = min(self._names.custodians_of(account))
         register = Register.of(self._surroundings.genesis)
         for planned in self._orders_until(custodian, at_us):
             # A fault that names no sender acts through the licensor.

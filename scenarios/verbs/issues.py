@@ -77,6 +77,9 @@ class Issues:
         money = self._names.money(verb.subject, "issue")
         account = self._names.account(str(verb.to), money.asset, "to")
         series = self._names.series.get(money.asset)
+        if verb.pay_from is not None and (series is None or series.metal):
+            problem = f"{money.asset} is issued without payment; remove `pay_from`"
+            raise VerbError("pay_from", problem)
         if series is None:
             if (verb.price, verb.rate) != (None, None):
                 problem = f"{money.asset} is issued without payment; remove price and rate"
@@ -170,13 +173,14 @@ class Issues:
         by_rate = rules.by_yield or (rules.sets_coupon and not series.coupon_e4)
         quote_e4 = self._quote_e4(verb, series, by_rate=by_rate)
         opening = tx.AuctionOpen(id=id_, series=series.id, target=size, settlement_days=0)
+        payer = self._cash_accounts.choose(verb, "to", series.currency, at_us)
         bid = tx.Bid(
             auction=id_,
             reference=1,
             amount=size,
             price_e4=None if by_rate else quote_e4,
             rate_e4=quote_e4 if by_rate else None,
-            cash_account=self._cash_accounts.choose(verb, "to", series.currency, at_us).id,
+            cash_account=payer.account,
             securities_account=account.id,
         )
         allotment = tx.Allotment(account.owner, bid.reference, size)
@@ -188,9 +192,10 @@ class Issues:
             Part(agent, settlement),
         )
         need = self._cost(series, bid, self._surroundings.date_at(at_us))
+        fallback = payer.fallback(need.asset, need.amount) if need else None
         return [
             Part(agent, opening, undo=undo),
-            Part(account.owner, bid, undo=undo),
+            Part(account.owner, bid, undo=undo, fallback=fallback),
             Part(agent, tx.AuctionClose(auction=id_, cutoff_e4=quote_e4, amount=size)),
             Part(agent, tx.AuctionAllot(auction=id_, allotments=(allotment,))),
             Part(agent, settlement, need=need),
@@ -235,20 +240,22 @@ class Issues:
             exchanges=self._distributors(account),
             direct=rules.direct_offers or UNSET,
         )
+        payer = self._cash_accounts.choose(verb, "to", series.currency, at_us)
         order = tx.Subscribe(
             offer=id_,
             amount=face,
-            cash_account=self._cash_accounts.choose(verb, "to", series.currency, at_us).id,
+            cash_account=payer.account,
             securities_account=account.id,
         )
         cash = self._surroundings.cost(series, face.amount, offer.price_e4, date)
         need = Need(order.cash_account, cash.asset, cash.amount)
+        fallback = payer.fallback(cash.asset, cash.amount)
         settlement = tx.OfferSettle(offer=id_)
         # The settlement of a cancelled offer refunds its order.
         undo = (Part(agent, tx.OfferClose(offer=id_, cancel=True)), Part(agent, settlement))
         return [
             Part(self._sender(verb, series), offer, (agent,), undo=undo),
-            Part(account.owner, order, undo=undo, need=need),
+            Part(account.owner, order, undo=undo, need=need, fallback=fallback),
             Part(agent, tx.OfferClose(offer=id_), undo=undo),
             Part(agent, settlement, at_us=settles_us),
         ]

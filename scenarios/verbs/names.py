@@ -17,6 +17,7 @@ from nodes.ledger.values.records import MAX_AMOUNT, Account, Role, Series
 from scenarios.errors import did_you_mean, quoted
 from scenarios.market.genesis_spec import plain_role
 from scenarios.market.party_names import name_key
+from scenarios.support.short_lists import listed
 from scenarios.values.derived_ids import account_id, opening_ids
 from scenarios.values.money import resolve_amount
 from scenarios.values.units import UnitError
@@ -232,6 +233,23 @@ class Names:
             return name
         self.at_us = at_us
         return self.account(name, asset, "").id
+
+    def stated_account(self, id_: str, owner: str, field: str) -> Account:
+        """The account with this id, which must belong to ``owner``. A party's name won't do."""
+        own = [*self._all_accounts[owner]]
+        own += self.custody(owner, self.moves(owner, self.at_us)).custodians
+        if id_ in own:
+            return self._accounts[id_]
+        if id_ in self.roles:
+            problem = f"{quoted(id_)} is a party"
+        elif id_ not in self._accounts:
+            problem = f"there is no account {quoted(id_)}"
+        elif self._accounts[id_].owner == owner:
+            problem = f"{quoted(id_)} is opened only by a later move"
+        else:
+            problem = f"{quoted(id_)} belongs to {self._accounts[id_].owner}"
+        known = listed(dict.fromkeys(own))
+        raise VerbError(field, f"{problem}; name one of the accounts of {owner}: {known}")
 
     def usual_cash_account(self, name: str, currency: str, field: str) -> Account:
         """The named account if it starts with the currency, or else its owner's usual one."""

@@ -171,7 +171,9 @@ def _code(receipt: Receipt | None, purchase: Purchase | None) -> str:
         return OK if is_harmless(receipt.type, receipt.code) else receipt.code
     if _delivered(receipt, purchase) == purchase.amount:
         return OK
-    if lapsed := lapse_codes(receipt.data).get(purchase.cash_account):
+    lapses = lapse_codes(receipt.data)
+    # The securities account pays if the run has used the purchase's fallback.
+    if lapsed := lapses.get(purchase.cash_account) or lapses.get(purchase.securities_account):
         return lapsed
     if receipt.minted:  # The buyer's firm has sent other orders, so all were scaled down.
         return E_AMOUNT

@@ -11,7 +11,7 @@ import msgspec
 from nodes.ledger import transactions as tx
 from scenarios.values.derived_ids import MAX_ID_LENGTH, opening_ids
 from scenarios.verbs.names import Names
-from scenarios.verbs.spec import Lane, Need, Verb, VerbError
+from scenarios.verbs.spec import Fallback, Lane, Need, Verb, VerbError
 
 FREEZE_ORDER: Final = "freeze"
 """The order reference of every freeze, by which ``unfreeze`` finds it."""
@@ -33,6 +33,8 @@ class Part(msgspec.Struct, frozen=True):
     lane: Lane | None = None
     priced_on: datetime.date | None = None
     """For the proposal of a trade: the business day whose coupons its cash pays for, if known."""
+    fallback: Fallback | None = None
+    """For the transaction that names a buyer's cash account, if the run may use another."""
 
 
 def travel_hash(travel_data: str) -> bytes:

@@ -54,11 +54,11 @@ class Planner:
         self.names: Final = Names(surroundings.genesis, surroundings.series)
         self.notes: Final[list[tuple[Verb, str]]] = []
         """The choices that the author of a verb may not expect."""
-        self._cash_accounts: Final = CashAccounts(surroundings, self.names)
-        self._issues: Final = Issues(surroundings, self.names, self._cash_accounts, self.notes)
+        self.cash_accounts: Final = CashAccounts(surroundings, self.names)
+        self._issues: Final = Issues(surroundings, self.names, self.cash_accounts, self.notes)
         self.governance: Final = Governance(surroundings, self.names)
         self._planning: Final = Planning(
-            surroundings, self.names, self._cash_accounts, self._issues, self.governance
+            surroundings, self.names, self.cash_accounts, self._issues, self.governance
         )
         self._foreseen: Final[list[Verb]] = []
         """The timed governance verbs of later workloads that are still ahead, the latest first."""
@@ -90,7 +90,7 @@ class Planner:
     def note(self, at_us: int, sender: str, body: tx.Body) -> None:
         """Take account of a transaction that is added to a running network outside any verb."""
         change = PlannedChange(at_us, sender, body)
-        self._cash_accounts.note(change)
+        self.cash_accounts.note(change)
         if tx.TYPES[type(body)] in REGISTERED_TYPES:
             self.governance.note(change)
 
@@ -163,7 +163,7 @@ class Planner:
         if planned.is_governance:
             self.governance.on_planned(verb, timed, at_us)
         for part in timed:
-            self._cash_accounts.note(PlannedChange(at_us, part.sender, part.body))
+            self.cash_accounts.note(PlannedChange(at_us, part.sender, part.body))
         return Expansion(planned, timed)
 
     def _parts(self, verb: Verb, id_: str, at_us: int) -> list[Part]:
@@ -192,7 +192,9 @@ class Planner:
         source = verb.from_ and names.account(verb.from_, money.asset, "from").id
         target = verb.to and names.account(verb.to, money.asset, "to").id
         cash = verb.for_ and names.money(verb.for_, "for")
-        return verb.kind, money, source, target, cash, verb.price, verb.rate
+        payer = self.cash_accounts.stated(verb, "to")
+        payee = self.cash_accounts.stated(verb, "from")
+        return verb.kind, money, source, target, cash, payer, payee, verb.price, verb.rate
 
     # Order and times
 

@@ -92,6 +92,10 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     for_: str | None = None
     """The cash that the buyer of a sale pays in all. Left out: the series' price, or else
     the face value of debt, with accrued interest."""
+    pay_from: str | None = None
+    """The buyer's account that pays for a sale, or for an issue of debt."""
+    proceeds_to: str | None = None
+    """The seller's account that gets the cash of a sale."""
     price: Price | None = None
     """The clean price per 100 at which debt is issued. For a commodity, the value of one unit in
     the home currency, which counts towards the cap; nothing is paid. Left out: the series' price,
@@ -159,6 +163,16 @@ class Need(NamedTuple):
     account: str
     asset: str
     amount: int
+
+
+class Fallback(NamedTuple):
+    """The price of a purchase, and the account that pays it if the buyer's usual one can't."""
+
+    usual_account: str
+    named_account: str
+    currency: str
+    price: int
+    """In minor units."""
 
 
 class Purchase(NamedTuple):

@@ -17,6 +17,7 @@ from scenarios.plan.context import cheap_context
 from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
 from scenarios.validation.planned_issues import issues
+from scenarios.warning.cash_guesses import cash_warnings
 from scenarios.warning.step_roles import role_warnings
 from scenarios.workload.auction import Auction
 from scenarios.workload.commodity import Commodity
@@ -28,7 +29,7 @@ from scenarios.workload.verbs import Verbs, planner_after
 
 def verb_warnings(scenario: Scenario) -> Iterator[str]:
     """Yield a warning for each price or time of an issue's business that its verb doesn't show,
-    and for each verb that its parties' roles forbid."""
+    for each verb that its parties' roles forbid, and one for all guessed cash accounts."""
     if Verbs in map(type, scenario.workload):
         context = cheap_context(scenario)
         planner, plan = planner_after(context, 0), []
@@ -38,6 +39,7 @@ def verb_warnings(scenario: Scenario) -> Iterator[str]:
         for verb, note in planner.notes:
             yield f'"{verb}" {note}'
         yield from role_warnings(context, planner.names, plan)
+        yield from cash_warnings(context, planner.cash_accounts.guesses, plan)
 
 
 def rate_warnings(scenario: Scenario) -> Iterator[str]:

@@ -28,7 +28,7 @@ from scenarios.tables.meanings import KeptRelease, Meanings
 from scenarios.values.derived_ids import account_id
 from scenarios.values.units import HOUR_US, show_duration
 from scenarios.verbs.register import PlannedChange
-from scenarios.verbs.spec import Lane, Need, PlannedVerb
+from scenarios.verbs.spec import Fallback, Lane, Need, PlannedVerb
 from scenarios.verbs.surroundings import Topology
 from scenarios.workload.auction_book import Book, Decision
 
@@ -265,6 +265,8 @@ class Submission(msgspec.Struct, frozen=True):
     """For a step of a ``move``: the customer and the accounts."""
     priced_on: datetime.date | None = None
     """For the proposal of a trade: the business day whose coupons its cash pays for, if known."""
+    fallback: Fallback | None = None
+    """For the step that names a buyer's cash account, if the run may use another."""
 
     @classmethod
     def of(

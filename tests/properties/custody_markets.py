@@ -2,6 +2,7 @@
 
 Earlier releases run them too (``tools/acceptance/previous.py``). So their steps keep one order, and
 no result depends on the timing of a release. Most steps succeed; none states an expectation.
+Coupons, logs and unordered steps bring cash into second accounts, with which investors then buy.
 """
 
 from __future__ import annotations
@@ -20,6 +21,10 @@ BANKS = ("north", "south")
 INVESTORS = ("ida", "joe", "kim")
 STEPS = 12
 SECONDS_APART = 4
+INFLOWS = {"1s": (date(2027, 3, 11), "00:36"), "70s": (date(2027, 3, 12), "18:00")}
+"""Times before and after the first steps, each with the date and clock time of a log's row."""
+AFTER_COUPON_S = 92
+AFTER_ALL_S = 130
 
 
 class _Market:
@@ -32,6 +37,8 @@ class _Market:
         self.banks = [names.get(id_, id_) for id_ in BANKS]
         self.investors = [names.get(id_, id_) for id_ in INVESTORS]
         self.custodians = {investor: draw.pick(self.exchanges) for investor in self.investors}
+        self.saver = draw.pick((None, *self.investors, *self.investors))
+        """The investor, if any, whose usual account is too small for most purchases."""
 
     def parties(self) -> list[dict]:
         rich = ["9000000 USD", "900000 USD BOND"]
@@ -45,7 +52,7 @@ class _Market:
             *({"id": id_, "role": "bank", "balance": rich} for id_ in self.banks),
         ]
         for id_, custodian in self.custodians.items():
-            balance = ["200000 USD", "50000 USD BOND"]
+            balance = ["950 USD" if id_ == self.saver else "200000 USD", "50000 USD BOND"]
             parties.append(
                 {"id": id_, "role": "investor", "custodian": custodian, "balance": balance}
             )
@@ -114,7 +121,73 @@ class _Market:
         if is_timed:
             for number, step in enumerate(steps):
                 step["at"] = f"{2 + SECONDS_APART * number}s"
-        return steps
+        return steps + self.reinvestments()
+
+    def reinvestments(self) -> list[dict]:
+        """Deals in second accounts after the coupon, which is 1,500 USD on an opening holding."""
+        draw, deals = self.draw, []
+        for number in range(draw.between(1, 3)):
+            name, bank = self.second_account(), draw.pick(self.banks)
+            face, price = "1000 USD BOND", {"for": f"{draw.between(900, 1500)} USD"}
+            purchase = {"sell": face, "from": bank, "to": name} | price
+            sale = {"sell": face, "from": name, "to": bank} | price
+            deal = draw.pick((purchase, purchase, {"issue": face, "to": name}, sale))
+            deals.append(deal | {"at": f"{AFTER_COUPON_S + SECONDS_APART * number}s"})
+        return deals
+
+    def second_account(self) -> str:
+        investor = self.draw.pick(self.investors)
+        return f"{self.draw.pick((self.saver, self.saver, investor)) or investor}/safe"
+
+    def side_payments(self) -> list[dict]:
+        """Workloads that move the cash of second accounts outside the order of the verbs."""
+        draw, workloads = self.draw, []
+        bank = draw.pick(self.banks)
+        if draw.below(2):
+            body = {"source": f"{bank}/cash", "target": self.second_account(), "amount": "7000 USD"}
+            step = {"at": draw.pick(list(INFLOWS)), "from": bank, "tx": "TRANSFER", "body": body}
+            workloads.append({"kind": "script", "steps": [step | {"wait": False}]})
+        if draw.below(2):
+            day, time = draw.pick(list(INFLOWS.values()))
+            row = {"date": day, "time": time, "from": f"{bank}/cash", "to": self.second_account()}
+            rows = [row | {"amount": "6000 USD"}]
+            if draw.below(3) == 0:  # At 115 s, this may spend the proceeds of a sale.
+                back = {"date": date(2027, 3, 15), "time": "21:00", "amount": "2000 USD"}
+                rows.append(back | {"from": self.second_account(), "to": f"{bank}/cash"})
+            workloads.append({"kind": "log", "rows": rows})
+        return workloads
+
+
+def with_stated_accounts(market: dict) -> dict:
+    """The market with ``pay_from`` and ``proceeds_to`` wherever a deal takes them."""
+    draw = Stream(market["seed"], "custody/fields")
+    second = market["genesis"]["accounts"]
+
+    def account_of(name: str) -> str:
+        owner = name.partition("/")[0]
+        return draw.pick([f"{owner}/cash", *(it["id"] for it in second if it["owner"] == owner)])
+
+    steps = []
+    for step in market["steps"]:
+        fields = {}
+        if "sell" in step or step.get("issue", "").endswith("BOND"):
+            fields["pay_from"] = account_of(step["to"])
+        if "sell" in step:
+            fields["proceeds_to"] = account_of(step["from"])
+        steps.append(step | fields)
+    return market | {"steps": steps}
+
+
+def with_later_steps(market: dict) -> dict:
+    """The market with further steps of every kind, from ``AFTER_ALL_S`` on."""
+    later = _Market(market["seed"])
+    # These are the steps for which a sale without ``proceeds_to`` looks ahead.
+    bank = later.banks[0]
+    steps = [{"pay": "50 USD", "from": f"{id_}/safe", "to": bank} for id_ in later.investors]
+    steps += [later.business(), *later.orders(2 * STEPS), later.business()]
+    for number, step in enumerate(steps):
+        step["at"] = f"{AFTER_ALL_S + SECONDS_APART * number}s"
+    return market | {"steps": market["steps"] + steps}
 
 
 def custody_market(seed: int) -> dict:
@@ -138,5 +211,5 @@ def custody_market(seed: int) -> dict:
             "series": [{"id": "BOND", "instrument": "bond", "coupon": "6%"} | dates],
         },
         "steps": market.steps(),
-        "workload": [{"kind": "days"}, {"kind": "coupons"}],
+        "workload": [{"kind": "days"}, {"kind": "coupons"}, *market.side_payments()],
     }

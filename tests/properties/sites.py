@@ -133,6 +133,10 @@ def _add_verbs(draw: Stream, market: Table) -> None:
             [{"redeem": f"{size} oz GOLD", "from": giver}],
             [{"freeze": giver}, {"unfreeze": giver}],
         )
+        if number % 2:  # The accounts are the usual ones, which the recount of holdings assumes.
+            choices[2][0].update(pay_from=f"{taker}/cash", proceeds_to=f"{giver}/cash")
+            if "BILL" in amount:
+                choices[0][0].update(pay_from=f"{taker}/cash")
         common = {"expect_code": "any"} | draw.pick(({}, {}, {"wait": False}))
         if number % 3 == 2:
             common["reference"] = f"verb-{number}"

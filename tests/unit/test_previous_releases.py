@@ -53,16 +53,33 @@ def test_a_correction_explains_neither_a_new_failure_nor_a_further_difference(sa
 
 
 @pytest.mark.slow
+def test_only_a_purchase_that_lacked_its_price_may_change_its_account(sale):
+    market, results, _ = sale
+
+    def bought(account, *unpaid):
+        accounts = {"cash accounts": {"sell-1 to": account}, "balances": {account: len(unpaid)}}
+        return results | accounts | {"unpaid": unpaid, "exit code": 1}
+
+    def judged(release, earlier, today):
+        return previous.judge_market(market, release, earlier, today, earlier)
+
+    named, usual, refused = bought("ida/safe"), bought("ida/cash"), bought("ida/cash", "sell-1")
+    assert judged("0.15.0", refused, named)[0] == "A purchase finds its cash"
+    assert judged("0.15.0", usual, named)[0] == "unexplained"
+    assert judged("0.14.0", named, refused)[1].endswith("sell-1 lacks its price")
+
+
+@pytest.mark.slow
 def test_a_comparison_of_nothing_fails():
     journal, scale = Journal(), Scale(1)
     refused = {release: {"1": (previous.REFUSED, "")} for release in previous.RELEASES}
     for step in previous.steps(scale):
         journal.add(step.name, refused if step.name.startswith("markets") else {})
-    assert [row.ok for row in previous.verdicts(journal, scale) if row.wanted] == [False] * 4
+    assert [row.ok for row in previous.verdicts(journal, scale) if row.wanted] == [False] * 6
 
 
-def test_the_last_two_releases_are_compared():
-    assert tuple(previous.RELEASES.values()) == RELEASES[-2:]
+def test_the_last_three_releases_are_compared():
+    assert tuple(previous.RELEASES.values()) == RELEASES[-3:]
 
 
 @pytest.mark.parametrize("correction", CORRECTIONS, ids=lambda correction: correction.name)

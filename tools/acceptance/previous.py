@@ -1,4 +1,4 @@
-"""Compares today's code with the last two releases, on inputs that none of them has seen.
+"""Compares today's code with the last three releases, on inputs that none of them has seen.
 
 - **Markets.** Both sides run generated markets without faults. Exit codes, each step's outcome and
   final balances must be equal, unless ``previous_corrections.py`` explains the difference.
@@ -26,11 +26,16 @@ from typing import Any, Final
 from scenarios.syntax.toml_writer import to_toml
 from tests.properties.custody_markets import custody_market
 from tools.acceptance.command import ROOT, Scale, Verdict
-from tools.acceptance.previous_corrections import CORRECTIONS, changed_accounts, differences
+from tools.acceptance.previous_corrections import (
+    CORRECTIONS,
+    changed_accounts,
+    differences,
+    newly_unpaid,
+)
 from tools.commit import sources_of
 from tools.journal import Journal, Result, Step, source_digest
 
-RELEASES: Final = {"0.13.0": "696ca9d", "0.14.0": "a97a702"}
+RELEASES: Final = {"0.13.0": "696ca9d", "0.14.0": "a97a702", "0.15.0": "0bd4a0e"}
 MARKETS: Final = 200
 MARKETS_PER_STEP: Final = 20
 SWEEPS: Final = 4
@@ -98,6 +103,7 @@ def judge_market(
                 return correction.name, ""
     for before, after in dict.fromkeys(changed_accounts(earlier, today)):
         different.append(f"cash in {after} instead of {before}")
+    different += (f"{deal} lacks its price" for deal in newly_unpaid(earlier, today))
     return UNEXPLAINED, ", ".join(different)
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import sys
+import warnings
 from typing import Any
 
 import chainsim
@@ -15,7 +16,8 @@ import chainsim
 def results_of(path: str, settings: dict[str, Any]) -> dict[str, Any]:
     """The results of one file, or the reason why the release refuses it."""
     try:
-        run = chainsim.run(path, settings)
+        with warnings.catch_warnings(record=True, action="always") as warned:
+            run = chainsim.run(path, settings)
     except chainsim.Refused as errors:
         return {"refused": str(errors)}
     verbs = [row for row in run.summary.expectations if row.subject == "verb"]
@@ -29,6 +31,8 @@ def results_of(path: str, settings: dict[str, Any]) -> dict[str, Any]:
         "steps": [row.got.split()[0].rstrip(";,") for row in verbs],
         "balances": balances,
         "cash accounts": _cash_accounts(run),
+        "unpaid": _unpaid_deals(run),
+        "warnings": [str(warning.message) for warning in warned],
         "violated": sorted(check.name for check in run.summary.checks if not check.ok),
         "digest": run.digest,
     }
@@ -46,6 +50,16 @@ def _cash_accounts(run: chainsim.Run) -> dict[str, str]:
             body = json.loads(row["body"])["body"]
             accounts[f"{body['offer']} to"] = body["cash_account"]
     return accounts
+
+
+def _unpaid_deals(run: chainsim.Run) -> list[str]:
+    """The ids of the deals whose buyer lacked the price."""
+    deals = []
+    for row in run.transactions.rows():
+        if row["type"] in ("DVP_ACCEPT", "SUBSCRIBE") and row["code"] == "E_FUNDS":
+            body = json.loads(row["body"])["body"]
+            deals.append(body.get("id") or body["offer"])
+    return deals
 
 
 if __name__ == "__main__":

@@ -23,6 +23,7 @@ from scenarios.verbs.table import VERBS
 
 _PLACEHOLDERS: Final = {
     **dict.fromkeys(("from", "to", "by"), "PARTY"),
+    **dict.fromkeys(("pay_from", "proceeds_to"), "ACCOUNT"),
     **dict.fromkeys(("reference", "travel_data"), "TEXT"),
 }
 """The word that stands for a field's value in the form of a verb, unless it is the field's name."""

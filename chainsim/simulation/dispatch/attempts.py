@@ -13,6 +13,7 @@ from chainsim.simulation.dispatch.auctions import BIDS, Auctions
 from chainsim.simulation.dispatch.funds import Funds
 from chainsim.simulation.dispatch.interface import Alarm, Effect, Netted
 from chainsim.simulation.dispatch.moves import Moves
+from chainsim.simulation.dispatch.purchases import Purchases
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Queues, Sender
 from chainsim.simulation.dispatch.waiting import Waiting
@@ -33,6 +34,7 @@ class Attempts:
         resending: Resending,
         funds: Funds,
         moves: Moves,
+        purchases: Purchases,
         auctions: Auctions | None,
         arrears: Arrears | None,
         answer_us: int,
@@ -47,6 +49,7 @@ class Attempts:
         self._resending: Final = resending
         self._funds: Final = funds
         self._moves: Final = moves
+        self._purchases: Final = purchases
         self._auctions: Final = auctions
         self._arrears: Final = arrears
         self._answer_us: Final = answer_us
@@ -74,8 +77,8 @@ class Attempts:
     def _operation(self, step: DispatchStep) -> bytes:
         if step.plan.is_move:
             return self._moves.operation(step)
-        if step.plan.verb:  # Its close follows its bid, so there is nothing to fit.
-            return step.plan.operation
+        if step.plan.verb:  # Its close follows its bid, so only a cash account may change.
+            return self._purchases.operation(step)
         if self._arrears and (operation := self._arrears.operation(step)):
             return operation
         return self._auctions.operation(step) if self._auctions else step.plan.operation

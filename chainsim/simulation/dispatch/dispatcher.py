@@ -110,6 +110,7 @@ class Dispatcher:
             resending=resending,
             funds=self._funds,
             moves=self._moves,
+            purchases=self._verbs.purchases,
             auctions=self._auctions,
             arrears=self._arrears,
             answer_us=settings.answer_us,
@@ -203,7 +204,9 @@ class Dispatcher:
             self._waiting.review_closings()
         elif alarm.timer == "resume":
             self._review_withheld()
-        elif alarm.timer == "verb" and alarm.step is not None:
+        elif alarm.timer == "grace" and alarm.step is not None and alarm.step.place:
+            self._waiting.unexamined.append(alarm.step)
+        elif alarm.timer in ("verb", "grace") and alarm.step is not None:
             self._review_unordered(now_us, alarm.step)
         elif alarm.timer == "deadline":
             self._verbs.deadlines.on_alarm(now_us)
@@ -255,7 +258,7 @@ class Dispatcher:
             self._verbs.drop(now_us, step)
             self._day_end.unordered.pop(step, None)
             self._verbs.on_done(now_us, step)
-        elif not self._moves.wait_for_move(step):
+        elif not (self._moves.wait_for_move(step) or self._verbs.purchases.wait(now_us, step)):
             self._verbs.held.remove(step)
             self._send(now_us, step)
 
@@ -307,6 +310,9 @@ class Dispatcher:
             self._waiting.defer(now_us, step, newcomer)
             return None
         if is_free and (provider := self._verbs.waits.wait_for_provider(step)):
+            self._waiting.defer(now_us, step, provider.absent)
+            return None
+        if is_free and (provider := self._verbs.purchases.wait(now_us, step)):
             self._waiting.defer(now_us, step, provider.absent)
             return None
         if step in self._attempts.unfunded:

@@ -16,14 +16,14 @@ from nodes.ledger.plain_payments import PlainPayment
 
 Timer = Literal[
     "examine", "patience", "extension", "resume", "reply", "cut-off", "verb", "deadline",
-    "catch-up", "probe",
+    "catch-up", "probe", "grace",
 ]  # fmt: skip
 """``examine`` sends the next free step, and ``patience`` looks for absent clients. ``extension``
 reviews the held closes, ``resume`` the steps that wait for others to come back, and ``reply`` the
 wait for the reply to a step that has succeeded. ``cut-off`` ends the wait for late payments.
 ``verb`` reviews a verb's step that has no order, and ``deadline`` ends the waits of verbs.
 ``catch-up`` looks for new nodes that have not caught up, and ``probe`` has a step's client ask
-for a block."""
+for a block. ``grace`` ends the wait of a purchase for its price."""
 
 
 class Due(msgspec.Struct, frozen=True, gc=False):

@@ -111,6 +111,13 @@ class Resending:
                     return earlier
         return None
 
+    def deferred_before(self, step: DispatchStep, keys: list[Key]) -> DispatchStep | None:
+        """An earlier step that was deferred, is not done, and provides one of ``keys``."""
+        for steps in map(self._open.steps.get, keys):
+            if steps and steps[0].index < step.index:
+                return steps[0]
+        return None
+
     def watch(self, refused: DispatchStep, code: str) -> bool:
         """Look out for credits if a step lacked funds and may be repeated; return whether so."""
         if code not in remedies.UNFUNDED or not remedies.may_be_repeated(refused.plan, code):
@@ -156,11 +163,9 @@ class Resending:
         return released
 
     def _park(self, refused: DispatchStep, keys: list[Key]) -> DispatchStep | None:
-        for steps in map(self._open.steps.get, keys):
-            if steps and steps[0].index < refused.index:
-                self._parked.add(refused, keys)
-                return steps[0]
-        return None
+        if remedy := self.deferred_before(refused, keys):
+            self._parked.add(refused, keys)
+        return remedy
 
     def on_done(self, step: DispatchStep) -> list[DispatchStep]:
         """Release and return the parked steps whose ``remedy`` must be looked up again."""

@@ -53,7 +53,7 @@ class DispatchStep:
         self.client: Final = client
         self.plan: Final = plan
         self.index = index
-        self.place: Final = place
+        self.place = place
         self.state: Literal["planned", "held", "sent", "parked", "done"] = "planned"
         self.absent: NodeId = ""
         """The unresponsive client because of which later steps skip this one; empty if none."""
@@ -325,6 +325,10 @@ class Sender:
     def is_waiting(self) -> bool:
         """Whether the client has a submission without a result."""
         return bool(self._signed or self._unsigned)
+
+    def unanswered(self) -> list[DispatchStep]:
+        """The submissions without a result."""
+        return [*self._signed.values(), *self._unsigned.values()]
 
     def _has_room(self) -> bool:
         """Whether the client's queue has room. Steps with dependencies may fill only half of it."""

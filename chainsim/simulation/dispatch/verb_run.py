@@ -41,6 +41,8 @@ class VerbRun:
         """Set if no refusal is the cause of that failure."""
         self.is_overdue = False
         """Whether the deadline has passed."""
+        self.graces = self.grace_until_us = 0
+        """How often a purchase has waited for its price, and when the last of those waits ends."""
         self.earlier: Final[dict[DispatchStep, list[tuple[VerbRun, DispatchStep]]]] = {}
         """For each step, the steps of other verbs that it follows during an absence."""
         self.prerequisites: list[VerbRun] = []

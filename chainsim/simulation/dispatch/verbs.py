@@ -16,6 +16,7 @@ from chainsim.simulation.dispatch.funds import Funds
 from chainsim.simulation.dispatch.interface import Answer, Effect
 from chainsim.simulation.dispatch.moves import Moves
 from chainsim.simulation.dispatch.permissions import Permissions, changes_seats
+from chainsim.simulation.dispatch.purchases import Purchases
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Sender
 from chainsim.simulation.dispatch.verb_deadlines import VerbDeadlines
@@ -74,6 +75,7 @@ class Verbs:
         self.held: Final = self._holds.unordered
         """The due and unsent steps that have no place in the plan's order."""
         self._clients: Final[dict[NodeId, Sender]] = defaultdict(lambda: Sender(client_queue=0))
+        self.purchases: Final = Purchases(self._clients, self._progress, resending, funds, effects)
 
     def on_due(self, now_us: int, step: DispatchStep) -> None:
         """Enter a step into its verb, which begins with its first."""
@@ -166,6 +168,7 @@ class Verbs:
     def on_offered(self, ticket: int, step: DispatchStep) -> None:
         """Follow a submission. Those of no verb count too, as answers are matched by position."""
         self._clients[step.client].offered(ticket, step)
+        self.purchases.on_offered(step)
 
     def on_answer(self, answer: Answer) -> None:
         """Note a client's answer, before ``attempts`` does."""

@@ -15,7 +15,7 @@ ISSUE: Final = VerbKind(
     noun="issue",
     subject="AMOUNT",
     required=("to",),
-    optional=("by", "price", "rate", "reference"),
+    optional=("by", "price", "rate", "pay_from", "reference"),
     example="{amount} to {payer}",
     transactions=(
         Sent(tx.OfferOpen, "of debt"),

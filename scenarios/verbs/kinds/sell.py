@@ -33,14 +33,14 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
         id=id_,
         counterparty=buyer,
         delivery=tx.Leg(source.id, target.id, goods),
-        payment=tx.Leg(payer.id, payee.id, cash),
+        payment=tx.Leg(payer.account, payee.account, cash),
         deadline_us=at_us + DEADLINE_US,
     )
     # The buyer cancels only if the seller can't, for example because it has been barred.
     cancel = tx.DvpCancel(id=id_)
     undo = (Part(seller, cancel), Part(buyer, cancel))
     return [
-        Part(seller, proposal, undo=undo),
+        Part(seller, proposal, undo=undo, fallback=payer.fallback(cash.asset, cash.amount)),
         Part(buyer, tx.DvpAccept(id=id_), undo=undo),
         Part(seller, tx.DvpSettle(id=id_)),
     ]
@@ -68,7 +68,7 @@ SELL: Final = VerbKind(
     noun="sale",
     subject="AMOUNT",
     required=("from_", "to"),
-    optional=("for_", "reference"),
+    optional=("for_", "pay_from", "proceeds_to", "reference"),
     example="100.00 {goods} from {payer} to {payee} for {amount}",
     transactions=(Sent(tx.DvpPropose),),
     owner=giver,

@@ -5,7 +5,8 @@ import pytest
 import chainsim
 from tests.simulation.steps.verb_market import market
 
-pytestmark = pytest.mark.slow
+# `test_deal_cash.py` tests the warning of a guessed account.
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:.*(pay_from|proceeds_to) = ")]
 
 OPEN = 'at = "20s", tx = "ACCOUNT_OPEN", expect_code = "OK"'
 

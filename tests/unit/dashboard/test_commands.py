@@ -20,6 +20,7 @@ from scenarios.loader import load, load_text
 from tests.simulation.steps.offer_market import market as offers_market
 from tests.simulation.steps.offer_market import order
 from tests.simulation.steps.role_market import travelling
+from tests.simulation.steps.second_accounts import SALE, document
 from tests.unit.dashboard.support import (
     EVENING,
     HOUR_US,
@@ -272,6 +273,15 @@ def test_a_typed_payment_meets_the_travel_rule_with_its_data() -> None:
     assert "hash is needed" in command(app, pay, 2_000_000)
     assert "✓ final in block" in command(app, f'{pay} travel_data "Ann to Bob"', 2_000_000)
     assert_repeats(app)
+
+
+def test_a_typed_deal_states_its_cash_accounts() -> None:
+    app = App(live(loaded(document(SALE))), 1_000)
+    sale = "sell 100 USD BOND from ida/safe to south for 90 USD"
+    assert "✓ final in block" in command(app, f"{sale} proceeds_to ida/till", 2_000_000)
+    assert app.run.recording.verbs[0].proceeds_to == "ida/till"
+    assert_repeats(app)
+    assert '"ida/till" belongs to ida' in command(app, f"{sale} pay_from=ida/till", 0)
 
 
 def test_a_typed_issue_that_shares_its_offer_says_what_arrived() -> None:

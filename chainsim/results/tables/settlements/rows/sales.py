@@ -185,6 +185,8 @@ class Sales:
             order = step.type in ("SUBSCRIBE", "TENDER") and step.plan and body_of(step.plan)
             if not isinstance(order, Order):
                 continue
+            if step.plan and step.plan.fallback and self._has_used_fallback(step, order, shares):
+                order = replace(order, cash_account=step.plan.fallback.named_account)
             if step.succeeded and shares[order.offer, order.cash_account]:
                 shares[order.offer, order.cash_account] -= 1
             elif order.amount.asset in self._series:
@@ -207,6 +209,14 @@ class Sales:
                 is_excluded = step.code in _EXCLUSIONS
                 excuse = Ending("excluded" if is_excluded else "replaced", step.code)
                 yield self._order(step, order, face, excuse)
+
+    def _has_used_fallback(
+        self, step: RequestRow, order: Order, shares: Counter[tuple[str, str]]
+    ) -> bool:
+        """Whether the ledger has a verb's order in its securities account, not the planned one."""
+        offer = self._books.offers.get(order.offer)
+        is_open = offer is not None and order.securities_account in offer.orders
+        return step.succeeded and (is_open or shares[order.offer, order.securities_account] > 0)
 
     def _ending(self, step: RequestRow, order: Order, is_allotted: bool) -> Ending | None:
         """Why an order that has no allotment will never get one; None if it still may."""

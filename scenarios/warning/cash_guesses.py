@@ -1,0 +1,104 @@
+"""Warns of the deals whose cash account is a guess (``scenarios.verbs.cash_accounts``).
+
+A deal that keeps the usual account gets no warning if its named account only ever holds securities.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from msgspec.structs import replace
+
+from nodes.ledger import transactions as tx
+from scenarios.plan.order import Holding, body_of
+from scenarios.verbs.cash_accounts import CASH_FIELDS, CashGuess
+from scenarios.workload.base import Context, Submission
+from scenarios.workload.coupons import Coupons
+from scenarios.workload.log import Log
+from scenarios.workload.script import Script
+
+MAX_EXPLAINED: Final = 5
+"""The maximum number of different guesses that the warning explains."""
+
+
+def cash_warnings(
+    context: Context, guesses: Sequence[CashGuess], verb_steps: Sequence[Submission]
+) -> Iterator[str]:
+    """Yield at most one warning, which gives the field to write for each doubtful guess."""
+    guesses = [guess for guess in guesses if not guess.verb.typed]
+    if not guesses:
+        return
+    uses = _CashUses(context, verb_steps)
+    alike: dict[tuple[str, str, str], list[CashGuess]] = {}
+    for guess in guesses:
+        if _is_doubtful(guess, uses):
+            alike.setdefault((guess.side, guess.named, guess.choice.account), []).append(guess)
+    sentences = [_explained(group) for group in list(alike.values())[:MAX_EXPLAINED]]
+    if unexplained := sum(map(len, list(alike.values())[MAX_EXPLAINED:])):
+        sentences.append(f"Further deals that need `pay_from` or `proceeds_to`: {unexplained:,}")
+    if sentences:
+        yield ". ".join(sentences)
+
+
+class _CashUses:
+    """The accounts whose cash is moved by verbs, scripts, logs, coupons or redemptions."""
+
+    def __init__(self, context: Context, verb_steps: Sequence[Submission]) -> None:
+        self.first_credit_us: Final[dict[Holding, int]] = {}
+        self.debited: Final[set[Holding]] = set()
+        self._opening: Final = [(held.account, held.asset) for held in context.genesis.balances]
+        self._definitions: Final = context.definitions()
+        steps = list(verb_steps)
+        for index, workload in enumerate(context.workloads):
+            if isinstance(workload, Coupons | Log | Script):
+                steps += workload.submissions(replace(context, index=index))
+        for step in sorted(steps, key=lambda step: step.at_us):
+            if body := body_of(step):
+                self._note(step.at_us, body)
+
+    def _note(self, at_us: int, body: tx.Body) -> None:
+        if isinstance(body, tx.CouponPay | tx.Redeem):
+            self._pay_holders(at_us, body.series)
+        elif isinstance(body, tx.Subscribe):
+            self.first_credit_us.setdefault((body.securities_account, body.amount.asset), at_us)
+        else:
+            for leg in body.legs():
+                self.debited.add((leg.source, leg.amount.asset))
+                self.first_credit_us.setdefault((leg.target, leg.amount.asset), at_us)
+
+    def _pay_holders(self, at_us: int, series: str) -> None:
+        """Credit each account that has had the series, whether or not it still does."""
+        if series not in self._definitions:
+            return
+        currency = self._definitions[series].series.currency
+        for account, asset in [*self._opening, *self.first_credit_us]:
+            if asset == series:
+                self.first_credit_us.setdefault((account, currency), at_us)
+
+
+def _is_doubtful(guess: CashGuess, uses: _CashUses) -> bool:
+    if guess.choice.account == guess.named:
+        return True
+    holding = guess.named, guess.currency
+    credit_us = uses.first_credit_us.get(holding)
+    if guess.side == "from":
+        return credit_us is not None or holding in uses.debited
+    return bool(guess.choice.reserve) and credit_us is not None and credit_us <= guess.at_us
+
+
+def _explained(alike: list[CashGuess]) -> str:
+    """The sentence on the deals for which one choice was made."""
+    guess = alike[0]
+    named, usual = guess.named, guess.usual
+    cash = "pays its proceeds into" if guess.side == "from" else "takes its price from"
+    if guess.choice.account == named:
+        choice = f"{cash} {named} instead of {usual}, because of other steps"
+    elif guess.choice.reserve:
+        choice = f"{cash} {usual}, or from {named} if only that account can pay"
+    else:
+        choice = f"{cash} {usual}, although other steps use {named} for cash"
+    remedy = f'write {CASH_FIELDS[guess.side]} = "{named}" or "{usual}"'
+    if len(alike) > 1:
+        remedy += f" in all {len(alike):,} such deals"
+    return f'"{guess.verb}" {choice}; {remedy}'

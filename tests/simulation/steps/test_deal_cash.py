@@ -1,0 +1,217 @@
+"""``pay_from`` and ``proceeds_to``, and the guess of a deal's cash accounts without them."""
+
+import warnings
+
+import pytest
+
+import chainsim
+from chainsim.testing import cluster
+from tests.simulation.steps.second_accounts import ISSUE, PURCHASE, SALE, document
+from tests.simulation.steps.verb_market import codes
+
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:.*(pay_from|proceeds_to) = ")]
+
+STATED = {"pay_from": "ida/till"}
+
+
+def unordered(target, at="2s", sender="north"):
+    body = {"source": f"{sender}/cash", "target": target, "amount": "1600 USD"}
+    step = {"at": at, "wait": False, "from": sender, "tx": "TRANSFER", "body": body}
+    return {"kind": "script", "steps": [step]}
+
+
+def logged(target, source="north/cash", amount="1600 USD", time="00:00:03"):
+    return {"kind": "log", "rows": [{"time": time, "from": source, "to": target, "amount": amount}]}
+
+
+def down(party):
+    return {"kind": "crash", "node": party, "at": "1s", "until": "30s"}
+
+
+def cash_of(run):
+    """The free dollars in each of Ida's accounts that has any, by the end of its id."""
+    cash = {}
+    for row in run.balances.rows():
+        is_free_cash = (row["asset"], row["partition"]) == ("USD", "free")
+        if row["account"].startswith("ida/") and is_free_cash and row["amount_minor"]:
+            cash[row["account"].removeprefix("ida/")] = row["amount_minor"] // 100
+    return cash
+
+
+def cash_after(*steps, **settings):
+    run = chainsim.run(chainsim.load(document(*steps, **settings)))
+    run.check()
+    return cash_of(run)
+
+
+def warnings_of(*steps, **settings):
+    with warnings.catch_warnings(record=True, action="always") as warned:
+        chainsim.load(document(*steps, **settings))
+    return [str(warning.message) for warning in warned]
+
+
+# Stated accounts
+
+
+@pytest.mark.parametrize("release", [{}, {"as_release": "0.14.0"}])
+def test_a_stated_account_overrules_every_other_rule(release):
+    deposit = {"at": "1s", "pay": "1600 USD", "from": "north", "to": "ida/safe"}
+    sale = SALE | {"at": "5s", "for": "1501 USD", "proceeds_to": "ida/till"}
+    cash = cash_after(deposit, sale, PURCHASE | STATED, **release)
+    assert cash == {"cash": 1000, "safe": 1600, "till": 1}
+
+
+@pytest.mark.parametrize("deal", [PURCHASE, ISSUE])
+def test_a_stated_account_that_lacks_the_price_has_no_fallback(deal):
+    tables = document(deal | {"pay_from": "ida/cash"}, workload=[unordered("ida/safe")])
+    assert codes(chainsim.run(chainsim.load(tables))) == ["E_FUNDS"]
+
+
+def test_a_deal_waits_for_the_delayed_move_that_opens_its_stated_account():
+    move = {"at": "2s", "move": "ida", "to": "south"}
+    sale = SALE | {"from": "ida", "to": "west", "proceeds_to": "ida/south"}
+    assert cash_after(move, sale, faults=[down("south")]) == {"south": 1090}
+
+
+def test_an_onboarded_buyer_states_its_new_account():
+    steps = [
+        {"at": "1s", "onboard": "ann", "by": "north"},
+        {"pay": "90 USD", "from": "north", "to": "ann"},
+        SALE | {"to": "ann", "pay_from": "ann/cash", "proceeds_to": "ida/safe"},
+    ]
+    assert cash_after(*steps) == {"cash": 1000, "safe": 90}
+
+
+@pytest.mark.parametrize(
+    ("step", "message"),
+    [
+        (SALE | STATED, 'pay_from: "ida/till" belongs to ida; name one .* of south: south/cash'),
+        (SALE | {"proceeds_to": "south/cash"}, "proceeds_to: .* belongs to south; .*ida/till"),
+        (ISSUE | {"pay_from": "ida/tile"}, 'pay_from: there is no account "ida/tile"'),
+        (ISSUE | {"pay_from": ""}, 'pay_from: there is no account ""'),
+        (ISSUE | {"pay_from": "ida"}, 'pay_from: "ida" is a party'),
+        (ISSUE | STATED | {"issue": "5 USD"}, "pay_from: USD is issued without payment"),
+        (ISSUE | STATED | {"issue": "5 oz GOLD"}, "pay_from: GOLD is issued without payment"),
+        (ISSUE | {"proceeds_to": "ida/till"}, "issue takes no `proceeds_to`"),
+    ],
+)
+def test_a_wrong_cash_account_is_an_error(step, message):
+    with pytest.raises(chainsim.Refused, match=message):
+        chainsim.load(document(step))
+
+
+def test_a_repetition_with_another_cash_account_is_other_business():
+    sale = SALE | {"reference": "r", "proceeds_to": "ida/till"}
+    tables = document(sale, sale | {"at": "12s", "proceeds_to": "ida/cash"})
+    assert codes(chainsim.run(chainsim.load(tables))) == ["OK", "E_DUP"]
+
+
+def test_the_kit_states_accounts_and_repeats_a_fallback():
+    net = cluster(scenario=chainsim.load(document(workload=[logged("ida/safe")])))
+    net.run_for("5s")
+    ida, west = net.party("ida"), net.party("west")
+    assert west.sell("100 USD BOND", to="ida/safe", for_="1500 USD").ok
+    assert west.sell("100 USD BOND", to="ida", for_="7 USD", pay_from="ida/safe").ok
+    assert ida.sell("100 USD BOND", to="west", for_="120 USD", proceeds_to="ida/till").ok
+    assert net.party("ministry").issue("100 USD BOND", to="ida", pay_from="ida/till").ok
+    assert net.reproduces()
+    assert cash_of(chainsim.run(net.scenario)) == {"cash": 1000, "safe": 93, "till": 20}
+
+
+# The fallback of a purchase
+
+
+@pytest.mark.parametrize(
+    ("deal", "settings"),
+    [
+        (PURCHASE, {"workload": [unordered("ida/safe")]}),
+        (PURCHASE, {"workload": [unordered("ida/safe", at="9s")]}),
+        (PURCHASE | {"wait": False}, {"workload": [logged("ida/safe")]}),
+        (PURCHASE | {"reference": "r"}, {"workload": [logged("ida/safe")]}),
+        (PURCHASE, {"workload": [logged("ida/safe")], "faults": [down("north")]}),
+        (ISSUE, {"workload": [logged("ida/safe")]}),
+    ],
+)
+def test_a_purchase_that_the_usual_account_cannot_pay_uses_the_named_one(deal, settings):
+    run = chainsim.run(chainsim.load(document(deal, **settings)))
+    run.check()
+    assert cash_of(run) == {"cash": 1000, "safe": 100}
+    deals = [row for row in run.settlements.rows() if row["payer"] == "ida"]
+    assert [(row["cash_from"], row["outcome"]) for row in deals] == [("ida/safe", "on-time")]
+
+
+def test_a_coupon_pays_for_a_purchase():
+    tables = document(PURCHASE | {"at": "30s"}, workload=[{"kind": "coupons"}])
+    tables["genesis"]["parties"][0]["balance"] = ["9000 USD"]
+    tables["genesis"]["accounts"][0]["balance"] = ["64000 USD BOND"]
+    dates = {"issue_date": "2026-03-02", "maturity_date": "2030-03-02"}
+    tables["genesis"]["series"][0] |= dates | {"coupon": "5%"}
+    tables["calendar"]["day"] = "20s"
+    run = chainsim.run(chainsim.load(tables))
+    run.check()
+    assert cash_of(run) == {"cash": 1000, "safe": 100}
+
+
+def test_a_purchase_from_the_named_account_is_accepted_again_once_the_seller_has_its_bonds():
+    delivery = {"at": "5s", "pay": "100 USD BOND", "from": "west", "to": "south"}
+    settings = {"workload": [unordered("ida/safe")], "faults": [down("west")]}
+    cash = cash_after(delivery, PURCHASE | {"from": "south"}, **settings)
+    assert cash == {"cash": 1000, "safe": 100}
+
+
+@pytest.mark.parametrize(
+    ("top_up", "faults"),
+    [
+        (logged("ida/cash", "south/cash"), []),
+        (logged("ida/cash", "south/cash"), [down("south")]),
+        (unordered("ida/cash", "8990ms", "south"), []),
+        (unordered("ida/cash", "9s", "south"), []),
+        (unordered("ida/cash", "9005ms", "south"), []),
+    ],
+)
+def test_a_purchase_stays_with_the_usual_account_if_its_price_arrives_there(top_up, faults):
+    settings = {"workload": [unordered("ida/safe"), top_up], "faults": faults}
+    assert cash_after(PURCHASE, **settings) == {"cash": 1100, "safe": 1600}
+
+
+@pytest.mark.parametrize("faults", [[], [down("south")]])
+def test_a_purchase_that_only_the_usual_account_can_pay_runs_as_in_0_15_0(faults):
+    settings = {"workload": [logged("ida/cash", "south/cash")], "faults": faults}
+    today = chainsim.run(chainsim.load(document(PURCHASE, **settings)))
+    saved = chainsim.run(chainsim.load(document(PURCHASE, as_release="0.15.0", **settings)))
+    assert codes(today) == ["OK"]
+    assert today.digest == saved.digest
+
+
+@pytest.mark.parametrize(("code", "release"), [("E_FUNDS", {}), ("any", {"as_release": "0.15.0"})])
+def test_an_expected_or_a_saved_refusal_has_no_fallback(code, release):
+    purchase = PURCHASE | {"expect_code": code}
+    cash = cash_after(purchase, workload=[unordered("ida/safe")], **release)
+    assert cash == {"cash": 1000, "safe": 1600}
+
+
+# The warning
+
+SPENDING = logged("south/cash", "ida/safe", "90 USD", "00:00:20")
+
+
+def test_proceeds_that_a_log_spends_get_a_warning_with_the_field_that_repairs_the_file():
+    (warning,) = warnings_of(SALE, workload=[SPENDING])
+    assert "into ida/cash, although" in warning
+    assert 'write proceeds_to = "ida/safe"' in warning
+    repaired = SALE | {"proceeds_to": "ida/safe"}
+    assert warnings_of(repaired, workload=[SPENDING]) == []
+    assert cash_after(repaired, workload=[SPENDING]) == {"cash": 1000}
+
+
+def test_all_guesses_share_one_warning():
+    deposit = {"at": "1s", "pay": "1600 USD", "from": "north", "to": "ida/safe"}
+    (warning,) = warnings_of(deposit, SALE, SALE | {"at": "10s"}, ISSUE)
+    assert 'proceeds_to = "ida/safe" or "ida/cash" in all 2 such deals' in warning
+    assert "from ida/safe instead of ida/cash, because of other steps; write pay_from" in warning
+
+
+def test_a_fallback_gets_the_warning_only_if_cash_can_reach_the_named_account():
+    assert warnings_of(SALE, PURCHASE, workload=[logged("ida/till")]) == []
+    (warning,) = warnings_of(PURCHASE, workload=[logged("ida/safe")])
+    assert 'write pay_from = "ida/safe"' in warning
