@@ -18,6 +18,7 @@ from chainsim.results.tables.run_tables import Tables
 from chainsim.results.tables.settlements.movement import Leg, Movement
 from chainsim.results.tables.settlements.rows.requested import PAYMENTS
 from chainsim.results.tables.settlements.table import SettlementTable
+from chainsim.results.values.changes import Cause
 from chainsim.results.values.money.obligations import Comparison, business_minutes, net_of
 from chainsim.results.values.service.periods import Service
 from chainsim.results.wording.changes import cause
@@ -31,6 +32,7 @@ Row = tuple[object, ...]
 Stamp = Callable[[int | None], str | None]
 
 _NO_DELIVERY: Final = Leg("", "", "", 0)
+_SAME: Final = Comparison()
 
 
 def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
@@ -109,7 +111,7 @@ def settlement_rows(table: SettlementTable, stamp: Stamp) -> Iterator[Row]:
             batch.delay_us,
             *map(stamp, times),
         )
-        source = step.path.rstrip(".") if step else ""
+        source = step.path.rstrip(".") if step else batch.plan.source
         for account, amount in batch.amounts.items():
             payer, payee = batch.accounts(account)
             tax, leg = batch.payout.taxes.get(account, 0), batch.delivery(account) or _NO_DELIVERY
@@ -117,15 +119,15 @@ def settlement_rows(table: SettlementTable, stamp: Stamp) -> Iterator[Row]:
                 *head,
                 *(*map(table.owner, batch.sides(account)), payer, payee, amount, batch.currency),
                 *(*leg, tax, batch.payout.tax_account if tax else "", *result, source),
-                *_comparison(batch.comparisons.get(account)),
+                *_comparison(batch.comparisons.get(account), batch.cause),
                 *(int(batch.is_urgent), waited_us(table, batch)),
             )
 
 
-def _comparison(it: Comparison | None) -> Row:
-    if it is None:
-        return (None,) * 5
-    return it.effect, it.cause and cause(it.cause), it.outcome, it.value, it.settled_us
+def _comparison(other: Comparison | None, own_cause: Cause | None) -> Row:
+    other = other or _SAME
+    root = other.cause or own_cause
+    return other.effect, root and cause(root), other.outcome, other.value, other.settled_us
 
 
 def liquidity_rows(table: SettlementTable, clock: Clock) -> Iterator[Row]:

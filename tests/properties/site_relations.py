@@ -41,6 +41,7 @@ from scenarios.loader import resolved_toml
 from scenarios.support.rng import Stream
 from scenarios.values.units import parse_duration
 from tests.properties.browsing import browsing_cases
+from tests.properties.cause_relations import causes_are_recorded
 from tests.properties.proofs import proof_cases
 from tests.properties.settlement_markets import Table
 from tests.properties.sites import BANKS, site_market
@@ -68,6 +69,8 @@ class Facts:
         recorder.subscribe(records.Moved, self.moves.append)
         self.blocks: dict[str, dict[int, Block]] = defaultdict(dict)
         recorder.subscribe(records.Executed, self._follow)
+        self.dropped: list[records.Dropped] = []
+        recorder.subscribe(records.Dropped, self.dropped.append)
         self.divergences: list[records.Reached] = []
         """The wrong blocks of validators, and their halts."""
         recorder.subscribe(records.Reached, self.divergences.append, ("diverged", "halted"))
@@ -493,6 +496,7 @@ OF_ONE_RUN = (
     served_get_an_answer,
     no_time_counts_twice,
     harm_has_a_cause,
+    causes_are_recorded,
     completion_is_true,
     stranded_party_moves,
     both_sites_leave_no_escape,

@@ -12,6 +12,7 @@ from typing import Final
 from chainsim.report.story import cost
 from chainsim.report.story.facts import Story
 from chainsim.report.story.faults import moment
+from chainsim.report.story.permissions import stranded_by_faults
 from chainsim.report.story.recovery import Recovery, interruptions
 from chainsim.report.story.steps import step_clauses
 from chainsim.report.wording import credit as credit_wording
@@ -22,10 +23,12 @@ from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.money.orders import Escape
 from chainsim.results.values.money.setbacks import Setback
 from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.changes import brief_cause
 from chainsim.support.text.prose import first_few, listed, times
 from chainsim.support.text.quantities import long_duration, plural
 
 MAX_SENTENCES: Final = 2
+_FAILURES: Final = ("escaped", "failed", "late", "blocked", "open", "unmet")
 
 
 def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
@@ -37,6 +40,9 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
         return full_text  # every amount is in doubt
     found = [*_losses(summary, story), *_other_concerns(summary, story, names)]
     phrases, is_long = found[:1], "outage" in story.outcome.concerns
+    if stranded := _stranded(summary, story, names):
+        # A lasting loss of access follows a failure, but comes before any mere warning.
+        phrases = [phrase for phrase in phrases if phrase.topic in _FAILURES] + [stranded]
     absent_us = max((line.absent_us for line in summary.unserved), default=0)
     down_us = sum(outage.length_us for outage in interruptions(summary))
     if not story.money.is_compared and absent_us > down_us:
@@ -78,6 +84,14 @@ def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
     return [phrase for _, phrase in sorted(losses, key=lambda loss: loss[0])]
 
 
+def _stranded(summary: RunSummary, story: Story, names: Names) -> Phrase | None:
+    """Name what the faults left stranded or, without a comparison, all that they may have."""
+    clause = stranded_by_faults(summary, names)
+    if summary.effective_faults and not story.money.is_compared:
+        clause = next(iter(story.stranded), "")
+    return Phrase("stranded", clause) if clause else None
+
+
 def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator[Phrase]:
     """Yield what leads if no settlement went wrong, the worst first."""
     if summary.money.blocked and not summary.ok:  # that explains the failed steps
@@ -95,6 +109,8 @@ def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator
             who = names.of(line.party for line in summary.unserved)
             wait = business_wait(summary.unserved)
             yield phrase._replace(text=f"for a time, {who} had no service, and {wait}")
+        elif phrase.topic == "changed":
+            yield phrase._replace(text=phrase.text + _because_of_move(summary, names))
         elif phrase.topic == "diverged":  # The phrase begins with an id.
             yield phrase._replace(text=f"after a software bug, {phrase.text}")
         elif phrase.topic not in ("outage", "short-outages", "idle-faults"):
@@ -102,6 +118,15 @@ def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator
             yield phrase
     if not story.outcome.concerns:
         yield from (Phrase("stranded", clause) for clause in story.stranded)
+
+
+def _because_of_move(summary: RunSummary, names: Names) -> str:
+    """The cause of all changed balances if that is a move, which has no lane to explain them."""
+    balances = summary.changes.balances if summary.changes else ()
+    causes = [cause for balance in balances for cause in balance.causes]
+    if len({cause.family for cause in causes}) != 1 or not causes[0].move:
+        return ""
+    return f", because {brief_cause(names.in_cause(causes[0]))}"
 
 
 def warnings(summary: RunSummary) -> list[Phrase]:

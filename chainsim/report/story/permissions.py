@@ -48,6 +48,18 @@ def holdings(amounts: Iterable[AssetTotal], summary: RunSummary) -> str:
     return listed(first_few(spoken(it.amount, it.asset, it.unit, decimals) for it in amounts))
 
 
+def stranded_by_faults(summary: RunSummary, names: Names) -> str:
+    """The clause on the holdings that are stranded only with the faults; empty without any."""
+    firms = (summary.highlights or Highlights()).stranded_by_faults or ()
+    places = [
+        f"{holdings(firm.holdings, summary)} stranded at {names.party(firm.custodian)}"
+        for firm in firms
+    ]
+    licences = "licences are" if firms[1:] else "licence is"
+    clause = f"the faults left {listed(first_few(places))}, whose {licences} not in force"
+    return clause if firms else ""
+
+
 def stranded(summary: RunSummary, names: Names) -> list[str]:
     """The clauses on what lost licences have left stranded."""
     branch = f" {scope(summary.fork)}" if summary.fork else ""

@@ -89,6 +89,11 @@ def figures(summary: RunSummary, scenario: Scenario | None, told: Container[str]
         if phrase.topic == "liveness-not-judged" and phrase.topic not in told:
             yield Row("warning", phrase.text, "warning", "warning")
     yield from _losses(summary)
+    # No figure shows that an amount went astray, so this warning comes before the delays.
+    for line in summary.expectations:
+        for remark in line.warnings:
+            if remark.kind == "old-account":
+                yield Row("warning", f"{line.name}: {remark.text}", "warning", "yellow")
     if "overnight" not in told:
         owed = on_branch(summary, credit_wording.overnight_explained(summary.money))
         yield Row("overnight", owed, "amount", "warning")

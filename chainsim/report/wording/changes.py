@@ -20,6 +20,7 @@ KINDS: Final[dict[Kind, str]] = {
     "clock": "a leader's clock",
     "slow": "a slow network",
     "reordered": "a leader's reordering",
+    "move": "a move",
 }
 
 

@@ -81,6 +81,9 @@ class Names:
 
     def in_cause(self, cause: Cause) -> Cause:
         """A cause with names in place of its ids."""
+        if move := cause.move:
+            move = replace(move, subject=self.party(move.subject), to=self.party(move.to))
+            return replace(cause, move=move, delay=cause.delay and self.in_cause(cause.delay))
         censor = cause.censor and self.party(cause.censor)
         party, *others = map(self.party, cause.parties)
         nodes = cause.entry_nodes and tuple((self.party(it), how) for it, how in cause.entry_nodes)

@@ -8,6 +8,7 @@ from fractions import Fraction
 from itertools import chain, count
 from typing import Final
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.comparison.causes import Causes
@@ -106,6 +107,8 @@ class Join:
             whole = self._causes.of_delay(row.plan.step)
             if whole and whole.kind == "absent":
                 other = replace(other, prolonged_by=whole)
+        if cause and row.cause and not cause.move and row.settled_us is not None:
+            cause = replace(row.cause, delay=UNSET if cause.kind == "unknown" else cause)
         return replace(other, cause=cause)
 
     def _effect(self, row: Movement, account: str, twin: Movement | None) -> Effect | None:
@@ -160,6 +163,7 @@ class Join:
             ending=Ending("only-without-faults"),
             lateness=Lateness(),
             is_delayed=False,
+            cause=None,
             plan=Plan(at_us=twin.plan.at_us),
         )
         lost = self._compared(row, account, twin)

@@ -221,7 +221,7 @@ class Causes:
         code = pair.disturbed.code
         if pair.row is None:
             return _cause("fault", pair)
-        if found := self._inherited([pair.deal]) or self._wrong_clock(pair):
+        if found := self._inherited([pair.deal]) or self._wrong_clock(pair) or self._move(pair):
             return found
         if found := self._missing_registration(pair.row):
             return found
@@ -233,6 +233,10 @@ class Causes:
                     return self._revocations.get((fields.name, fields.state))
         if code and code not in _MISSED:
             return None
+        is_given_up = self._run.requests.stops.get(pair.key[0]) == E_DEADLINE
+        is_open = pair.row.succeeded if pair.is_deal else pair.row.open or pair.row.is_faked
+        if not (code or is_given_up or is_open):
+            return None  # It was dropped, as a move's transfer is if there is nothing to take.
         close = self._close_of(pair) if code == E_LATE else None
         if close and close.disturbed.position > pair.disturbed.position:
             close = None  # it came after a stated time, and not after the close
@@ -242,11 +246,20 @@ class Causes:
         root = self._delays.root(pair, min(until_us, self._end_of_bidding_us(pair)))
         if pair.is_deal and not root:
             found = self._lack_of_funds(pair) or self._through(pair, relations.named(pair))
-        kind: Kind = "race" if close else "deadline" if code else "unfinished"
+        kind: Kind = "race" if close else "deadline" if code or is_given_up else "unfinished"
         cause = found or _cause(kind, pair, root)
         if cause == Cause("unfinished", pair.step.party, pair.step.type) and pair.row.is_faked:
             return Cause(cause.kind, cause.party, cause.type, is_faked=True)
         return cause
+
+    def _move(self, pair: Pair) -> Cause | None:
+        """The move that came before a step which used an old account, and why that was so late."""
+        move = self._roots.overtakes.of_steps.get(pair.key[0])
+        if move is None:
+            return None
+        deal = self._steps[move.step]
+        delay = self._delays.root(deal, move.at_us) if move.deal else None
+        return Cause("move", deal.step.party, deal.step.type, move=move, delay=delay or UNSET)
 
     def _missing_registration(self, row: RequestRow) -> Cause | None:
         """The cause of a step that was never sent, since a party had not been registered."""

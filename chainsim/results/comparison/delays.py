@@ -1,8 +1,9 @@
 """Finds the root of a delay against the run without faults: an outage, or absent parties.
 
-A step needs its own sender, the other steps of its deal, the opening of its day, and any step for
-which the dispatcher deferred it. A payment or trade also needs its money (``funds``), and so
-whatever the steps that should have brought that money need.
+A step needs its own sender, the other steps of its deal, the opening of its day and of an account
+that a move fills, and any step for which the dispatcher deferred it.
+A payment or trade also needs its money (``funds``), and so whatever the steps that should have
+brought that money need.
 """
 
 from __future__ import annotations
@@ -29,6 +30,7 @@ from chainsim.results.values.spans import Spans
 from chainsim.trace.entry_access import Troubles
 from consensus.types import NodeId
 from nodes.ledger.values.receipts import Posting
+from scenarios.plan.remedies import names_of
 
 
 class Delays:
@@ -45,6 +47,11 @@ class Delays:
         self._unserved: Final = requests.service.of_network.spans(*OUTAGE_STATES)
         self._outages: Final = requests.service.of_network.outages()
         self._openings: Final = [it for it in requests.planned if it.type == "DAY_OPEN"]
+        self._new_accounts: Final[dict[str, RequestRow]] = {}
+        """By account: the step of a move that is the first to open it."""
+        for row in requests.planned:
+            if row.plan and row.plan.lane:
+                self._new_accounts.setdefault(row.plan.lane.accounts[-1], row)
         self._origins: Final[dict[int | None, RequestRow]] = {}
         self._late_steps: Final = defaultdict[object, list[Pair]](list)
         """The late steps by their deal, and by the time of their block without faults."""
@@ -129,7 +136,7 @@ class Delays:
         """The outage, or else the absent senders of ``rows``, that explain most of a wait."""
         if until_us <= from_us:
             return None
-        rows = [*rows, *self._awaited(rows[0])]
+        rows = [*rows, *self._awaited(rows[0]), *self._accounts_opened(rows)]
         if censored := joint(self._censored(row, from_us, until_us) for row in rows):
             return censored
         absent, away = self._absent(rows, from_us, until_us)
@@ -160,6 +167,16 @@ class Delays:
         earlier = self._requests.planned[row.waited_for]
         if self._requests.absent.get(row.step) == earlier.client:
             yield earlier
+
+    def _accounts_opened(self, rows: Iterable[RequestRow]) -> Iterator[RequestRow]:
+        """Yield the earlier steps of moves that open the accounts which ``rows`` name."""
+        if not self._new_accounts:
+            return
+        for row in rows:
+            for name in names_of(row.plan, None) if row.plan else ():
+                opening = self._new_accounts.get(name)
+                if opening and opening.due_us < row.due_us:
+                    yield opening
 
     def _absent(
         self, rows: Iterable[RequestRow], from_us: int, until_us: int

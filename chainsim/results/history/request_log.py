@@ -76,8 +76,8 @@ class RequestRow(msgspec.Struct, gc=False):
     type: str = ""
     code: str = ""
     """The code of the request's result or, until it is final, of its receipt."""
-    detail: str = ""
-    """The detail of its receipt in the agreed chain."""
+    receipt: Receipt | None = None
+    """Its receipt in the agreed chain."""
     succeeded: bool = False
     """Whether the request has the code OK in the agreed chain, whatever its client was told."""
     batch: Agreement | None = None
@@ -93,6 +93,10 @@ class RequestRow(msgspec.Struct, gc=False):
     """The code of that receipt. After a fork, the client may have got another one."""
     prompt: tuple[tuple[int, int], ...] = ()
     """The intervals in which it only followed the prompt steps of its list; see ``sequence``."""
+
+    @property
+    def detail(self) -> str:
+        return self.receipt.detail if self.receipt else ""
 
     @property
     def start_us(self) -> int:
@@ -186,7 +190,7 @@ class RequestLog:
         self.copies.clear()
         for row in (*self._by_digest.values(), *self._unclaimed.values()):
             row.position, row.succeeded = None, False
-            row.chain_code = row.detail = ""
+            row.chain_code, row.receipt = "", None
 
     def sent(self, client: NodeId, number: int) -> RequestRow | None:
         """The request that a client sent under this number."""
@@ -257,7 +261,7 @@ class RequestLog:
         if early := self._unclaimed.pop(record.digest, None):
             row.batch, row.type, row.code = early.batch, early.type, early.code
             row.position, row.succeeded = early.position, early.succeeded
-            row.chain_code = early.chain_code
+            row.chain_code, row.receipt = early.chain_code, early.receipt
 
     def _on_final(self, record: records.Final) -> None:
         if row := self._sent.get((record.node, record.number)):
@@ -320,7 +324,7 @@ class RequestLog:
             elif self._branch.rivals:
                 row.batch = batch  # an earlier execution was on another branch
             row.position, row.succeeded = position, receipt.code == OK
-            row.detail = receipt.detail
+            row.receipt = receipt
             row.chain_code = shown_code(receipt.code, receipt.detail)
         elif row.batch:
             return

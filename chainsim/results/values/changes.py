@@ -22,6 +22,7 @@ Kind = Literal[
     "clock",
     "slow",
     "reordered",
+    "move",
 ]
 """The reason for a difference.
 
@@ -29,7 +30,8 @@ Kind = Literal[
 - absent: a party was absent or censored, and the others went on without it or had to wait for it.
 - race: related steps that have no order among themselves were executed in another one.
 - reordered: a Byzantine leader swapped related steps within its block.
-- unfinished: a step or a deal was not completed by the end of the run.
+- move: a ``move`` had left the account that a step used.
+- unfinished: a step or a deal was still open at the end of the run.
 - fault: a fault sent transactions of its own, as the revocation of a licence does.
 - outage: the network gave no service, and none of the kinds above applies, as for a mere delay.
 - clock: a leader's clock put the ledger's time on the wrong side of a deadline.
@@ -41,8 +43,26 @@ MAX_ROWS: Final = 200
 """The number of rows of each list that a summary keeps."""
 
 
+class Overtake(msgspec.Struct, frozen=True, kw_only=True):
+    """A ``move`` of ``subject`` to the custodian ``to``, and a step that used an old account."""
+
+    subject: str
+    to: str
+    source: str
+    """The move's place in the scenario."""
+    at_us: int
+    """When the move left the account."""
+    account: str
+    deal: str
+    """The noun of the step's verb, such as ``sale``; empty if it was planned after the move."""
+    step: int
+    """The step's position in the plan."""
+    is_credit: bool
+    """Whether the step delivered to the account; otherwise it was to take from it."""
+
+
 class Cause(msgspec.Struct, frozen=True):
-    """The root cause of a difference from the run without faults."""
+    """The root cause of a failure, or of a difference from the run without faults."""
 
     kind: Kind
     party: str = ""
@@ -62,6 +82,9 @@ class Cause(msgspec.Struct, frozen=True):
     """True if ``censor`` stands for a coalition of more than f validators."""
     is_faked: bool | msgspec.UnsetType = msgspec.UNSET
     """True if the step is unfinished because its sender accepted a false confirmation."""
+    move: Overtake | msgspec.UnsetType = msgspec.UNSET
+    delay: Cause | msgspec.UnsetType = msgspec.UNSET
+    """With ``move``: why the step came so late, if the run without faults shows that."""
 
     @property
     def parties(self) -> tuple[str, ...]:
@@ -70,6 +93,8 @@ class Cause(msgspec.Struct, frozen=True):
     @property
     def family(self) -> tuple[object, ...]:
         """A value that is equal for causes which one clause can tell."""
+        if self.move:
+            return self.kind, self.move.source, bool(self.move.deal), self.delay and self.delay.root
         leader = self.party if self.kind == "reordered" else self.censor
         return self.kind, bool(self.outage), leader, self.entry_nodes
 

@@ -5,6 +5,7 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.checks.base import Stall
+from chainsim.results.values.changes import Overtake
 from chainsim.support.text.verbs import Remark
 from scenarios.tables.metrics import METRICS
 
@@ -83,9 +84,10 @@ class Shown(msgspec.Struct, frozen=True):
 
 
 class RootCause(msgspec.Struct, frozen=True):
-    """Why a step failed or has no result: an absent party, or the first step that went wrong."""
+    """Why a step failed or has no result: an absent party, a move, or the first step that went
+    wrong. That step is ``unfinished`` only if it is still open."""
 
-    kind: Literal["absent", "failed", "unfinished"]
+    kind: Literal["absent", "failed", "unfinished", "move"]
     party: str
     """The id of the absent party, or else of that step's sender."""
     step: int
@@ -93,6 +95,7 @@ class RootCause(msgspec.Struct, frozen=True):
     type: str
     source: str
     """That step's place in the scenario."""
+    move: Overtake | msgspec.UnsetType = msgspec.UNSET
 
 
 class StepResult(msgspec.Struct, frozen=True):

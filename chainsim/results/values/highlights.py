@@ -235,6 +235,9 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     at which its admission ended. Unset if there is none."""
     acts: tuple[Act, ...] | msgspec.UnsetType = msgspec.UNSET
     """The rulings, refusals and moves. Unset up to release 0.14.0."""
+    stranded_by_faults: tuple[Custody[AssetTotal], ...] | msgspec.UnsetType = msgspec.UNSET
+    """The holdings that are stranded only with the faults. Unset without any, without a run to
+    compare with, and up to release 0.15.0."""
 
     @property
     def all_acts(self) -> tuple[Act, ...]:

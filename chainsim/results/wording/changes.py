@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from chainsim.results.values.changes import Cause, Kind
+from chainsim.results.values.changes import Cause, Kind, Overtake
 from chainsim.support.text.names import NODES_NAMED, names
 from chainsim.support.text.prose import first_few, listed
 
@@ -41,6 +41,9 @@ def outage_of(found: Cause) -> str:
 
 def brief_cause(found: Cause) -> str:
     """A cause as a clause, without the description of its outage."""
+    if found.move:
+        delay = f" while {brief_cause(found.delay)}" if found.delay else ""
+        return f"{move_name(found.move)} {_effect_of(found.move)}{delay}"
     clause = "{censor} censored {party}" if found.censor else _CAUSES[found.kind]
     if found.is_faked:
         clause = "{type} of {party} was falsely confirmed and never executed"
@@ -58,6 +61,25 @@ def brief_cause(found: Cause) -> str:
         censor="a coalition" if found.by_coalition else found.censor,
         entry=entry_failure(dict(found.entry_nodes or ())),
     )
+
+
+def move_name(move: Overtake) -> str:
+    """``the move of east to west``."""
+    return f"the move of {move.subject} to {move.to}"
+
+
+def _effect_of(move: Overtake) -> str:
+    if not move.deal:
+        return f"had emptied {move.account}"
+    return f"overtook {'an' if move.deal[0] in 'aeiou' else 'a'} {move.deal}"
+
+
+def lack_after(move: Overtake, when: str) -> str:
+    """A clause on why a step lacked its funds after a move, which took place at ``when``."""
+    if not move.is_credit:
+        return f"{move_name(move)} had emptied {move.account} at {when}"
+    delivery = f"that {move.deal} then delivered to the old account {move.account}"
+    return f"{move_name(move)} {_effect_of(move)} at {when}; {delivery}"
 
 
 def entry_failure(states: Mapping[str, str], *, is_present: bool = False) -> str:

@@ -17,9 +17,10 @@ from scenarios.verbs.outcome import Remainder, VerbOutcome
 from scenarios.verbs.spec import Leftover, PlannedVerb, Seat, Verb
 from scenarios.workload.base import Submission
 
-RemarkKind = Literal["left-behind", "unfinished", "caveat", "success"]
-"""Worst first: holdings that a move did not take along, what a failed verb left on the ledger, an
-effect that the verb's author may not expect, and a confirmation of what the verb asked for."""
+RemarkKind = Literal["old-account", "left-behind", "unfinished", "caveat", "success"]
+"""Worst first: a delivery to an account that a move had left, holdings that a move did not take
+along, what a failed verb left on the ledger, an effect that the verb's author may not expect, and a
+confirmation of what the verb asked for."""
 
 
 class Remark(msgspec.Struct, frozen=True):

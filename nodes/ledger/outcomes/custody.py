@@ -43,6 +43,12 @@ def custodian_of(account: Account, parties: Mapping[str, Party]) -> str:
     return account.custodian or owner.custodian
 
 
+def is_stranded(account: Account, parties: Mapping[str, Party]) -> bool:
+    """Whether an investor's account is at an exchange whose licence is not in force."""
+    firm = parties.get(custodian_of(account, parties))
+    return firm is not None and firm.role == "vasp" and firm.licence not in (None, "LICENSED")
+
+
 def custody_of(
     parties: Mapping[str, Party],
     accounts: Mapping[str, Account],

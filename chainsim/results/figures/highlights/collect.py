@@ -53,7 +53,7 @@ from chainsim.results.values.spans import Spans
 from nodes.byzantine import is_users
 from nodes.hostile_clients import ATTACKS
 from nodes.ledger import transactions as tx
-from nodes.ledger.outcomes.custody import Custody, custody_of
+from nodes.ledger.outcomes.custody import Custody, custody_of, is_stranded
 from nodes.ledger.values.codes import E_DEADLINE, E_DUP, E_NONCE, OK
 from nodes.ledger.values.receipts import NETTING
 from scenarios.faults.byzantine import ByzantineFault
@@ -118,6 +118,7 @@ def highlights_of(result: RunResult) -> Highlights:
         taken_over=tuple(_taken_over(table)) or UNSET,
         withdrawn_admissions=tuple(_withdrawn_admissions(requests)) or UNSET,
         acts=acts_of(result, attackers),
+        stranded_by_faults=_stranded_by_faults(result) or UNSET,
     )
 
 
@@ -253,6 +254,24 @@ def _left_behind(
     if firms:
         balances = ((account, asset, minor) for (account, asset, _), minor in table.closing.items())
         yield from (firm for firm in _custody(balances, table) if firm.custodian in firms)
+
+
+def _stranded_by_faults(result: RunResult) -> tuple[Custody[AssetTotal], ...]:
+    tables = result.measures.tables
+    if tables.baseline is None:
+        return ()
+    added = _stranded(tables.settlements) - _stranded(tables.baseline.settlements)
+    firms = _custody(((*holding, minor) for holding, minor in added.items()), tables.settlements)
+    return tuple(firm for firm in firms if firm.is_stranded)
+
+
+def _stranded(table: SettlementTable) -> Counter[tuple[str, str]]:
+    """The final holdings, by account and asset, at exchanges whose licences are not in force."""
+    amounts = Counter[tuple[str, str]]()
+    for (account, asset, _), minor in table.closing.items():
+        if account in table.accounts and is_stranded(table.accounts[account], table.parties):
+            amounts[account, asset] += minor
+    return amounts
 
 
 def _withdrawn_admissions(requests: Requests) -> Iterator[tuple[str, int]]:

@@ -114,6 +114,8 @@ def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Po
         whole = Portion(row, account, cast(Result, row.outcome), "anyway", value, row.lateness.us)
     else:
         whole = Portion(row, account, "delayed", "anyway", value, row.delay_us or 0)
+    if row.settled_us is None:
+        whole = whole._replace(cause=row.cause)
     if table.baseline_liquidity is None:
         yield whole._replace(origin="unknown")
         return
@@ -123,6 +125,8 @@ def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Po
         return
 
     cause = plain_cause(twin.cause)
+    if cause and cause.move and row.settled_us is not None:
+        cause = plain_cause(cause.delay or None)  # The move explains the account, and no delay.
     if twin.cause and twin.prolonged_by:  # both an outage and an absence may have held it up
         cause = replace(twin.prolonged_by, outage=twin.cause.outage or twin.prolonged_by.outage)
     caused = whole._replace(origin="faults", cause=cause)

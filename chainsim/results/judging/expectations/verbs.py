@@ -2,22 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
 
 from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.judging.expectations.facts import NOT_DUE, Facts, excused, line, unjudged
+from chainsim.results.tables.requests.overtakes import LateCredit
 from chainsim.results.tables.requests.verbs import Verbs, plans_of
 from chainsim.results.values.checks import StepResult
 from chainsim.results.values.summary import IGNORED, ExpectationLine
 from chainsim.results.wording.branches import scope
+from chainsim.results.wording.changes import lack_after, move_name
 from chainsim.support.text.amounts import scenario_units
+from chainsim.support.text.moments import clock_of
 from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.refusals import limit_in, refusal
 from chainsim.support.text.verbs import (
-    remark,
+    Remark,
     remarks,
     shortfall,
     stop_reason,
@@ -25,11 +29,11 @@ from chainsim.support.text.verbs import (
     with_unit,
 )
 from nodes.ledger.conventions.currencies import Units
-from nodes.ledger.values.codes import OK
+from nodes.ledger.values.codes import E_DEADLINE, OK
+from scenarios.plan.remedies import UNFUNDED
 from scenarios.schema import Scenario, is_cut
 from scenarios.verbs.outcome import VerbOutcome
-from scenarios.verbs.spec import ANY_CODE, PlannedVerb
-from scenarios.workload import Submission
+from scenarios.verbs.spec import ANY_CODE, Leftover, PlannedVerb
 
 
 def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -39,28 +43,38 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     receipts = {(receipt.client, receipt.number): receipt for receipt in facts.results()}
     details = Refusals(scenario, (step for step, _ in facts.submissions if step.verb))
     units, now_us = scenario_units(scenario), facts.requests.end_us
+    late_credits = defaultdict[PlannedVerb | None, list[LateCredit]](list)
+    for credit in facts.roots.overtakes.credits:
+        late_credits[credit.row.plan.verb if credit.row.plan else None].append(credit)
     for verb, rows in verbs.steps.items():
         judged = verb.first if verb.first and not verb.is_conflict else verb
         outcome = verbs.outcome(judged, receipts)
+        outcome = replace(outcome, leftovers=tuple(_lasting(outcome.leftovers, facts)))
         wanted = verb.spec.expect_code or OK
         if wanted == ANY_CODE:
             wanted = OK if outcome.ok else IGNORED
         step = plans_of(verbs.steps[judged])[outcome.position]
         row = verbs.steps[judged][outcome.position]
-        code, why = _result(outcome, judged, step, details, units)
+        code, why = _result(outcome, judged, row, details, units)
+        root = facts.roots.of(row)
+        if root.move and not outcome.ok:
+            why = lack_after(root.move, clock_of(scenario).at(root.move.at_us))
+        notes = [*remarks(outcome, judged, units), *_warnings(late_credits[verb], units)]
+        covered = "; ".join(note.text for note in notes)
+        if not outcome.ok:
+            why, covered = "; ".join(filter(None, (why, covered))), ""
         if not (outcome.code or outcome.receipt) and verb.spec.admit in facts.requests.candidates:
             why = f"{verb.spec.admit} was still a candidate, whose seat had not been voted"
         # Another branch may have executed a step that the measured one lacks.
         got = f"{code} {scope(facts.fork)}" if facts.fork and not outcome.code else code
         got += f" ({why})" if why else ""
-        if not outcome.ok and (root := facts.roots.of(row)).kind == "absent":
+        if not outcome.ok and root.kind == "absent":
             got += f", after {root.party} had become absent"
         if outcome.code not in ("", OK) and verb.spec.expect_code is None:
             got += f'; if that is intended, add expect_code = "{outcome.code}"'
-        covered = remark(outcome, judged, units) if outcome.ok else ""
         text, place = with_unit(verb.spec, units), verb.spec.origin or plans_of(rows)[0].path
         result = line(f"{text} ({place})", wanted in (outcome.code, IGNORED), wanted, got, covered)
-        result = replace(result, remarks=tuple(remarks(outcome, judged, units)) or UNSET)
+        result = replace(result, remarks=tuple(notes) or UNSET)
         is_open = not outcome.code and outcome.receipt is None
         # A change of seats has its last receipt before it takes effect.
         is_unfinished = is_open or (not outcome.code and verb.is_governance)
@@ -81,12 +95,34 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
                 clause = f"{scope(facts.fork)}, {clause}"
             result = replace(result, clause=clause, step=ending)
             if not outcome.ok:
-                result = replace(result, root_cause=facts.roots.of(row))
+                result = replace(result, root_cause=root)
         elif result.asked and wanted != OK:
             other = verbs.other_ending(judged, receipts, wanted)
             if other is not None:
                 result = _with_other_ending(result, *other, text, place, facts)
         yield result
+
+
+def _warnings(credits_: Iterable[LateCredit], units: Units) -> Iterator[Remark]:
+    for credit in credits_:
+        amount, move = units.text(credit.amount, credit.asset), credit.move
+        text = f"{amount} went to the old account {move.account}, after {move_name(move)}"
+        yield Remark("old-account", text)
+
+
+def _lasting(leftovers: Iterable[Leftover], facts: Facts) -> Iterator[Leftover]:
+    """Yield what a move left behind, without the reservations whose deals have since used them."""
+    for left in leftovers:
+        if left.kind != "reserved":
+            yield left
+            continue
+        holding = left.account, left.asset
+        amount = sum(facts.balance(*holding, part) for part in ("free", "reserved", "frozen"))
+        for credit in facts.roots.overtakes.credits:
+            if (credit.move.account, credit.asset) == holding:
+                amount -= credit.amount
+        if amount > 0:
+            yield replace(left, amount=min(left.amount, amount))
 
 
 def _with_other_ending(
@@ -117,14 +153,17 @@ def _predicate(outcome: VerbOutcome, wanted: str) -> str:
 
 
 def _result(
-    outcome: VerbOutcome, verb: PlannedVerb, step: Submission, details: Refusals, units: Units
+    outcome: VerbOutcome, verb: PlannedVerb, row: RequestRow, details: Refusals, units: Units
 ) -> tuple[str, str]:
-    """The code of an outcome, and the reason of a failure and what it has left."""
-    code, reason = outcome.code, ""
+    """The code of an outcome, and the reason of a failure."""
+    code, reason, step = outcome.code, "", row.plan
+    assert step is not None
     if outcome.ok:
         return OK, ""
     if outcome.receipt is None and code:
         reason = stop_reason(outcome, verb, step)
+        if code == E_DEADLINE and row.code in UNFUNDED:  # It waited for the funds.
+            reason = f"{refusal(row.code, details.readable(row.detail, step))}, and {reason}"
     elif outcome.receipt is None and step.type == "VALIDATOR_UPDATE":
         code = "no result"
         reason = f"it still waited for an earlier step, its proposer {step.party}, or a quorum"
@@ -140,4 +179,4 @@ def _result(
         reason = f"nothing was delivered, since {refusal(code)}"
     else:
         reason = refusal(code, details.readable(outcome.detail, step), limit_in(outcome.detail))
-    return code, "; ".join(filter(None, (reason, remark(outcome, verb, units))))
+    return code, reason

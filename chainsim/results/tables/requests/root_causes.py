@@ -1,20 +1,26 @@
 """Finds the root cause of each step that failed or has no result. It needs no second run.
 
 Only certain links are followed: from a step to an earlier one of its verb, to the failed
-registration of a party that it needs, and to the step or party for which it was still held. A
-refusal by the ledger is its own root, since nothing proves which earlier failure led to it.
+registration of a party or account that it needs, to the ``move`` that took its funds, and to the
+step or party for which it was still held. Any other refusal by the ledger is its own root, since
+nothing proves which earlier failure led to it.
 """
 
 from __future__ import annotations
 
 from typing import Final, Literal
 
+from msgspec.structs import replace
+
 from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.requests.overtakes import Overtakes
 from chainsim.results.tables.requests.table import Requests
+from chainsim.results.values.changes import Cause
 from chainsim.results.values.checks import RootCause
 from nodes.ledger.transactions import PartyRegister
-from nodes.ledger.values.codes import E_DEADLINE
+from nodes.ledger.values.codes import E_DEADLINE, E_UNVERIFIED
 from scenarios.plan.order import body_of
+from scenarios.plan.remedies import UNFUNDED, names_of
 from scenarios.values.client_ids import party_of
 from scenarios.verbs.outcome import is_harmless
 from scenarios.verbs.spec import NEEDLESS
@@ -26,28 +32,49 @@ class Roots:
 
     def __init__(self, requests: Requests) -> None:
         self._requests: Final = requests
+        self.overtakes: Final = Overtakes(requests.planned)
         self._of_steps: Final[dict[int | None, RootCause]] = {}
         self._of_verbs: Final[dict[str, RootCause]] = {}
         self._unregistered: Final[dict[str, RootCause]] = {}
         """By party: why the ledger has not registered it."""
+        self._unopened: Final[dict[str, RootCause]] = {}
+        """By account: why a move has not opened it."""
         for row in requests.planned:
             if row.plan is None:
                 continue
             body = body_of(row.plan) if row.plan.type == "PARTY_REGISTER" else None
+            lane = row.plan.lane if row.plan.type == "ACCOUNT_OPEN" else None
+            new_account = lane.accounts[-1] if lane else ""
             if self._has_passed(row):
                 if isinstance(body, PartyRegister):
                     self._unregistered.pop(body.id, None)
+                self._unopened.pop(new_account, None)
                 continue
             root = self._of_steps[row.step] = self._find(row, row.plan)
             if row.plan.verb:
                 self._of_verbs[row.plan.run_id] = root
             if isinstance(body, PartyRegister):
                 self._unregistered[body.id] = root
+            if new_account:
+                self._unopened[new_account] = root
 
     def of(self, row: RequestRow) -> RootCause:
         """The root cause of a planned step. One that the ledger accepted to no effect, such as a
         settlement that delivered nothing, is its own."""
-        return self._of_steps.get(row.step) or _at(row, "failed")
+        return self._of_steps.get(row.step) or self._moved(row) or _at(row, "failed")
+
+    def cause_of(self, row: RequestRow, *, with_absence: bool) -> Cause | None:
+        """The move behind the outcome of a step, or the absence that has stopped its verb."""
+        root = self.of(row)
+        if root.move:
+            return Cause("move", root.party, root.type, move=root.move)
+        if with_absence and root.kind == "absent" and row.plan and row.plan.verb:
+            return Cause("absent", root.party)
+        return None
+
+    def _moved(self, row: RequestRow) -> RootCause | None:
+        move = self.overtakes.of_steps.get(row.step)
+        return move and replace(_at(row, "failed"), kind="move", move=move)
 
     def _has_passed(self, row: RequestRow) -> bool:
         if row.step in self._requests.stops:  # Its verb gave it up, whatever it got afterwards.
@@ -58,6 +85,12 @@ class Roots:
         requests = self._requests
         if plan.verb and plan.run_id in self._of_verbs:
             return self._of_verbs[plan.run_id]
+        if moved := self._moved(row):
+            return moved
+        if row.code == E_UNVERIFIED:
+            for name in names_of(plan, None):
+                if name in self._unopened:
+                    return self._unopened[name]
         is_unsent = row.offered_us is None
         needed = plan.verb.newcomers if plan.verb else (plan.party, *plan.cosigners)
         for party in needed:
@@ -70,7 +103,9 @@ class Roots:
         if is_unsent and (awaited := self._awaited(row)):
             return awaited
         # The trace names only the first client for which a step was held, which may be back.
-        held_for = requests.absent.get(row.step, "") if is_unsent and row.step is not None else ""
+        # A refused step is held again if the missing funds are to come from an absent party.
+        is_held = is_unsent or row.code in UNFUNDED
+        held_for = requests.absent.get(row.step, "") if is_held and row.step is not None else ""
         for client in (row.client, held_for):
             if until_us - 1 in requests.away.get(client, ()):
                 return _at(row, "absent", party_of(client))

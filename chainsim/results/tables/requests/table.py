@@ -74,7 +74,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The steps that the plan skipped because their client was absent, each with that client."""
     absent: Mapping[int, NodeId] = {}
     """Like ``deferred``, but also with the steps that the plan did not skip."""
-    stops: Mapping[int, str] = {}
+    stops: Mapping[int | None, str] = {}
     """The steps at which verbs ended without a refusal by the ledger, each with the code."""
     stopped_us: Mapping[int | None, int] = {}
     """When each of those verbs ended."""

@@ -11,6 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.results.history.request_log import RequestRow
+from chainsim.results.values.changes import Cause
 from chainsim.results.values.money.ending import Ending
 from chainsim.results.values.money.obligations import BREACHES, Comparison, Kind, Outcome
 from chainsim.results.values.money.orders import AuthorityOrder
@@ -92,6 +93,8 @@ class Plan(msgspec.Struct, frozen=True, gc=False):
     """For a trade that was never agreed: the code with which the ledger refused the agreement."""
     step_start_us: int = 0
     """For a verb without ``at``: the start of the wait of ``step``."""
+    source: str = ""
+    """For the sale of an ``issue``, which may have no ``origin``: the verb's place in the plan."""
 
     @property
     def start_us(self) -> int | None:
@@ -147,6 +150,8 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """For each row that an authority kept from settling: its order."""
     comparisons: Mapping[str, Comparison] = _EMPTY
     """With ``expect.beside``: the rows that differ without faults, or that are late or failed."""
+    cause: Cause | None = None
+    """The move or absence behind the outcome, if the run shows it without a comparison."""
 
     @property
     def ended_us(self) -> int | None:

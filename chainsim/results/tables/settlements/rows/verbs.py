@@ -1,6 +1,7 @@
-"""Gives a deal that a verb has cleaned up the reason for which that verb failed.
+"""Completes the rows of verbs with their planned times, and with the reasons for their failures.
 
-On the ledger, such a deal looks like one that its parties chose to cancel, which is no failure.
+On the ledger, a deal that a verb has cleaned up looks like one that its parties chose to cancel,
+which is no failure.
 """
 
 from __future__ import annotations
@@ -10,9 +11,11 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.results.tables.requests.root_causes import Roots
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.values.money.ending import Ending, refusal
+from chainsim.results.values.money.obligations import FAILURES
 from nodes.ledger.values.codes import OK
 
 _DEALS: Final = ("trade", "auction", "allotment")
@@ -52,3 +55,22 @@ class CleanedDeals:
                 yield replace(row, ending=replace(ending, kind=failure.kind, code=failure.code))
             else:
                 yield row
+
+
+def completed(
+    rows: Iterable[Movement], requests: Requests, *, is_compared: bool
+) -> Iterator[Movement]:
+    """Yield the judged rows with what only their verbs know: a planned time, and a cause."""
+    roots, steps = Roots(requests), requests.planned
+    last_steps = {step.plan.verb.id: step.plan for step in steps if step.plan and step.plan.verb}
+    for row in rows:
+        plan, cause = row.plan, None
+        # The ledger may have refused an issue before any step was to pay for it.
+        if row.kind in ("auction", "allotment") and (last := last_steps.get(row.reference)):
+            at_us = last.at_us if plan.at_us is None else plan.at_us
+            plan = replace(plan, at_us=at_us, source=last.path.rstrip("."))
+        if plan.step is not None and not row.is_void:
+            # Whether an absence mattered is better known from the run without faults.
+            has_failed = row.outcome in FAILURES and not is_compared
+            cause = roots.cause_of(steps[plan.step], with_absence=has_failed)
+        yield replace(row, plan=plan, cause=cause) if cause or plan is not row.plan else row
