@@ -25,6 +25,7 @@ from chainsim.report.observed import read_summary
 from chainsim.report.wording import credit as credit_wording
 from chainsim.report.wording import money as wording
 from chainsim.report.wording.fork import side
+from chainsim.report.wording.nodes import came_and_went
 from chainsim.report.wording.settings import Settings
 from chainsim.results.judging import remedy
 from chainsim.results.storage import run_folder
@@ -270,7 +271,7 @@ def _validators(summary: RunSummary) -> dict[str, str]:
         node.id: (f"height {node.height}, view {node.view}" if node.up else "")
         + ("unknown" if node.untraced else "" if node.up else node.standing or "down")
         + ("" if node.active or not node.up else ", changing view")
-        + (f", {node.came_and_went}" if node.came_and_went else "")
+        + (f", {came_and_went(node)}" if came_and_went(node) else "")
         + (f", {side(summary, node)}" if summary.fork and node.up else "")
         for node in (*summary.nodes, *summary.observers)
     }

@@ -11,9 +11,9 @@ from chainsim.dashboard.drawing.rows import Row, cells, row, span
 from chainsim.dashboard.model.facts import PlannedFault
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.sentences.wording import sparkline
+from chainsim.report.wording.nodes import shown_deeds
 from chainsim.results.figures.formulas import percentile
 from chainsim.results.figures.highlights.fault_lines import until_restarts
-from chainsim.results.values.nodes import shown_deeds
 from chainsim.results.values.summary import FaultLine
 from chainsim.support.text.quantities import per_second, seconds
 from scenarios.values.units import HOUR_US, SECOND_US

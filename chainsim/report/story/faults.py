@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from chainsim.report.story.business import noun_of
 from chainsim.report.wording.names import Names
+from chainsim.report.wording.nodes import at_standbys
 from chainsim.results.values.summary import FaultLine, RunSummary
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import percent, plural, seconds
@@ -61,7 +62,7 @@ def by_deed(
     planned = _simultaneous(it for it in summary.faults if it.began and not it.no_effect)
     done = [line for fault in planned for line in _as_done(fault)]
     for line in sorted(done, key=lambda line: line.from_us):
-        deed = _deed(line, names, scenario) + line.at_standbys
+        deed = _deed(line, names, scenario) + at_standbys(line)
         grouped.setdefault((targets(line), deed), []).append(line)
     return grouped
 

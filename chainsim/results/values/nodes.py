@@ -6,8 +6,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.support.text.moments import Clock
-from chainsim.support.text.names import names, shown_node
-from chainsim.support.text.quantities import plural
+from chainsim.support.text.names import shown_node
 from nodes.touched import Deeds
 
 
@@ -40,17 +39,6 @@ class NodeLine(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def removed(self) -> bool:
         return bool(self.terms) and self.terms[-1].until_height is not None
-
-    @property
-    def came_and_went(self) -> str:
-        """Text saying when the validator joined or left; empty if it did neither."""
-        words = []
-        for term in self.terms:
-            if term.from_height > 1:
-                words.append(f"joined at height {term.from_height}")
-            if term.until_height is not None:
-                words.append(f"left after height {term.until_height}")
-        return ", ".join(words)
 
 
 class WatcherLine(msgspec.Struct, frozen=True, kw_only=True):
@@ -97,18 +85,6 @@ class Censored(msgspec.Struct, frozen=True):
     def waited_us(self) -> int:
         """The longest wait on record. Censors can also hold up a request that was proposed."""
         return self.wait_us or self.longest_us or 0
-
-
-def shown_deeds(deeds: Deeds, clock: Clock) -> str:
-    """Describe a Byzantine validator's acts, as in ``v0: 3 withheld messages from 1.3 s``."""
-    parts = [deeds.no_attack] if deeds.no_attack else []
-    if deeds.first_us is not None:
-        counts = (
-            plural(count, "ignored request" if act == "ignored" else f"{act} message")
-            for act, count in deeds.counts.items()
-        )
-        parts.append(f"{', '.join(counts)} from {clock.at(deeds.first_us)}")
-    return f"{deeds.node}: {'; '.join(parts)}"
 
 
 class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
@@ -172,16 +148,6 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
             deeds=acted,
         )
 
-    def what_each_did(self, clock: Clock) -> list[str]:
-        """A line for each Byzantine validator; none if ``no_effect`` says it all."""
-        if self.no_effect:
-            return []
-        refusers = self.refusers or ()
-        # A refusal is an act of the whole coalition, so none of its members was idle.
-        told = (deeds for deeds in self.deeds or () if deeds.counts or not refusers)
-        lines = [shown_deeds(deeds, clock) for deeds in told]
-        return lines + [f"{node}: refused to sign a removal" for node in refusers]
-
     @property
     def places(self) -> tuple[str, ...]:
         """The cities that the fault hits, if the scenario selects its nodes by city alone."""
@@ -200,36 +166,10 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
         return " | ".join(map(", ".join, self.sides))
 
     @property
-    def at_standbys(self) -> str:
-        """A remark to follow a phrase on the fault, if it hit any standby site; else empty."""
-        count = len(set(self.standbys or ()).intersection(self.nodes))
-        if not count:
-            return ""
-        return " (standby sites included)" if count > 1 else " (standby site included)"
-
-    @property
     def label(self) -> str:
         """The fault's display label, such as ``crash: mof`` or ``byzantine (equivocate): sbp``."""
         kind = f"{self.kind} ({self.behaviour})" if self.behaviour else self.kind
         return f"{kind}: {self.who}" if self.who else kind
-
-    @property
-    def censorship(self) -> str:
-        """What was censored, such as ``censored 3 requests: 2 BID of a, b; 1 TRANSFER of a``. It is
-        empty for other behaviours, and for a fault that had no effect."""
-        if self.censored is msgspec.UNSET or self.nothing:
-            return ""
-        by_type: dict[str, list[Censored]] = {}
-        for entry in self.censored:
-            by_type.setdefault(entry.type, []).append(entry)
-        parts = (
-            f"{sum(it.count for it in entries):,} {type_} of {names(it.party for it in entries)}"
-            for type_, entries in by_type.items()
-        )
-        total = sum(it.count for it in self.censored)
-        if not total:
-            return "censored no planned request"
-        return f"censored {plural(total, 'request')}: {'; '.join(parts)}"
 
     def period(self, clock: Clock) -> tuple[str, str]:
         """The start and end, formatted for display."""

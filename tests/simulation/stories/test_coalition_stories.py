@@ -1,10 +1,11 @@
 """The story of a coalition's attack says what the attack achieved, and no more."""
 
 import pytest
+from chainsim.report.story.wording import sentences_of
 
 from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
 from chainsim.report.wording.changes import headline
+from chainsim.report.wording.nodes import what_each_did
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
@@ -103,7 +104,7 @@ def test_a_blocked_removal_is_no_idle_fault():
     (vote,) = (row for row in events(summary) if row.startswith("contested vote"))
     assert "the removal of v0" in vote
     assert vote.endswith("v1 and v2 refused to sign")
-    assert "received no transaction" not in str(summary.faults[0].what_each_did(summary.clock))
+    assert "received no transaction" not in str(what_each_did(summary.faults[0], summary.clock))
 
 
 def test_a_censored_removal_is_told_as_a_membership_change():

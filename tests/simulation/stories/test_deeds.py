@@ -5,12 +5,13 @@ from __future__ import annotations
 from functools import cache
 
 import pytest
+from chainsim.report.story.wording import sentences_of
 from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.dashboard.app import App
 from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
+from chainsim.report.wording.nodes import what_each_did
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import RunSummary, from_json, to_json
 from chainsim.runs.build import build
@@ -65,7 +66,7 @@ def test_of_two_equivocators_only_the_one_that_led_is_told_as_acting(protocol: s
     assert (planned.nodes, planned.from_us) == (("v0", "v6"), 0)
     assert drawn.nodes == ("v0",)
     assert SECOND < drawn.from_us < SECOND + 50_000
-    assert planned.what_each_did(summary.clock)[1] == "v6: it never led while the fault was active"
+    assert what_each_did(planned, summary.clock)[1] == "v6: it never led while the fault was active"
     assert from_json(to_json(summary).encode()).faults == summary.faults
 
 
