@@ -217,7 +217,19 @@ class Causes:
         return latest and latest[1]
 
     def _own_cause(self, pair: Pair) -> Cause | None:
-        """The cause of a difference that begins with this step or its deal."""
+        """The cause of a difference that begins with this step or its deal. The first case decides.
+
+        the step is not in the plan                     a fault's own transaction
+        its deal has a cause already                    that cause
+        a wrong clock, a move, a missing registration   the first of these that applies
+        it has no result, after an overdue step         that step's deadline
+        it was refused for lack of a licence            the cause of the revocation, if any
+        it was dropped, or refused but not as too late  none
+        a leader put the close ahead of it              that leader
+        it is a deal that nothing delayed               missing funds or related steps, if any
+        otherwise                                       a race with the close, a deadline, or
+                                                        unfinished, each with its delay's root
+        """
         code = pair.disturbed.code
         if pair.row is None:
             return _cause("fault", pair)

@@ -107,7 +107,8 @@ def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Po
         7. Both are late, and the row is later.             faults, with the result "later"
         8. Otherwise, both went wrong alike.                anyway
 
-    "Later" means by more than ``table.tolerance_us``, the longest wait that is normal.
+    "Later" means by more than ``table.tolerance_us``, the longest wait that is normal. The faults'
+    portion has the cause that the comparison found. Any other has its row's own, if unsettled.
     """
     value = row.value(account)
     if row.outcome in BREACHES:

@@ -82,6 +82,16 @@ class Roots:
         return row.succeeded or row.reason == NEEDLESS or is_harmless(row.type, row.code)
 
     def _find(self, row: RequestRow, plan: Submission) -> RootCause:
+        """The root of a step that has not passed. The first case that applies decides.
+
+        an earlier step of its verb has a root               that root
+        a move came before it                                the move
+        it needs an account or party that is missing         the root of that failure
+        it has ended, and not by its verb's deadline         failed
+        it was never sent, and awaits a pending step         the root of that step
+        its client, or the one it was held for, is away      that party: absent
+        otherwise                                            failed if overdue, or else unfinished
+        """
         requests = self._requests
         if plan.verb and plan.run_id in self._of_verbs:
             return self._of_verbs[plan.run_id]
