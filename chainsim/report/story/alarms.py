@@ -165,7 +165,7 @@ def _expected(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
     yield from step_clauses(summary, names)
 
 
-def holdings(summary: RunSummary, *, is_cut_short: bool = False) -> str:
+def holdings(summary: RunSummary) -> str:
     """Says in one clause whether the holdings of money and securities are correct."""
     money = {it.name: it.ok for it in summary.checks if it.kind == "money" and it.judged}
     wrong = {name for name, ok in money.items() if not ok}
@@ -183,4 +183,4 @@ def holdings(summary: RunSummary, *, is_cut_short: bool = False) -> str:
         return "the books add up, but not everything that was due settled"
     if summary.changes and summary.changes.balance_count:
         return "the books add up, but the faults changed who holds what"
-    return "no money was misplaced" + " until then" * is_cut_short
+    return "no money was misplaced"

@@ -68,7 +68,7 @@ class Targets(Names):
                 notes.append(fit_names([party_of(node) for node in members], ID_CELLS))
             if with_leader and fault.leader in members:
                 notes.append(f"leader {fault.leader}" if members[1:] else "leader")
-            noun = plural(len(members), kind) if members[1:] else kind
+            noun = plural(len(members), kind) if members[1:] and kind != "nodes" else kind
             words.append(f"{noun} ({'; '.join(notes)})" if notes else noun)
         # A lane has no finite verb: "validator down".
         return template.format(who=listed(words) or "network", was="", kind=fault.kind)
@@ -82,6 +82,8 @@ class Targets(Names):
         return [node for node, city in places.items() if city in cities]
 
     def _kind(self, node: str, at_us: int) -> str:
+        if _is_selector(node):  # A run doesn't record which nodes were on which side.
+            return "validator" if node == "primary" else "nodes"
         for change in reversed(self._highlights.reconfigurations):
             if change.at_us <= at_us and node in (*change.joined, *change.left):
                 return "validator" if node in change.joined else "former validator"
@@ -96,4 +98,15 @@ class Targets(Names):
 def _hit(fault: FaultLine) -> Sequence[str]:
     if fault.groups[1:]:  # the others are cut off from the largest side
         return [node for side in sorted(fault.groups, key=len)[:-1] for node in side]
-    return fault.groups[0] if fault.groups else fault.nodes
+    if not fault.groups:
+        return fault.nodes
+    (side,) = fault.groups
+    # Without a bridge, the fault's nodes are those that the selectors of its only side chose.
+    if side == fault.targets and any(map(_is_selector, side)):
+        return fault.nodes
+    return side
+
+
+def _is_selector(name: str) -> bool:
+    """Whether a partition's side has a name such as ``random:2``, which is no node or city."""
+    return name == "primary" or (":" in name and not name.startswith("city:"))

@@ -49,6 +49,8 @@ def details(
         if not any(clause.startswith(text) for text in told):
             yield Row(label, on_branch(summary, clause))
     yield Row("due", on_branch(summary, still_due(summary.obligations)))
+    if summary.money.source == "obligations":  # The totals of such older runs leave auctions out.
+        yield from _unsettled_auctions(summary)
     yield from _held_up(summary)
     yield Row("order", "; ".join(cost.held_back(summary, names)))
     if story.fork:
@@ -64,6 +66,14 @@ def details(
     yield from (Row("warning", text, style="warning") for text in summary.warnings)
     yield Row("hint", cost.comparison_hint(summary, story))
     yield Row("hint", _spared_standbys(summary, scenario))
+
+
+def _unsettled_auctions(summary: RunSummary) -> Iterator[Row]:
+    for auction in summary.settlement.auctions:
+        if auction.state != "SETTLED":
+            yield Row("auction", f"{auction.series}: not settled")
+        if lapsed := sum(bid.outcome == "lapsed" for bid in auction.rows):
+            yield Row("auction", f"{auction.series}: {plural(lapsed, 'winning bid')} lapsed")
 
 
 def _held_up(summary: RunSummary) -> Iterator[Row]:

@@ -164,9 +164,11 @@ def change_tables(summary: RunSummary, names: Names, limit: int) -> Iterator[Tab
             account += f" ({balance.partition})"
         amounts = (balance.disturbed, balance.undisturbed)
         cells = [changes_wording.money(changes, minor, balance.asset) for minor in amounts]
-        rows.append([account, *cells, "; ".join(names.causes(balance.causes))])
-    columns = ("balance", ">this run", ">no faults", "cause")
-    yield Table("Balances that differ", columns, rows, left_out(changes.balance_count - len(rows)))
+        causes = "; ".join(names.causes(balance.causes))
+        rows.append([names.party(balance.party), account, *cells, causes])
+    columns = ("party", "balance", ">this run", ">no faults", "cause")
+    note = left_out(changes.balance_count - len(rows))
+    yield Table("Balances that differ", columns, rows, note, page_only=["party"])
 
     rows = []
     for receipt in changes.receipts[:limit]:

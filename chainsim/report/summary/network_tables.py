@@ -125,11 +125,16 @@ def baseline_table(summary: RunSummary) -> Table:
         rows.append(["throughput", *rates, summary.throughput_remark])
         for name in ("p50", "p99", "max"):
             one, other = (getattr(pace.finality_us, name) for pace in paces.values())
-            times = [pace.finality(name) for pace in paces.values()]
+            times = []
+            for run, pace in paces.items():
+                time_us = getattr(pace.finality_us, name)
+                path = "" if time_us is None else f"beside.{run}.finality_us.{name}"
+                times.append(Cell(pace.finality(name), "", path, time_us))
             rows.append([METRICS[f"finality_{name}"].label, *times, percent(one, other)])
-        finals = [
-            f"{pace.final:,} of {pace.offered or pace.submitted:,}" for pace in paces.values()
-        ]
+        finals = []
+        for run, pace in paces.items():
+            share = f"{pace.final:,} of {pace.offered or pace.submitted:,}"
+            finals.append(Cell(share, "", f"beside.{run}.final", pace.final))
         rows.append(["final", *finals, ""])
         rows.append([known(summary.protocol).say("view changes"), *both("view_changes", str), ""])
     columns = ("", ">this run", ">no faults", ">")
