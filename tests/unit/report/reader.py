@@ -6,20 +6,21 @@ from html.parser import HTMLParser
 
 
 class Reader(HTMLParser):
-    """Extracts the numbers, verdicts, links and texts of a report page."""
+    """Extracts the numbers, tables, links and texts of a report page."""
 
     def __init__(self, html: str) -> None:
         super().__init__()
         self.numbers: dict[str, list[tuple[str, str]]] = {}
         """Place in the summary -> (value, text shown)."""
-        self.rows: dict[tuple[str, str], bool] = {}
-        """(check or expectation, name) -> whether it is said to hold."""
+        self.rows: dict[str, list[list[str]]] = {}
+        """Id -> the texts of the cells in each row of the tables inside."""
         self.links: list[str] = []
         self.ids: dict[str, str] = {}
         """Id -> text inside."""
         self.unlabelled: list[str] = []
         self._open: list[tuple[str, str]] = []
         self._number: tuple[str, str] | None = None
+        self._cells: list[str] = []
         self.feed(html)
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
@@ -27,9 +28,12 @@ class Reader(HTMLParser):
         self.links += [named[name] for name in ("src", "href") if name in named]
         if "data-path" in named:
             self._number = named["data-path"], named["value"]
-        for kind in ("check", "expectation"):
-            if f"data-{kind}" in named:
-                self.rows[kind, named[f"data-{kind}"]] = named["data-ok"] == "true"
+        if tag == "tr":
+            self._cells = []
+            for _, id_ in self._open:
+                self.rows.setdefault(id_, []).append(self._cells)
+        elif tag in ("td", "th"):
+            self._cells.append("")
         if "id" in named:
             self.ids.setdefault(named["id"], "")
         if tag not in ("meta", "link", "input", "br"):
@@ -49,6 +53,8 @@ class Reader(HTMLParser):
             path, value = self._number
             self.numbers.setdefault(path, []).append((value, data))
             self._number = None
+        if any(tag in ("td", "th") for tag, _ in self._open):
+            self._cells[-1] += data
         for _, id_ in self._open:
             if id_:
                 self.ids[id_] += data

@@ -41,7 +41,8 @@ def test_equal_values_without_a_recorded_delay_give_no_verdict_also_if_the_run_w
     result, change, baseline, story, after = told(
         before, replace(before, scenario="b")
     ).splitlines()
-    assert "4.00 EUR" in story
+    assert story.startswith("a: For a time, alder had no service")
+    assert story.endswith("Faults: alder: client down, 14:00 to 16:00.")
     assert change == "Changed: the calendar extension from none to 1 h."
     assert result.startswith("It is unknown whether the change helped. The mean delay was not rec")
     assert "In both runs, 4.00 EUR failed to settle" in result

@@ -6,24 +6,24 @@ from pathlib import Path
 from typing import cast
 
 import pytest
+from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.report.cause import cause, money_cause
 from chainsim.report.money import money_table
-from chainsim.report.narrative import narrative
 from chainsim.report.observed import Observed, observe
+from chainsim.report.summary.money_tables import change_tables
+from chainsim.report.summary.network_tables import service_table
+from chainsim.report.summary.overview import overview_of
 from chainsim.report.tables import figures, key_figures
-from chainsim.report.terminal.service import service_table
 from chainsim.report.wording.names import city_name
-from chainsim.results.values.changes import Cause, Changes, Cost
+from chainsim.results.values.changes import Cause, ChangedBalance, Changes, Cost
 from chainsim.results.values.money.totals import Line, Settlements, Sum, Usage
 from chainsim.results.values.service.periods import ClientDowntime, Period
 from chainsim.results.values.summary import Baseline, Pace
-from chainsim.support.text.moments import Clock
 from scenarios.loader import load_text
+from tests.unit.cli.printed import full, told
 from tests.unit.report.conftest import recorded
 from tests.unit.report.reader import Reader
-from tests.unit.report.summaries import banner
 
 pytestmark = pytest.mark.slow
 
@@ -90,10 +90,8 @@ steps = [
   { at = "4s", from = "east", tx = "TRANSFER", body = { source = "a", target = "c", amount = "7.00 KES" } },
 ]
 """  # noqa: E501
-IN_NAIROBI = (
-    "Two of four validators are in Nairobi, and three are needed. "
-    "Those in Nairobi were {} (Treasury and Central Bank)."
-)
+IN_NAIROBI = "2 validators (mof, cb; leader mof)"
+SHORT = "no quorum 2 of 4 could vote, 3 needed"
 BRIEFLY = 'at = "1s", for = "3s"'
 
 
@@ -102,44 +100,69 @@ def run(place: Path, text: str, *settings: str) -> Observed:
     return observe(scenario, recorded(place, scenario))
 
 
+def cause(observed: Observed) -> str:
+    return told(observed.summary, observed.scenario)
+
+
 @pytest.mark.parametrize(
-    ("fault", "words"),
+    ("fault", "lane", "words"),
     [
-        ('kind = "crash", node = "city:nairobi"', IN_NAIROBI.format("down")),
-        ('kind = "isolate", node = "city:nairobi"', IN_NAIROBI.format("cut off")),
+        (
+            'kind = "crash", node = "city:nairobi"',
+            f"nairobi {IN_NAIROBI} down",
+            f"{SHORT} (mof, cb down) |",
+        ),
+        (
+            'kind = "isolate", node = "city:nairobi"',
+            f"nairobi {IN_NAIROBI} cut off",
+            f"{SHORT} (mof, cb cut off) |",
+        ),
         (
             'kind = "partition", groups = [["city:nairobi"]]',
-            IN_NAIROBI.format("apart from the rest when the network was split"),
+            f"nairobi site and {IN_NAIROBI} cut off",
+            f"{SHORT} (east, west on the other side) |",
         ),
         (
             'kind = "pause", nodes = ["cb", "west"]',
-            "Two of four validators were paused (Central Bank and west), and three are needed.",
+            "cb, west 2 validators paused",
+            f"{SHORT} (cb, west paused) |",
         ),
-        ('kind = "partition", groups = [["random:2"]]', "Two of four validators were apart from"),
-        ('kind = "crash", node = "primary"', "The leading validator (Treasury) was down"),
+        ('kind = "partition", groups = [["random:2"]]', "cb, east 2 validators cut off", SHORT),
         (
-            'kind = "crash", node = "west"',
-            "kept serving despite the faults: one of four validators was down (west), and three",
+            'kind = "partition", groups = [["primary"]]',
+            "mof validator (leader) cut off",
+            "took over",
         ),
+        (
+            'kind = "partition", groups = [["random:2"]], bridge = ["west"]',
+            "random:2 nodes cut off",
+            "1 s to 4 s",
+        ),
+        ('kind = "crash", node = "primary"', "mof validator (leader) down", "until a new leader"),
+        ('kind = "crash", node = "west"', "west validator down", "The network kept serving."),
         (
             'kind = "byzantine", node = "cb", behaviour = "conflicting-votes"',
-            "One of four validators cheated (Central Bank), and such a network tolerates one.",
+            "cb validator signed conflicting votes",
+            "faulty 1 of 4 validators (cb); the network tolerates 1 |",
         ),
     ],
 )
-def test_explanation_compares_the_number_of_failed_validators_with_the_quorum(
-    tmp_path: Path, fault: str, words: str
+def test_summary_compares_the_number_of_failed_validators_with_the_quorum(
+    tmp_path: Path, fault: str, lane: str, words: str
 ) -> None:
-    assert words in cause(run(tmp_path, f"{REQUESTS}faults = [{{ {fault}, {BRIEFLY} }}]"))
+    text = cause(run(tmp_path, f"{REQUESTS}faults = [{{ {fault}, {BRIEFLY} }}]"))
+    assert lane in text
+    assert words in text
+    assert ("no quorum" in text) == words.startswith(SHORT)
 
 
-def test_explanation_uses_the_quorum_size_of_the_chosen_protocol(tmp_path: Path) -> None:
+def test_summary_uses_the_quorum_size_of_the_chosen_protocol(tmp_path: Path) -> None:
     fault = f'faults = [{{ kind = "crash", nodes = ["v0", "v1", "v2"], {BRIEFLY} }}]'
     observed = run(tmp_path, REQUESTS + fault, "validators=5", "consensus.protocol=raft")
-    assert "Three of five validators were down (v0, v1 and v2), and three are" in cause(observed)
+    assert "no quorum 2 of 5 could vote, 3 needed (v0, v1, v2 down) |" in cause(observed)
 
 
-def test_explanation_names_a_leader_that_failed_before_the_quorum_was_lost(
+def test_summary_names_a_leader_that_failed_before_the_quorum_was_lost(
     tmp_path: Path,
 ) -> None:
     faults = """faults = [
@@ -147,11 +170,11 @@ def test_explanation_names_a_leader_that_failed_before_the_quorum_was_lost(
       { kind = "crash", node = "west", at = "1400ms", until = "3s" },
     ]"""
     words = cause(run(tmp_path, REQUESTS + faults))
-    assert "At first, the leading validator (Treasury) was down" in words
-    assert "Two of four validators were down (Treasury and west)" in words
+    assert "mof validator (leader) down, 1 s to 3 s | west validator down, 1.4 s to 3 s |" in words
+    assert f"{SHORT} (mof, west down) |" in words
 
 
-def test_explanation_of_a_fork_gives_the_number_of_byzantine_validators(tmp_path: Path) -> None:
+def test_summary_of_a_fork_gives_the_number_of_byzantine_validators(tmp_path: Path) -> None:
     faults = """
     [[faults]]
     kind = "byzantine"
@@ -163,21 +186,28 @@ def test_explanation_of_a_fork_gives_the_number_of_byzantine_validators(tmp_path
     node = "cb"
     behaviour = "accomplice"
     """
-    assert cause(run(tmp_path, REQUESTS + faults, "duration=4s", "expect.safety=violated")) == (
-        "Two of four validators cheated (Treasury and Central Bank), and such a network tolerates "
-        "one."
-    )
+    words = cause(run(tmp_path, REQUESTS + faults, "duration=4s", "expect.safety=violated"))
+    assert "faulty 2 of 4 validators (mof, cb); the network tolerates 1 |" in words
+    assert "no quorum" not in words
 
 
-def test_explanation_of_slow_service_names_the_overloaded_resource(tmp_path: Path) -> None:
+def test_summary_of_slow_service_names_the_overloaded_resource(tmp_path: Path) -> None:
     slow = ("workload[0].rate=30/s", "validators[0].cpu.execute=80ms", "cpu.execute=60ms")
-    assert "could handle: the CPU of Treasury was" in cause(run(tmp_path, REQUESTS, *slow))
+    words = cause(run(tmp_path, REQUESTS, *slow))
+    assert "note the CPU of mof was saturated for" in words
+    assert "not voting mof since 5.96 s: it waits in a later view than the others |" in words
 
 
-def test_a_run_without_faults_says_that_nothing_went_wrong(tmp_path: Path) -> None:
-    observed = run(tmp_path, REQUESTS)
-    assert cause(observed) == "Nothing went wrong."
-    assert not money_cause(observed)
+def is_calm(observed: Observed) -> bool:
+    """Whether the summary has no lane, and only the rows that every run has."""
+    overview = overview_of(observed.summary, observed.scenario)
+    labels = [row.label for row in (*overview.figures, *overview.details)]
+    is_plain = overview.opening == "No faults were injected." and overview.timeline is None
+    return is_plain and labels == ["blocks", "finality"]
+
+
+def test_a_run_without_faults_gives_no_cause(tmp_path: Path) -> None:
+    assert is_calm(run(tmp_path, REQUESTS))
 
 
 @pytest.fixture(scope="module")
@@ -209,7 +239,7 @@ def test_totals_and_parties_count_coupons_and_transfers_together(market: Observe
 
 
 def test_without_a_comparison_no_money_is_attributed_to_a_fault(market: Observed) -> None:
-    assert "expect.beside=undisturbed shows what the faults added" in banner(market.summary)
+    assert "expect.beside=undisturbed shows what the faults added" in told(market.summary)
 
 
 def test_a_payment_that_fails_in_both_runs_is_not_put_under_the_outage(tmp_path: Path) -> None:
@@ -217,10 +247,10 @@ def test_a_payment_that_fails_in_both_runs_is_not_put_under_the_outage(tmp_path:
     observed = run(tmp_path, text, "duration=8s", "expect.beside=undisturbed")
     failed = table_of(observed, "totals")["Total in KES"]["failed"]
     assert failed == "1: 7,000.00 KES also without the faults"
-    assert "With or without the faults, 7,000.00 KES failed to settle (a transfer)" in banner(
-        observed.summary
+    assert "With or without the faults, 7,000.00 KES failed to settle (a transfer)" in cause(
+        observed
     )
-    assert "shortfall" not in banner(observed.summary)
+    assert "(a transfer), because" not in cause(observed)
 
 
 def test_the_worst_hit_parties_of_any_currency_come_first(market: Observed) -> None:
@@ -251,7 +281,7 @@ def test_uptime_is_that_of_the_opening_hours_of_each_day_with_an_outage(market: 
 def test_the_election_at_start_up_is_not_given_as_a_cause(tmp_path: Path) -> None:
     observed = run(tmp_path, REQUESTS.replace("500ms", "0s"), "consensus.protocol=raft")
     assert observed.summary.figures["longest_wait"] > 100_000  # for the election
-    assert cause(observed) == "Nothing went wrong."
+    assert is_calm(observed)
 
 
 def test_figures_do_not_give_the_words_of_settlements_another_meaning(market: Observed) -> None:
@@ -262,19 +292,22 @@ def test_figures_do_not_give_the_words_of_settlements_another_meaning(market: Ob
 @pytest.mark.parametrize(
     ("reason", "shown"),
     [
-        ("cancelled by cb", "cancelled by Central Bank"),
+        ("cancelled by cb", "an order of an authority cancelled this"),
         ("E_DEADLINE", "the deadline had passed"),
         ("E_NEW", "a rule of the ledger forbade it (E_NEW)"),
     ],
 )
-def test_explanation_gives_the_recorded_reason_of_a_failed_settlement(
+def test_summary_gives_the_recorded_reason_of_a_failed_settlement(
     market: Observed, reason: str, shown: str
 ) -> None:
     money = market.summary.money
     failed = replace(money.details.worst[0], outcome="failed", reason=reason)
-    money = replace(money, details=replace(money.details, worst=(failed,)))
-    words = money_cause(replace(market, summary=replace(market.summary, settlements=money)))
-    assert words.endswith(f"Why settlements failed: {shown}.")
+    ground, code = ("refused", reason) if reason.startswith("E_") else ("overruled", "cb")
+    setback = replace(money.setbacks[0], result="failed", ground=ground, code=code, window_us=UNSET)
+    money = replace(money, setbacks=(setback,), details=replace(money.details, worst=(failed,)))
+    summary = replace(market.summary, settlements=money)
+    assert f"{shown} |" in told(summary)
+    assert f"failed ({reason})" in full(summary, width=200)
 
 
 def test_an_outage_of_a_party_has_its_times_and_all_requests_that_waited(tmp_path: Path) -> None:
@@ -283,9 +316,10 @@ def test_an_outage_of_a_party_has_its_times_and_all_requests_that_waited(tmp_pat
         '"west", role = "bank"', '"court", role = "licensor"'
     )
     observed = run(tmp_path, text.replace('"west"', '"court"'), "duration=8s")
-    assert "The system of fund was down for 4.5 s, from 1.5 s to 6 s" in cause(observed)
-    story = narrative(observed.summary, requests=observed.requests)
-    assert "2 transactions waited up to 4 s while" in story.answered
+    assert "fund client down, 1.5 s to 6 s |" in cause(observed)
+    assert "(2 transfers, due from fund)" in cause(observed)
+    assert "fund down 4.5 s" in full(observed.summary)
+    assert "4.03 s" in [figure.text for figure in key_figures(observed.summary)]
     assert "the regulator" in table_of(observed, "payees"), "though it is no validator"
 
 
@@ -302,14 +336,14 @@ def test_first_screen_gives_what_the_run_without_faults_shows(market: Observed) 
     assert table_of(observed, "payees")["a"]["on_time"] == (
         "2: 3.00 KES delayed by up to 2 s, 1.00 KES of it also without the faults"
     )
-    assert "1 bid that would have won missed the auction." in banner(observed.summary)
-    assert "1.00 KES settled only because of the faults." in banner(observed.summary)
+    assert "1 bid that would have won missed the auction." in told(observed.summary)
+    assert "extra 1.00 KES settled only because of the faults |" in told(observed.summary)
 
 
-def test_headline_gives_the_money_that_remained_open(tmp_path: Path) -> None:
+def test_summary_gives_the_money_that_remained_open(tmp_path: Path) -> None:
     text = MARKET.replace(', until = "6s"', "")
     observed = run(tmp_path, text, "duration=4500ms", "expect.liveness=ignore")
-    assert "457.00 KES remained open" in banner(observed.summary)
+    assert "open 457.00 KES (4 settlements) |" in told(observed.summary)
 
 
 @pytest.mark.usefixtures("no_figures")
@@ -327,8 +361,8 @@ def test_a_coupon_that_no_step_pays_is_not_blamed_on_the_outage(
 ) -> None:
     before, _, rest = MARKET.partition('kind = "coupons"')
     unpaid = run(tmp_path, before + rest[rest.index('kind = "script"') :], "duration=8s")
-    assert money_cause(unpaid).endswith("The scenario has no step that pays a coupon.")
-    assert "no step" not in money_cause(market)
+    assert "(a coupon of B): the scenario has no step that pays this" in cause(unpaid)
+    assert "no step" not in cause(market)
 
 
 @pytest.mark.usefixtures("no_figures")
@@ -339,7 +373,9 @@ def test_first_screen_shows_the_title_the_money_and_html_escaped_names(market: O
     opening = Reader(html).ids["answer"]
     assert opening.strip().startswith("Power <b>fails</b>")
     assert "East <i>Bank</i>" in opening
-    assert "4 validators in Nairobi, Mombasa and Kisumu" in opening
+    assert "kenya: 4 validators under PBFT" in opening
+    validators = Reader(html).ids["verdict"].lower()
+    assert [city for city in ("nairobi", "mombasa", "kisumu") if city not in validators] == []
     assert "457.00 KES missed the close and settled up to " in opening
     assert "(a coupon of B and a transfer)" in opening
     assert "in KES 458.00 (5) 1.00 (1) 457.00 (4) none" in " ".join(opening.split())
@@ -358,7 +394,7 @@ def test_changes_caused_by_faults_are_listed_and_totalled_for_each_party(tmp_pat
     assert "East <i>Bank</i>ends with 393.00 KES less" in text["changes"]
     assert "Treasuryends with 450.00 KES more" in text["changes"]
     assert "Treasuryissuer9,000.00 KES8,550.00 KES" in text["changes"]
-    assert "Treasury2027-03-300.00 KES450.00 KESnone" in text["liquidity"]
+    assert "Treasury2027-03-30none450.00 KESnone" in text["liquidity"]
 
 
 def test_the_chart_of_a_market_with_opening_hours_can_be_serialised(market: Observed) -> None:
@@ -370,29 +406,44 @@ def test_the_chart_of_a_market_with_opening_hours_can_be_serialised(market: Obse
 
 
 def test_a_changed_balance_leads_the_page_and_is_explained(market: Observed) -> None:
-    changes = Changes(balance_count=2, costs=(Cost(party="mof", asset="KES", difference=-500),))
+    absence = (Cause("absent", "cb"),)
+    balance = ChangedBalance(
+        party="mof",
+        account="issuer",
+        asset="KES",
+        partition="free",
+        undisturbed=500,
+        disturbed=0,
+        causes=absence,
+    )
+    cost = Cost(party="mof", asset="KES", difference=-500)
+    changes = Changes(balance_count=2, balances=(balance,), costs=(cost,))
     pace = cast("Pace", None)  # no cause depends on it
     summary = replace(
         market.summary,
         beside=Baseline(disturbed=pace, undisturbed=pace, digest="", changes=changes),
-        settlements=Settlements(is_compared=True, causes=(Cause("absent", "cb"),)),
+        settlements=Settlements(is_compared=True, causes=absence),
     )
-    assert "Treasury ends with 5.00 KES less" in banner(summary)
-    assert "misplaced" not in str(narrative(summary))
-    assert "because central bank was" in banner(summary).lower()
+    assert told(summary).startswith("The faults changed 2 balances.")
+    _, effects, balances, _ = change_tables(summary, market.names, 10)
+    assert effects.rows == [("Treasury", "ends with 5.00 KES less")]
+    (row,) = balances.rows
+    assert row[:4] == ["Treasury", "issuer", "0.00 KES", "5.00 KES"]
+    assert "Central Bank was" in row[4]
 
 
 def test_an_older_run_gives_what_it_recorded_and_says_what_is_missing(market: Observed) -> None:
     older = replace(market, summary=replace(market.summary, settlements=None))
     assert table_of(older, "totals")["Total in KES"]["late"] == "3: 450.00 KES"
     assert "counted only obligations" in money_table(older.summary, older.names).note
-    assert "1 of 2 payments (7.00 KES) missed the close" in banner(older.summary)
+    assert "1 of 2 payments (7.00 KES) missed the close" in told(older.summary)
 
 
 def test_the_summary_names_each_client_that_was_down(market: Observed) -> None:
     clients = tuple(ClientDowntime(f"bank-{n}", 1_000_000, 0) for n in range(5))
-    table = service_table(replace(market.summary.service, clients=clients), Clock(), "·")
-    assert "bank-4 down 1 s" in str([*table.columns[1].cells][-1])
+    service = replace(market.summary.service, clients=clients)
+    table = service_table(replace(market.summary, service=service), limit=5)
+    assert "bank-4 down 1 s" in table.rows[-1][1]
 
 
 def test_the_chart_skips_the_night_unless_a_fault_begins_in_it(market: Observed) -> None:

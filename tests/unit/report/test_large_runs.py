@@ -10,9 +10,9 @@ import pytest
 
 from chainsim.report import observed as observing
 from chainsim.report import recording
-from chainsim.report.cause import cause
 from chainsim.report.observed import Diverged, Observed, observe
 from scenarios.loader import load
+from tests.unit.cli.printed import told
 
 pytestmark = pytest.mark.slow
 
@@ -37,7 +37,7 @@ def test_large_run_has_all_its_timelines_but_only_its_first_messages(folder, obs
     assert large.requests.finalities_us == observed.requests.finalities_us
     assert large.nodes == observed.nodes
     assert large.plan == observed.plan
-    assert cause(large) == cause(observed)
+    assert told(large.summary, large.scenario) == told(observed.summary, observed.scenario)
 
 
 @pytest.mark.usefixtures("no_figures")

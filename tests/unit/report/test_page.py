@@ -15,13 +15,13 @@ import pytest
 
 from chainsim.report.messages import BUDGET, MessageLog
 from chainsim.report.observed import Observed, observe
+from chainsim.report.summary.overview import overview_of
 from chainsim.trace.records import MessageMoved
 from consensus.messages import Commit
 from scenarios.loader import load_text, resolved_toml
 from scenarios.tables.metrics import METRICS, Metric
 from tests.unit.report.conftest import recorded, scenario_text
 from tests.unit.report.reader import Reader
-from tests.unit.report.summaries import banner
 
 pytestmark = pytest.mark.slow
 
@@ -84,20 +84,27 @@ def test_the_page_shows_counts_without_rounding(reader: Reader, summary: Any) ->
 def test_the_page_shows_the_verdict_of_every_check_and_expectation(
     reader: Reader, summary: Any
 ) -> None:
-    for line in summary["checks"]:
-        assert reader.rows.pop(("check", line["name"])) is line["ok"]
-    for line in summary["expectations"]:
-        assert reader.rows.pop(("expectation", line["name"])) is line["ok"]
-    assert not reader.rows
-    assert "✗ an expectation fails: " in reader.ids["verdict"]
-    assert reader.ids["verdict"].index("✗") < reader.ids["verdict"].index("height")
+    checks = {name: mark != "✗ FAILS" for mark, name, *_ in reader.rows["checks"]}
+    assert checks == {line["name"]: line["ok"] for line in summary["checks"]}
+    marks = {text.partition(":")[0]: mark == "✓" for mark, text in reader.rows["expectations"]}
+    assert marks == {line["name"]: line["ok"] for line in summary["expectations"]}
+    assert "✗ an expectation fails: " in reader.ids["answer"]
 
 
-def test_the_page_opens_with_a_narrative_without_jargon(reader: Reader, observed: Observed) -> None:
-    opening = reader.ids["answer"]
-    assert f"✗ {banner(observed.summary, observed.scenario)}" in opening
-    for term in ("digest", "height", "view", "p50", observed.summary.digest[:8]):
-        assert term not in opening
+def test_the_page_opens_with_the_terminals_summary(reader: Reader, observed: Observed) -> None:
+    overview = overview_of(observed.summary, observed.scenario)
+    assert overview.opening.startswith("The run misses 1 expectation: min_height. At 1.05 s")
+    assert overview.opening in reader.ids["answer"]
+    assert "validator (leader) down, 1 s to 3 s" in reader.ids["lanes"]
+    parts = {
+        "failed-steps": overview.steps,
+        "figures": overview.figures,
+        "details": overview.details,
+    }
+    for id_, rows in parts.items():
+        assert reader.rows[id_] == [[row.label, row.text] for row in rows]
+    for term in ("digest", observed.summary.digest[:8]):
+        assert term not in reader.ids["answer"]
     assert "transactions.final" in reader.numbers
 
 
