@@ -93,7 +93,7 @@ def figures(summary: RunSummary, scenario: Scenario | None, told: Container[str]
     for line in summary.expectations:
         for remark in line.warnings:
             if remark.kind == "old-account":
-                yield Row("warning", f"{line.name}: {remark.text}", "warning", "yellow")
+                yield Row("warning", f"{line.name}: {remark.text}", "warning", "warning")
     if "overnight" not in told:
         owed = on_branch(summary, credit_wording.overnight_explained(summary.money))
         yield Row("overnight", owed, "amount", "warning")

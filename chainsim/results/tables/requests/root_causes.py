@@ -74,7 +74,7 @@ class Roots:
 
     def _moved(self, row: RequestRow) -> RootCause | None:
         move = self.overtakes.of_steps.get(row.step)
-        return move and replace(_at(row, "failed"), kind="move", move=move)
+        return replace(_at(row, "failed"), kind="move", move=move) if move else None
 
     def _has_passed(self, row: RequestRow) -> bool:
         if row.step in self._requests.stops:  # Its verb gave it up, whatever it got afterwards.
