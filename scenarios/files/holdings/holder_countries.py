@@ -14,7 +14,7 @@ from typing import Final
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
 from scenarios.errors import nearest, quoted
 from scenarios.files import names
-from scenarios.files.locales.country_names import country_code, english_names
+from scenarios.files.locales.country_names import country_code, english_names, possible_countries
 from scenarios.files.options import OPEN, OptionNeeded, Reading
 from scenarios.files.records import CellEntry, Column, Table, is_placeholder
 from scenarios.files.sheets import FileError, Remedy, same, words
@@ -26,6 +26,7 @@ _HEADERS: Final = (
 )  # fmt: skip
 """The headers of a column of countries, in order of preference. A nationality is no residence."""
 _NAMIBIA: Final = "NA"
+_LONGEST_CODE: Final = 3
 _MAX_COUNTRIES: Final = 50
 """The maximum number of countries that a summary or an error lists."""
 
@@ -130,8 +131,7 @@ def _codes(table: Table, options: Reading) -> dict[str, str]:
 def _unknown_countries(cells: list[CellEntry], options: Reading) -> FileError:
     """The error for the first cell of each unknown country."""
     first, *others = cells
-    name = names.renamed(first, options)
-    text = f"unknown country {quoted(name)}{nearest(name, english_names().values())}"
+    text = _problem_of(names.renamed(first, options))
     if not first.line:
         return FileError(f"defaults.country is the {text}", remedy=Remedy.OPTION)
     labels = dict.fromkeys((cell.text for cell in cells[:_MAX_COUNTRIES] if cell.line), OPEN)
@@ -141,6 +141,17 @@ def _unknown_countries(cells: list[CellEntry], options: Reading) -> FileError:
     question.details.append('a country is a name, an ISO 3166 code like "DE", or "unknown"')
     question.examples = [{"names": dict.fromkeys(labels, "unknown")}]
     return question
+
+
+def _problem_of(name: str) -> str:
+    """Say why a text gives no country."""
+    known = english_names()
+    if codes := possible_countries(name):
+        meanings = " or ".join(f"{known[code]} ({code})" for code in codes)
+        return f"ambiguous country {quoted(name)}, which may be {meanings}"
+    # A mark such as "S/D" is too short to resemble a name other than by chance.
+    is_short = sum(map(str.isalpha, name)) <= _LONGEST_CODE
+    return f"unknown country {quoted(name)}{'' if is_short else nearest(name, known.values())}"
 
 
 def _note_countries(first_lines: dict[str, int], options: Reading) -> None:

@@ -5,9 +5,12 @@ Babel is imported on first use, because most files need none of its data.
 
 from __future__ import annotations
 
+import pickle
 import unicodedata
+from collections.abc import Iterator
 from contextlib import suppress
 from functools import cache
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
@@ -62,6 +65,32 @@ def all_locales() -> list[Locale]:
 
     territories = sorted(get_global("territory_languages"))
     return [locale for territory in territories for locale in locales_of(territory)]
+
+
+@cache
+def official_languages() -> frozenset[str]:
+    """The codes of the languages that are official in a country or in a part of one."""
+    from babel.core import get_global
+    from babel.languages import get_official_languages
+
+    languages = set()
+    for territory in get_global("territory_languages"):
+        for name in get_official_languages(territory, regional=True, de_facto=True):
+            languages.add(name.partition("_")[0])  # without the script of "zh_Hant"
+    return frozenset(languages)
+
+
+def territory_names() -> Iterator[tuple[str, str, str]]:
+    """Yield the language, the territory's code and the name for each name in any locale."""
+    from babel import localedata
+
+    # Babel's own loader would merge each of a thousand locales with its parents, and keep it.
+    for identifier in localedata.locale_identifiers():
+        with Path(localedata.resolve_locale_filename(identifier)).open("rb") as file:
+            names = pickle.load(file).get("territories", {})
+        language = identifier.partition("_")[0]
+        for code, name in names.items():
+            yield language, code, name
 
 
 @cache

@@ -1,47 +1,99 @@
 """Finds the ISO 3166 code of a country that a file gives by a code or a name.
 
-The names are those of the Unicode CLDR. Numeric codes are not read, because they look like
-dialling codes: 233 is Estonia in ISO 3166, and Ghana on the telephone.
+The first of these rules that applies decides:
+
+1. A usual abbreviation such as "U.K." gives its country. Two or three plain capitals are a code,
+   and never a name, although "END" spells India in Wolof.
+2. A name is looked up with its accents, and then without them. It gives its country unless it can
+   mean another too, as a code or in any other language. So "Áo" is Austria, "AO" is Angola, and
+   "Ao" is neither.
+3. A code in small letters gives its country.
+
+Other letters with punctuation are marks, such as "S/D" for "no data". Numeric codes are not read,
+because they look like dialling codes: 233 is Estonia in ISO 3166, and Ghana on the telephone.
+
+The names are the English short names of ISO 3166, and those of the Unicode CLDR.
 """
 
 from __future__ import annotations
 
 import re
+import unicodedata
 from collections import defaultdict
+from collections.abc import Iterator
 from functools import cache
-from typing import Final
+from typing import Final, NamedTuple
 
-from scenarios.files.locales.cldr import all_locales
-from scenarios.market.party_names import letters
+from scenarios.files.locales.cldr import official_languages, territory_names
+from scenarios.market.party_names import letters, name_key
 
-_OTHER_NAMES: Final = {
-    "AE": "UAE", "BN": "Brunei Darussalam", "BO": "Bolivia, Plurinational State of",
-    "CD": "DR Congo|DRC|Democratic Republic of the Congo|Congo, Democratic Republic of the",
-    "CG": "Republic of the Congo", "CI": "Ivory Coast", "CN": "PRC|People's Republic of China",
-    "CV": "Cabo Verde", "CZ": "Czech Republic", "GB": "UK|Great Britain|England|Scotland|Wales|"
-    "Northern Ireland|United Kingdom of Great Britain and Northern Ireland",
-    "HK": "Hong Kong|Hong Kong SAR", "IR": "Iran, Islamic Republic of",
-    "KR": "Republic of Korea|Korea, Republic of", "LA": "Lao People's Democratic Republic",
-    "MD": "Moldova, Republic of", "MM": "Myanmar|Burma", "MO": "Macao|Macau",
-    "PS": "Palestine|Palestine, State of", "RU": "Russian Federation",
-    "SA": "KSA|Kingdom of Saudi Arabia", "SK": "Slovak Republic", "SY": "Syrian Arab Republic",
-    "SZ": "Swaziland", "TR": "Turkey", "TW": "Taiwan, Province of China",
-    "TZ": "Tanzania, United Republic of", "US": "United States of America",
-    "VE": "Venezuela, Bolivarian Republic of", "VG": "BVI",
+_ABBREVIATIONS: Final = {
+    "BVI": "VG", "DRC": "CD", "GB": "GB", "HK": "HK", "KSA": "SA", "NZ": "NZ", "PNG": "PG",
+    "PRC": "CN", "UAE": "AE", "UK": "GB", "US": "US", "USA": "US",
 }  # fmt: skip
-"""Usual and official English names that Babel lacks, separated by bars."""
+"""The initials that are also written with points. Others, such as "S.A.", have several meanings."""
+_OTHER_NAMES: Final = {
+    "CD": "DR Congo", "CG": "Republic of the Congo", "CI": "Ivory Coast",
+    "CN": "People's Republic of China", "CZ": "Czech Republic",
+    "GB": "Great Britain|England|Scotland|Wales|Northern Ireland", "HK": "Hong Kong SAR",
+    "MM": "Burma", "MO": "Macau", "NL": "Netherlands, Kingdom of the",
+    "SA": "Kingdom of Saudi Arabia", "SK": "Slovak Republic", "SZ": "Swaziland", "TR": "Turkey",
+    "VA": "Holy See (Vatican City State)",
+}  # fmt: skip
+"""Usual English names that both libraries lack, separated by bars."""
 _NO_COUNTRIES: Final = ("AC", "CP", "DG", "EU", "QO", "TA", "XA", "XB", "ZZ")
 """The CLDR's regions and islands to which ISO 3166 assigns no code."""
+_CAPITALS: Final = re.compile("[A-Z]{2,3}")
+_THREE_LETTERS: Final = re.compile("[A-Za-z]{3}")
+
+
+class _Names(NamedTuple):
+    """The codes of the countries that have a name, by the name's key."""
+
+    official: dict[str, set[str]]
+    """By ``_accented_key``, in English and in the official languages."""
+    unaccented: dict[str, set[str]]
+    """The same names by ``_bare_key``."""
+    anywhere: dict[str, set[str]]
+    """By ``name_key``, in every language. Many have names like ordinary words, such as "Sin" for
+    China, so these only raise doubt."""
 
 
 def country_code(text: str) -> str | None:
-    """The two-letter code for a code of two or three letters, or for a name in English or in any
-    official language. None if the text is unknown, or if languages disagree about it."""
-    key = _name_key(text)
-    if code := _english_index().get(key):
-        return code
-    codes = _international_index().get(key, set())
-    return min(codes) if len(codes) == 1 else None
+    """The two-letter code of the country that a text means; None if it means none, or several."""
+    codes = possible_countries(text)
+    return codes[0] if len(codes) == 1 else None
+
+
+def possible_countries(text: str) -> list[str]:
+    """The two-letter codes of the countries that a text may mean, in alphabetical order."""
+    text = unicodedata.normalize("NFKC", text).strip()
+    if text.isascii() and (code := _ABBREVIATIONS.get(re.sub(r"[.\s]", "", text).upper())):
+        return [code]
+    if _CAPITALS.fullmatch(text):
+        return [_codes()[text]] if text in _codes() else []
+    # No language has an English name for another country, so most files need no further names.
+    if code := _english_index().get(_accented_key(text)):
+        return [code]
+
+    named = _countries_named(text)
+    if text.isascii() and (code := _codes().get(text.upper())):
+        # Even a name that is too short to be trusted makes the code doubtful.
+        return sorted({code, *named, *_names().unaccented.get(_bare_key(text), ())})
+    return sorted(named)
+
+
+def _countries_named(text: str) -> set[str]:
+    """The countries that have a name, or may have it if it has lost its accents."""
+    names = _names()
+    codes = names.official.get(_accented_key(text))
+    # Without accents and punctuation, "Y" and "U/C" would be Italy and Australia in Vietnamese.
+    is_mark = text.isascii() and not _THREE_LETTERS.search(text)
+    if not codes and not is_mark:
+        codes = names.unaccented.get(_bare_key(text))
+    if not codes:
+        return set()
+    return codes | names.anywhere.get(name_key(text), set())
 
 
 @cache
@@ -67,30 +119,65 @@ def _long_codes() -> dict[str, str]:
 
 
 @cache
-def _english_index() -> dict[str, str]:
-    """Map the keys of codes and English names to two-letter codes."""
-    countries = english_names()
-    index = {_name_key(alias): code for alias, code in _long_codes().items() if code in countries}
-    for code, name in countries.items():
-        for text in (code, name, *_OTHER_NAMES.get(code, name).split("|")):
-            index[_name_key(text)] = code
-    return index
+def _codes() -> dict[str, str]:
+    """Map the codes of two and three letters to those of two."""
+    codes = {code: code for code in english_names()}
+    return codes | {alias: code for alias, code in _long_codes().items() if code in codes}
+
+
+def _all_english_names() -> Iterator[tuple[str, str]]:
+    """Yield each English name with its country's code."""
+    import iso3166
+
+    for code, name in english_names().items():
+        yield name, code
+    for code, names in _OTHER_NAMES.items():
+        for name in names.split("|"):
+            yield name, code
+    for country in iso3166.countries:
+        yield country.name, country.alpha2
+        yield country.apolitical_name, country.alpha2
+        noun, comma, qualifier = country.name.partition(", ")
+        if comma:  # ISO 3166 sorts the Republic of Korea as "Korea, Republic of".
+            yield f"{qualifier} {noun}", country.alpha2
 
 
 @cache
-def _international_index() -> dict[str, set[str]]:
-    """Map the key of each name in an official language to the countries that have it."""
-    index = defaultdict(set)
-    for locale in {locale.language: locale for locale in all_locales()}.values():
-        for code, name in locale.territories.items():
-            if code in english_names():
-                index[_name_key(name)].add(code)
-    return dict(index)
+def _english_index() -> dict[str, str]:
+    """Map the ``_accented_key`` of each English name to its country's code."""
+    return {_accented_key(name): code for name, code in _all_english_names()}
 
 
-def _name_key(name: str) -> str:
-    """A name without case, accents, punctuation and article: "St. Kitts & Nevis" has the key of
+@cache
+def _names() -> _Names:
+    """The names in all languages. Loading them takes a second or two."""
+    names = _Names(defaultdict(set), defaultdict(set), defaultdict(set))
+    official = set()
+    for language, code, name in territory_names():
+        if code in english_names():
+            names.anywhere[name_key(name)].add(code)
+            if language in official_languages():
+                official.add((name, code))  # Languages share many names.
+    for name, code in official:
+        key = _accented_key(name)
+        names.official[key].add(code)
+        names.unaccented[letters(key)].add(code)
+    for name, code in _all_english_names():
+        names.unaccented[_bare_key(name)] = {code}  # whatever other names resemble it
+    return names
+
+
+def _accented_key(name: str) -> str:
+    """A name's words without case, punctuation and article: "St. Kitts & Nevis" has the key of
     "Saint Kitts and Nevis"."""
-    text = name.casefold().replace("&", " and ")
+    text = name_key(name).replace("&", " and ")
     text = re.sub(r"\bst\b(?=.*\w)", "saint", text)
-    return letters(re.sub(r"\bthe\b", "", text))
+    text = re.sub(r"\bthe\b", "", text)
+    # Many scripts write vowels as combining marks, which `\w` doesn't match.
+    kept = (sign if unicodedata.category(sign)[0] in "LMN" else " " for sign in text)
+    return " ".join("".join(kept).split())
+
+
+def _bare_key(name: str) -> str:
+    """A name's letters, without accents and spaces."""
+    return letters(_accented_key(name))

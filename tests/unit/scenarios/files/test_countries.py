@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from decimal import Decimal
 
+import iso3166
 import pytest
+from babel import Locale, localedata
 from msgspec.structs import replace
 
 from chainsim.chain.browse.programme import programme_of
@@ -15,6 +17,7 @@ from scenarios.files.summary import FileSummary
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.market.genesis import cheap_genesis
 from scenarios.syntax.toml_writer import inline
+from tests.cases import sized
 
 MARKET = """
 name = "market"
@@ -71,6 +74,56 @@ def refusal(text, *settings, **options):
 )
 def test_a_country_is_found_by_its_code_or_name_and_a_region_is_not(text, code):
     assert country_code(text) == code
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("code", "texts"),
+    [
+        ("AO", "AO"),
+        ("AT", "Áo|ÁO|A\u0301o|Osterreich"),
+        ("NG", "NGA"),
+        ("GB", "U.K.|u.k|U. K.|Ujedinjeno Kraljevstvo|Уједињено Краљевство"),
+        ("US", "U.S.|Hoa Kỳ|美国|美國"),
+        ("VG", "VIRGIN ISLANDS, BRITISH|Virgin Islands (British)"),
+        ("KP", "Korea (the Democratic People's Republic of)|Democratic People's Republic of Korea"),
+        ("NL", "Netherlands (Kingdom of the)"),
+        ("FK", "Falkland Islands (the) [Malvinas]"),
+        (None, "Ao|Bi|Nga|S/D|s.d.|N/C|N.R.|S.A.|<NA>|N A|(DE)|Y|U/C|Sí|SEC|END|Sin"),
+    ],
+)
+def test_capitals_are_a_code_accents_decide_a_name_and_a_mark_is_neither(code, texts):
+    assert {country_code(text) for text in texts.split("|")} == {code}
+
+
+def test_every_short_name_of_iso_3166_finds_its_own_country():
+    for country in iso3166.countries:
+        for text in (country.name, country.name.upper()):
+            assert country_code(text) == country.alpha2, text
+
+
+SAMPLE_LOCALES = ["vi", "as", "bo", "bs_Cyrl", "gez", "kk", "mzn", "naq", "tok", "yrl", "zh_Hans"]
+"""Most of these have a name that equals or resembles another country's."""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("locale", sized(SAMPLE_LOCALES, sorted(localedata.locale_identifiers())))
+def test_no_name_in_a_locale_gives_another_country(locale):
+    for code, name in Locale.parse(locale).territories.items():
+        if code in english_names():
+            assert country_code(name) in (code, None), name
+
+
+@pytest.mark.slow
+@BOTH_KINDS
+def test_a_mark_and_an_ambiguous_text_are_refused_with_their_rows_and_a_remedy(table):
+    text = table.format("Ao", "S/D")
+    message = refusal(text)
+    assert "t.csv, line 2, column" in message
+    assert 'ambiguous country "Ao", which may be Angola (AO) or Austria (AT)' in message
+    assert '"S/D" (line 3)' in message
+    assert 'names = { Ao = "?", "S/D" = "?" }' in message
+    assert countries(text, names={"Ao": "AT", "S/D": "unknown"}) == ["AT", "ZZ"]
 
 
 def test_every_code_and_english_name_finds_its_own_country():
