@@ -142,7 +142,8 @@ class Numbers:
         self.ambiguous: Final = found.pop("?", "")
         """The first number whose only separator may mark thousands or decimals."""
         self.mark: Final = setting or next(iter(found), "")
-        self._contrary = tuple(found.values()) if len(found) > 1 else ()
+        self.contrary: Final = tuple(found.values()) if len(found) > 1 else ()
+        """Two numbers with different decimal marks, if there are such."""
         self._english = separator == ","
         self.likely_mark: Final = "," if separator == ";" else "."
         """The decimal mark that is usual with the column separator; only for suggestions."""
@@ -158,8 +159,8 @@ class Numbers:
         return Decimal(f"{parts.sign}{digits}{parts.power}"), parts.unit
 
     def _plain(self, text: str, digits: str) -> str:
-        if self._contrary:
-            one, other = self._contrary
+        if self.contrary:
+            one, other = self.contrary
             raise Misformatted(f'"{one}" and "{other}" use different decimal marks; {_SAY_MARK}')
         mark = self.mark or decimal_mark(digits)
         if mark == "?" and self._english and "." in digits:

@@ -7,9 +7,9 @@ the records. It must also pass the table to ``unused.account_for``.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import cache
-from itertools import product
+from itertools import accumulate, product
 from typing import Final
 
 from msgspec.structs import replace
@@ -33,7 +33,7 @@ from scenarios.files.sheets import (
     too_large,
     words,
 )
-from scenarios.files.totals import question_sum, without_totals
+from scenarios.files.totals import Doubts, question_sum, without_totals
 from scenarios.support.short_lists import listed
 
 MAX_REMARK: Final = 5_000
@@ -61,7 +61,7 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     remarks = [row for row in sheet.rows[: max(0, header.index)] if row.line not in skip]
     if remarks:
         options.summary.note(f"skipped as titles: {listed(quoted(it.text) for it in remarks)}")
-    records = _records(header, rows, columns, options, remarks)
+    records, damaged = _records(header, rows, columns, options, remarks)
     if len(records) > (limit := MAX_ROWS * (size if sheet.separator else min(size, 2))):
         raise too_large(limit, "rows")
     names = header.names
@@ -80,17 +80,12 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     _check_options(found, names, options)
     skipped = [_record(it, places) for it in sheet.rows[header.index + 1 :] if it.line in skip]
     hidden = {row.line for row in rows if row.is_hidden}
-    try:
-        records = without_totals(found, columns, skipped, [it.line for it in remarks], options)
-    except OptionNeeded as question:
-        if hidden:  # the total of a filtered table often covers only the rows that are shown
-            question.details.append(f"hidden rows are counted too: line {listed(sorted(hidden))}")
-        raise
+    records, doubts = without_totals(found, columns, skipped, [it.line for it in remarks], options)
     if not records:
         raise FileError("the table has a header, but no rows", remedy=Remedy.EXPORT)
+    selecting = _selecting_columns(header, options)
     if not sheet.separator:
-        selecting = (n for n, it in enumerate(names) if any(same(it, k) for k in options.where))
-        for record, index in product(records, (*places, *selecting)):
+        for record, index in product(records, selecting):
             record.refuse_uncalculated(index)
     has_totals = len(records) < len(found.records) or "total" in options.lines.values()
     kept = {it.line for it in records}
@@ -98,10 +93,24 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     totals += [it for it in skipped if options.lines.get(str(it.line)) == "total"]
     skipped = [it for it in skipped if options.lines.get(str(it.line)) != "total"]
     found = replace(found, records=tuple(records))
-    records = _selected(records, header, options)
+    records = _selected(records, header, doubts.lines, options)
+    lines = {it.line for it in records}
+    _refuse_doubtful(lines, damaged, doubts, hidden, options)
+    if not sheet.separator:
+        for record, index in product(records, places):
+            record.refuse_uncalculated(index)
+    if left_out := [it for it in found.records if it.line not in lines]:
+        for record in left_out:
+            doubts.warn_if_total_of_groups(record, selecting, options)
+        others = [*left_out, *(it for it in totals if it.line not in skip)]
+        found = replace(
+            found,
+            numbers=_number_formats(header, records, columns, options, others),
+            dates=_date_format([*records, *others], options),  # The first clear date decides.
+            six_digits=_six_digit_orders(records, names, options, others),
+        )
     if any(it.summed for it in columns):
         if has_totals or not question_sum(found, records, options):
-            lines = {it.line for it in records}
             doubt_double_counting(found, totals, skipped, lines, header, options)
         if options.skip:
             options.summary.note(f"left out by the options: line {listed(options.skip)}")
@@ -117,6 +126,29 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
         found.formats[number + 1] = frozenset(it.format for it in found.column(key))
     warn_of_unused_defaults(found, options)
     return found
+
+
+def _refuse_doubtful(
+    selected: set[int],
+    damaged: dict[int, FileError],
+    doubts: Doubts,
+    hidden: set[int],
+    options: Reading,
+) -> None:
+    """Raises ``FileError`` for a ``selected`` line that is damaged, or that may be a total."""
+    if lines := selected.intersection(damaged):
+        raise damaged[min(lines)]
+    try:
+        doubts.ask(selected, options)
+    except OptionNeeded as question:
+        if hidden:  # the total of a filtered table often covers only the rows that are shown
+            question.details.append(f"hidden rows are counted too: line {listed(sorted(hidden))}")
+        raise
+
+
+def _selecting_columns(header: Header, options: Reading) -> list[int]:
+    """The indexes of the columns that ``where`` names."""
+    return [n for n, name in enumerate(header.names) if any(same(name, it) for it in options.where)]
 
 
 def _check_options(found: Table, names: list[str], options: Reading) -> None:
@@ -145,8 +177,11 @@ def _records(
     columns: tuple[Column, ...],
     options: Reading,
     remarks: list[SheetRow],
-) -> list[Record]:
-    """Separate records from notes, which are appended to ``remarks``."""
+) -> tuple[list[Record], dict[int, FileError]]:
+    """Separate records from notes, which are appended to ``remarks``. Also returns, by line, the
+    errors of the damaged records that ``where`` may yet leave out."""
+    damaged: dict[int, FileError] = {}
+    last_selecting = max(_selecting_columns(header, options), default=0)
     title, section = header.title, remarks[-1].text if remarks else ""
     defaults = {key: CellEntry(value, 0, 0) for key, value in options.defaults.items()}
     summed = {n for n, (key, _) in header.places.items() if key in ("amount", "quantity")}
@@ -164,12 +199,19 @@ def _records(
             skipped.append(row.line)
         else:
             record = _record(row, header.places, section)
-            for index in summed.intersection(row.merged):
+            if merged := summed.intersection(row.merged):
                 text = "the amount's cell is merged with the one above; unmerge them"
-                raise FileError(text, row.line, index + 1)
+                error = FileError(text, row.line, min(merged) + 1)
+                if not options.where:
+                    raise error
+                damaged[row.line] = error
             if header.sheet.separator == "," and any(row.cells[len(title) :]):
                 numeric = (record.cells.get(it.key) for it in columns if it.numeric)
-                _refuse_split(row, filter(None, numeric))
+                if split := _split_number(row, filter(None, numeric)):
+                    # A split shifts the later cells, so they can't tell if the row is selected.
+                    if not options.where or split.column <= last_selecting:
+                        raise split
+                    damaged[row.line] = split
             records.append(replace(record, cells=defaults | record.cells) if defaults else record)
     if long := [row.line for row in remarks if len(row.text) > MAX_REMARK]:
         text = f"a title or note has more than {MAX_REMARK:,} characters; to leave it out"
@@ -178,11 +220,14 @@ def _records(
         options.summary.note(f"skipped as notes: line {listed(skipped)}")
     if notes := [quoted(row.text) for row in remarks[titles:]]:
         options.summary.note(f"the notes say: {listed(notes)}")
-    return records
+    return records, damaged
 
 
-def _selected(records: list[Record], header: Header, options: Reading) -> list[Record]:
-    """The records that ``where`` selects. Raises ``FileError`` if there are none."""
+def _selected(
+    records: list[Record], header: Header, doubtful: Collection[int], options: Reading
+) -> list[Record]:
+    """The records that ``where`` selects; those on ``doubtful`` lines may be totals. Raises
+    ``FileError`` if there are none."""
     names = header.names
     for name, value in options.where.items():
         like = [n for n, it in enumerate(names) if it == name]
@@ -193,23 +238,36 @@ def _selected(records: list[Record], header: Header, options: Reading) -> list[R
         shown = _shown_ids(header, like[0], value) if like else {}
         cells = [shown.get(it.line, it.at(like[0])) if like else it.section for it in records]
         labels = [cell for cell in cells if cell]
-        repeats = options.blanks == "repeat"
-        if not options.blanks and cells[0] and len(set(labels)) == len(labels) < len(cells):
-            cause, repeats = f'empty cells of "{name}" are taken to repeat the cell above', True
-            options.doubt(cause, 'if not, write "empty"; if so', blanks="repeat")
-        for index in range(1, len(cells)) if repeats else ():
-            cells[index] = cells[index] or cells[index - 1]
+        wanted = [value] if folded(value) in map(folded, set(cells)) else value.split("|")
+        keys = set(map(folded, wanted))
+        chosen = {it for it in set(cells) if folded(it) in keys}
+        repeated = list(accumulate(cells, lambda above, cell: cell or above))
+        if options.blanks == "repeat":
+            cells = repeated
+        elif not options.blanks and _labels_groups(cells, records, doubtful):
+            if [it in chosen for it in cells] != [it in chosen for it in repeated]:
+                cause = f'empty cells of "{name}" are taken to repeat the cell above'
+                options.doubt(cause, 'if not, write "empty"; if so', blanks="repeat")
+            cells = repeated
         present = set(map(folded, set(cells)))
-        wanted = [value] if folded(value) in present else value.split("|")
         for absent in (it for it in wanted if folded(it) not in present):
             text = f'no row has {name} = "{absent}"{did_you_mean(absent, labels)}'
             text += "" if like or labels else "; the lines that are read include no heading"
             raise FileError(text, remedy=Remedy.OPTION)
-        chosen = {it for it in set(cells) if folded(it) in map(folded, wanted)}
         kept = [record for record, cell in zip(records, cells, strict=True) if cell in chosen]
         options.summary.note(f'{len(kept):,} of {len(records):,} rows have {name} = "{value}"')
         records = kept
     return records
+
+
+def _labels_groups(cells: list[str], records: list[Record], doubtful: Collection[int]) -> bool:
+    """Whether the cells of a column seem to name each group of records only in its first row."""
+    labels = [
+        cell
+        for cell, record in zip(cells, records, strict=True)
+        if cell and record.line not in doubtful  # A total may repeat the label of its group.
+    ]
+    return bool(cells[0]) and len(set(labels)) == len(labels)
 
 
 def _shown_ids(header: Header, index: int, value: str) -> dict[int, str]:
@@ -219,26 +277,39 @@ def _shown_ids(header: Header, index: int, value: str) -> dict[int, str]:
     return {it.line: it.text for it in cells if folded(it.text) in wanted}
 
 
-def _refuse_split(row: SheetRow, numbers: Iterable[CellEntry]) -> None:
-    """Raises ``FileError`` if a row is too long because a comma may have split a number."""
+def _split_number(row: SheetRow, numbers: Iterable[CellEntry]) -> FileError | None:
+    """The error for a row that is too long because a comma may have split a number."""
     for cell in numbers:
         both = ",".join(map(str, row.cells[cell.column - 1 : cell.column + 1]))
         if re.search(r"\d,\d", both) and written(both):
             text = f"the row has more cells than the header; if {both} is one number, quote it"
-            raise FileError(text, cell.line, cell.column, Remedy.STATED)
+            return FileError(text, cell.line, cell.column, Remedy.STATED)
+    return None
 
 
 def _number_formats(
-    header: Header, records: list[Record], columns: tuple[Column, ...], options: Reading
+    header: Header,
+    records: list[Record],
+    columns: tuple[Column, ...],
+    options: Reading,
+    left_out: Sequence[Record] = (),
 ) -> Callable[[int], Numbers]:
     """Return a function that gives a column (counted from 1) the number parser inferred from its
-    cells. The unnamed columns of a matrix share one parser."""
+    cells. The unnamed columns of a matrix share one parser. The rows that are ``left_out``
+    count only if they agree, and ``records`` don't show the decimal mark."""
     separator, numeric = header.sheet.separator, {it.key: it for it in columns if it.numeric}
     others = [n for n, (key, _) in header.places.items() if key in numeric]
 
-    def inferred(indexes: list[int]) -> Numbers:
-        cells = (it.row[n] for it in records for n in indexes if n < len(it.row))
+    def inferred_from(rows: list[Record], indexes: list[int]) -> Numbers:
+        cells = (it.row[n] for it in rows for n in indexes if n < len(it.row))
         return Numbers(_texts(cells), options.decimal, separator)
+
+    def inferred(indexes: list[int]) -> Numbers:
+        own = inferred_from(records, indexes)
+        if own.mark or not left_out:
+            return own
+        of_all = inferred_from([*records, *left_out], indexes)
+        return own if of_all.contrary else of_all
 
     @cache
     def of(column: int) -> Numbers:
@@ -274,18 +345,23 @@ def _date_format(records: list[Record], options: Reading) -> Callable[[], Dates]
 
 
 def _six_digit_orders(
-    records: list[Record], names: list[str], options: Reading
+    records: list[Record], names: list[str], options: Reading, left_out: Sequence[Record] = ()
 ) -> Callable[[int], str]:
     """Return a function that gives the order of a column's dates of six digits, if the run's first
     day leaves only one. Each column has its own, since SWIFT's dates may stand beside others."""
+
+    def texts_of(rows: list[Record], column: int) -> list[str]:
+        cells = (cell for record in rows for cell in record.cells.values())
+        texts = {cell.text for cell in cells if cell.column == column}
+        return sorted(filter(SIX_DIGITS.fullmatch, texts))
 
     @cache
     def of(column: int) -> str:
         if options.dates or options.first_day is None or not column:
             return ""
-        cells = (cell for record in records for cell in record.cells.values())
-        texts = {cell.text for cell in cells if cell.column == column}
-        order = order_near(sorted(filter(SIX_DIGITS.fullmatch, texts)), options.first_day)
+        order = order_near(texts_of([*records, *left_out], column), options.first_day)
+        if left_out and not order:
+            order = order_near(texts_of(records, column), options.first_day)
         if order:
             text = f"the dates of six digits in {quoted(names[column - 1])} are read as {order}"
             options.summary.note(f"{text}, which alone fits calendar.start")

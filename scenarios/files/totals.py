@@ -2,12 +2,14 @@
 
 A label such as "Total" only makes a row a candidate. A candidate that fills the columns of a record
 is a record. Any other must equal the sum of its rows, or the file is refused. A first or last row
-that equals the sum of all others is a question, whatever its label.
+that equals the sum of all others is a question, whatever its label. Only a row that the option
+``where`` selects can refuse a file, so the questions are collected in ``Doubts``.
 """
 
 from __future__ import annotations
 
 import re
+from collections.abc import Collection
 from decimal import Decimal
 from functools import partial
 from typing import Final, Literal
@@ -40,16 +42,57 @@ _FIGURES_OF_LOGS: Final = ("quantity", "paid", "received")
 ANSWERS: Final = 'if it is no total, answer "record"; to leave it out'
 
 
+class _TotalOrRecordError(OptionNeeded):
+    """The question whether a row is a total. ``others`` are the lines of possible subtotals."""
+
+    def __init__(self, cause: str, record: Record, *others: int) -> None:
+        answers = {str(line): "total" for line in (*others, record.line)}
+        super().__init__(f"{cause}; {ANSWERS}", record.line, lines=answers)
+        self.cause: Final = cause
+
+
+class Doubts:
+    """The rows that only the user can tell from totals. They count as records until ``ask``."""
+
+    def __init__(self) -> None:
+        self.questions: Final[dict[int, _TotalOrRecordError]] = {}
+        self.likely_totals: Final[dict[int, str]] = {}
+        """Their labels, by line."""
+
+    @property
+    def lines(self) -> set[int]:
+        return self.questions.keys() | self.likely_totals.keys()
+
+    def ask(self, selected: Collection[int], options: Reading) -> None:
+        """Raises ``OptionNeeded`` if there is a doubt about one of the ``selected`` lines."""
+        for line, question in self.questions.items():
+            if line in selected:
+                raise question
+        labels = {line: label for line, label in self.likely_totals.items() if line in selected}
+        _doubt_likely_totals(labels, options)
+
+    def warn_if_total_of_groups(
+        self, record: Record, group_columns: list[int], options: Reading
+    ) -> None:
+        """Warn of a doubtful row that is left out although it names no other group. It may add up
+        the selected rows too, and show that some are missing."""
+        groups = map(record.at, group_columns)
+        if record.line in self.questions and all(not it or LABEL.search(it) for it in groups):
+            cause = self.questions[record.line].cause
+            options.warn(cause, "to ignore this row", record.line, skip=[record.line])
+
+
 def without_totals(
     found: Table,
     columns: tuple[Column, ...],
     skipped: list[Record],
     notes: list[int],
     options: Reading,
-) -> list[Record]:
-    """The records without totals and averages. A total may include the rows that are ``skipped``.
-    ``notes`` are the lines of headings and notes. Only the sections that ``where`` selects are
-    judged. Raises ``OptionNeeded``."""
+) -> tuple[list[Record], Doubts]:
+    """The records without totals and averages, and the doubts about them. A total may include the
+    rows that are ``skipped``. ``notes`` are the lines of headings and notes. Only the sections that
+    ``where`` selects are judged."""
+    doubts = Doubts()
     key = next((it.key for it in columns if it.summed), "")
     labels = {r.line: it for r in found.records if (it := _label(r, key, options)) is not None}
     plain = [it for it in found.records if it.line not in labels]
@@ -59,7 +102,7 @@ def without_totals(
     chosen = chosen or list(found.records)
     peers = [it for it in chosen if it.line not in labels] or plain
     if not labels or not plain:
-        return list(found.records)
+        return list(found.records), doubts
     numeric, value = {it.key for it in columns if it.numeric}, partial(amount_of, found, key)
     fields = {it for it in plain[0].cells if all(it in r.cells and r.cells[it].line for r in plain)}
     sums = Sums(plain, [*notes, *labels], value)
@@ -67,24 +110,37 @@ def without_totals(
     for record in [it for it in found.records if it.line in labels]:
         if _is_complete(record, labels[record.line], fields, numeric):
             label = labels.pop(record.line)
-            if record.line in chosen_lines:
-                _question_complete(record, label, sums, options)
+            try:
+                if record.line in chosen_lines:
+                    _question_complete(record, label, sums, options)
+            except _TotalOrRecordError as question:
+                doubts.questions[record.line] = question
     rows = [it for it in found.records if it.line not in labels]
     others = [it for it in skipped if _label(it, key, options) is None]
     bounds = [*notes, *labels, *{it.line for it in skipped} - {it.line for it in others}]
     ledgers = ledgers_of(rows, others, bounds, value)
     usual = [n for n in range(len(peers[0].row)) if all(it.at(n) for it in peers)]
-    verdicts = {
-        it.line: _judged(it, labels[it.line], usual, ledgers, options)
-        for it in chosen
-        if it.line in labels
-    }
-    if unsure := [line for line, it in verdicts.items() if it == "likely total"]:
-        text = f"taken for totals or averages: {listed(quoted(labels[it]) for it in unsure)}"
-        options.doubt(text, ANSWERS, unsure[0], lines={str(it): "total" for it in unsure})
-    if dropped := [line for line, it in verdicts.items() if it != "record"]:
-        options.summary.note(f"skipped as totals: line {listed(dropped)}")
-    return [it for it in found.records if verdicts.get(it.line, "record") == "record"]
+    verdicts = {}
+    for record in (it for it in chosen if it.line in labels):
+        try:
+            verdicts[record.line] = _judged(record, labels[record.line], usual, ledgers, options)
+        except _TotalOrRecordError as question:
+            doubts.questions[record.line] = question
+    likely = {line: labels[line] for line, it in verdicts.items() if it == "likely total"}
+    if options.is_strict:
+        doubts.likely_totals.update(likely)
+    else:  # Schema 1 drops them with a warning.
+        _doubt_likely_totals(likely, options)
+    dropped = {line for line, it in verdicts.items() if it != "record"} - doubts.lines
+    if dropped:
+        options.summary.note(f"skipped as totals: line {listed(sorted(dropped))}")
+    return [it for it in found.records if it.line not in dropped], doubts
+
+
+def _doubt_likely_totals(labels: dict[int, str], options: Reading) -> None:
+    if labels:
+        text = f"taken for totals or averages: {listed(map(quoted, labels.values()))}"
+        options.doubt(text, ANSWERS, min(labels), lines={str(line): "total" for line in labels})
 
 
 def _judged(
@@ -104,7 +160,7 @@ def _judged(
     if not count:
         _question_difference(record, label, ledgers[0], options)
     elif count == 1 and not (has_gap or ledgers[0].closes_group(record)):  # likely a coincidence
-        raise _total_or_record(f"{quoted(label)} may be a total", record)
+        raise _TotalOrRecordError(f"{quoted(label)} may be a total", record)
     return "total" if has_gap or is_plain or not count else "likely total"
 
 
@@ -113,7 +169,7 @@ def _question_complete(record: Record, label: str, sums: Sums, options: Reading)
     count = sums.rows_of(record)
     if count and _TOTAL.fullmatch(words(label)):
         text = f"{quoted(label)} is the sum of its rows, but also a complete row"
-        raise _total_or_record(text, record)
+        raise _TotalOrRecordError(text, record)
     if count > 1:
         options.summary.warn(f"{quoted(label)} is read as a row, but equals the sum of other rows")
 
@@ -126,13 +182,8 @@ def _question_difference(record: Record, label: str, sums: Sums, options: Readin
     if options.is_strict or abs(total - expected) > rounding_error(total, count):
         lines = sums.subtotals(set(), options) if expected > total else []
         text += f"; subtotals may be on line {listed(lines)}" if lines else ""
-        raise _total_or_record(f"{text}; look for missing or wrong rows", record, *lines)
+        raise _TotalOrRecordError(f"{text}; look for missing or wrong rows", record, *lines)
     options.summary.warn(text)
-
-
-def _total_or_record(cause: str, record: Record, *others: int) -> OptionNeeded:
-    answers = {str(it): "total" for it in (*others, record.line)}
-    return OptionNeeded(f"{cause}; {ANSWERS}", record.line, lines=answers)
 
 
 def question_sum(table: Table, rows: list[Record], options: Reading) -> bool:

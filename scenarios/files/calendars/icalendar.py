@@ -72,12 +72,23 @@ def from_icalendar(text: str, options: Reading) -> Days:
         if not _mentions(event, options.closed):
             question = "name the events that are no holidays in open; if the market does close"
             options.warn(cause, question, line, closed=[_title(event)])
+    _warn_of_midnights(reader.midnights, options)
     if reader.closing:
         summary.note(f"closed on: {first_few(map(inline, reader.closing), MAX_TITLES)}")
     for why, names in reader.left_open.items():
         summary.note(f"open on {why}: {first_few(map(quoted, names))}")
     summary.note('to correct an event, add the option open = ["its title"] or closed = [...]')
     return days
+
+
+def _warn_of_midnights(midnights: dict[int, str], options: Reading) -> None:
+    if not midnights:
+        return
+    events = first_few(f"{event} (line {line})" for line, event in midnights.items())
+    text = "midnight UTC is still the day before in the market's time zone, so check the days on "
+    text += f"which these events close the market: {events}; to state an event's day, write its "
+    text += "start like DTSTART;VALUE=DATE:20271224"
+    options.summary.warn(text)
 
 
 def _events(text: str, options: FileTable) -> Iterator[tuple[Any, Zones, int]]:
@@ -174,6 +185,9 @@ class _Reader:
         self.closing: Final[dict[str, None]] = {}
         self.left_open: Final[dict[str, dict[str, None]]] = defaultdict(dict)
         """The titles of the events on which the market stays open, grouped by the reason."""
+        self.midnights: Final[dict[int, str]] = {}
+        """By line, the title and first closed day of each event whose date depends on whether
+        midnight UTC stands for a day or an instant."""
         for event in events:
             key = _identity(event)
             self._latest[key] = max(self._latest[key], _revision(event))
@@ -190,23 +204,24 @@ class _Reader:
 
     def read(self, event: Any, places: dict[str, str], zones: Zones, line: int) -> None:
         """Add the days of an event. Raises ``ValueError`` and ``FileError``."""
+        forced = _mentions(event, self._options.closed)
+        if "CATEGORIES" in self._labels:
+            places["CATEGORIES"] = places["CATEGORIES"] or _ABSENT
+        chosen = ((self._cell(places, k.upper()), it) for k, it in self._options.where.items())
+        is_selected = forced or all(starmap(regions.applies, chosen))
         for name, problem in event.errors:
-            if name in _TIMES:
+            if name in _TIMES and is_selected:
                 raise ValueError(f"has an invalid {name}: {problem[:120]}")
         uid, changed = key = _identity(event)
         if any("RANGE" in it.params for it in listed(event, "RECURRENCE-ID")):
             raise WithRemedy("changes all later occurrences: end the rule, and start another")
-        forced = _mentions(event, self._options.closed)
         if uid and _revision(event) < self._latest[key]:
             why = "dates that were revised"
         elif str(event.get("STATUS", "")).strip().upper() == "CANCELLED":
             why = "cancelled events"
         else:
-            why = "" if forced else self._why_open(event, line)
-        if "CATEGORIES" in self._labels:
-            places["CATEGORIES"] = places["CATEGORIES"] or _ABSENT
-        chosen = ((self._cell(places, k.upper()), it) for k, it in self._options.where.items())
-        if not (why or forced or all(starmap(regions.applies, chosen))):
+            why = "" if forced else self._why_open(event, line, is_selected=is_selected)
+        if not (why or is_selected):
             why = "holidays of other regions or kinds"
             self._unselected.append(places)
         if why:
@@ -217,8 +232,11 @@ class _Reader:
         found = self._recurring if recurs or (changed and uid in self._series) else self._single
         before = len(found)
         timing = Timing(event, zones)
-        for start, end in timing.periods(replaced):
+        for start, end, has_two_dates in timing.periods(replaced):
             days = _covered(start, end, line, partly=forced)
+            # An event that covers a day's business hours closes that day under both readings.
+            if has_two_dates and (forced or start == end):
+                self.midnights.setdefault(line, f"{quoted(_title(event))} on {start.date()}")
             if days:
                 self.closing[_title(event)] = None
             else:
@@ -272,18 +290,19 @@ class _Reader:
         """The value of a property among those of one event, which may lack it."""
         return places.get(name, _ABSENT if name in self._labels else "")
 
-    def _why_open(self, event: Any, line: int) -> str:
-        """Why an event leaves the market open; "" if it doesn't. Raises ``FileError``."""
+    def _why_open(self, event: Any, line: int, *, is_selected: bool) -> str:
+        """Why an event leaves the market open; "" if it doesn't. Raises ``FileError`` if that is
+        unclear, unless ``where`` leaves the event out anyway."""
         if _mentions(event, self._options.open):
             return "events listed as open"
         text = _text(event)
         if _OBSERVANCE.search(text):
             return "observances"
         if _HALF_DAY.search(_title(event)) or _HALF_DAY.match(text):
-            if re.search(r"(?i)\bclosed\b", _title(event)):
+            if is_selected and re.search(r"(?i)\bclosed\b", _title(event)):
                 raise _unclear(event, "is both a closed day and a half day", _title(event), line)
             return "half days"
-        if regional := _REGIONAL.search(text):
+        if is_selected and (regional := _REGIONAL.search(text)):
             raise _unclear(event, "is a holiday in some regions only", regional[0].strip(), line)
         return ""
 

@@ -1,6 +1,7 @@
 """The times of an iCalendar event (RFC 5545): its time zone, length and recurrences.
 
-Times are naive datetimes in the market's zone. Invalid values raise ``ValueError``.
+Times are naive datetimes in the market's zone. Some programs write whole days from midnight UTC,
+and those keep their dates in every zone. Invalid values raise ``ValueError``.
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from datetime import date, datetime, time, timedelta, tzinfo
 from itertools import islice, takewhile, zip_longest
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import msgspec
 
@@ -29,6 +30,8 @@ _PARTS: Final = {
 }
 """The rule parts that are supported with each frequency, besides COUNT and UNTIL."""
 _WEEKDAYS: Final = ("MO", "TU", "WE", "TH", "FR", "SA", "SU")
+_DAY: Final = timedelta(days=1)
+_LAST_MINUTE: Final = timedelta(hours=23, minutes=59)
 
 
 class Zones(msgspec.Struct, frozen=True):
@@ -38,6 +41,21 @@ class Zones(msgspec.Struct, frozen=True):
     """The scenario's ``timezone`` option, which applies to all events."""
     declared: tzinfo | None
     """The calendar's own zone, which applies to events in UTC."""
+
+
+class Period(NamedTuple):
+    """One occurrence of an event."""
+
+    start: datetime
+    end: datetime
+    has_two_dates: bool
+    """Whether its start is written as midnight UTC, when the market is still in the day before."""
+
+
+def _is_utc_midnight(value: object) -> bool:
+    if not isinstance(value, datetime):
+        return False
+    return value.utcoffset() == timedelta() and value.time() == time()
 
 
 def listed(event: Any, name: str) -> list[Any]:
@@ -72,6 +90,9 @@ class Timing:
             self._length = length
         if self._length < timedelta():
             raise ValueError("ends before it starts")
+        starts_a_day = self._first.time() == time() and (not self._own or _is_utc_midnight(start))
+        rest = self._length % _DAY
+        self._has_whole_days: Final = starts_a_day and (not rest or rest >= _LAST_MINUTE)
 
     def _zone(self, start: date, zones: Zones) -> tzinfo | None:
         """The zone in which the event's dates count. Raises ``ValueError`` if it is unknown."""
@@ -94,17 +115,31 @@ class Timing:
             return datetime.combine(value, time())
         raise ValueError(f"has {value} in place of a date")
 
-    def _local(self, wall: datetime) -> datetime:
-        return self._in(self._market, wall.replace(tzinfo=self._own))
+    def _is_written_day(self, value: date) -> bool:
+        """Whether a time stands for its date, which no time zone changes."""
+        return self._has_whole_days and _is_utc_midnight(value)
 
-    def periods(self, replaced: Iterable[date]) -> Iterator[tuple[datetime, datetime]]:
-        """Yield the start and end of each occurrence, except EXDATEs and ``replaced`` ones."""
+    def _local(self, value: date) -> datetime:
+        """The time in the market's zone at which an occurrence with this start begins."""
+        if self._is_written_day(value):
+            return datetime.combine(value, time())
+        return self._in(self._market, value)
+
+    def periods(self, replaced: Iterable[date]) -> Iterator[Period]:
+        """Yield each occurrence, except EXDATEs and ``replaced`` ones."""
         excepted = [*replaced, *self._dates("EXDATE")]
         # A date without a time names the occurrence on that day in the market's zone.
-        skipped = {self._in(self._market, it).date() for it in excepted}
-        for start, length in self._starts():
-            if self._local(start).date() not in skipped:
-                yield self._local(start), self._local(start + length)
+        skipped = {self._local(it).date() for it in excepted}
+        for written, length in self._starts():
+            start = self._local(written)
+            if start.date() in skipped:
+                continue
+            if self._is_written_day(written):
+                end = start + length
+            else:
+                end = self._in(self._market, written + length)
+            is_earlier = self._in(self._market, written).date() < written.date()
+            yield Period(start, end, has_two_dates=is_earlier and _is_utc_midnight(written))
 
     def disputed_rules(self) -> Iterator[str]:
         """Describe both readings of each yearly rule that leaves its month or weekday open.
@@ -146,13 +181,16 @@ class Timing:
         return [item.dt for values in listed(self._event, name) for item in values.dts]
 
     def _starts(self) -> Iterator[tuple[datetime, timedelta]]:
-        yield self._first, self._length
+        """Yield the start of each occurrence, with its zone if it has one, and its length."""
+        yield self._first.replace(tzinfo=self._own), self._length
         for rule in listed(self._event, "RRULE"):
-            yield from ((start, self._length) for start in self._repeated(rule))
+            for start in self._repeated(rule):
+                yield start.replace(tzinfo=self._own), self._length
         for extra in self._dates("RDATE"):
             begin, end = extra if isinstance(extra, tuple) else (extra, self._length)
             start = self._in(self._own, begin)
-            yield start, end if isinstance(end, timedelta) else self._in(self._own, end) - start
+            length = end if isinstance(end, timedelta) else self._in(self._own, end) - start
+            yield begin if self._is_written_day(begin) else start.replace(tzinfo=self._own), length
 
     def _repeated(self, rule: Any) -> Iterator[datetime]:
         """The occurrences after DTSTART, which is the first even if the rule doesn't match it."""

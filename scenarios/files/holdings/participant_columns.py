@@ -8,7 +8,10 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Final
+
+from msgspec.structs import replace
 
 from scenarios.errors import did_you_mean, quoted
 from scenarios.files import names
@@ -23,7 +26,7 @@ from scenarios.files.meanings import meanings_needed
 from scenarios.files.options import IGNORE, SECOND_ID, OptionNeeded, Reading, SkippedLines
 from scenarios.files.quantities.money_words import MONEY, is_unit, unit_of, with_codes
 from scenarios.files.records import HARMLESS, NIL, Column, is_placeholder
-from scenarios.files.sheets import FileError, Remedy, Sheet, same, words
+from scenarios.files.sheets import FileError, Remedy, Sheet, folded, same, words
 from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.syntax.shorthands import city_key
 
@@ -115,6 +118,30 @@ def _headers(sheets: list[Sheet], options: Reading) -> list[Header]:
 def find_columns(sheets: list[Sheet], options: Reading) -> tuple[Header, dict[str, int]]:
     """The list's header, and the index of each field's or asset's column. Raises ``FileError``."""
     header = _only_header(sheets, options)
+    try:
+        return header, _places(header, options)
+    except OptionNeeded:
+        # The rows that `where` leaves out may repeat the names, or fill further columns.
+        if options.where:
+            with suppress(FileError):
+                return header, _places(_without_other_groups(header, options), options)
+        raise
+
+
+def _without_other_groups(header: Header, options: Reading) -> Header:
+    """The table without the rows that have another value in a column of ``where``."""
+    rows = header.sheet.rows[header.index + 1 :]
+    for name, value in options.where.items():
+        # A blank cell may repeat the one above.
+        wanted = {"", *map(folded, (value, *value.split("|")))}
+        for index in (n for n, title in enumerate(header.names) if same(title, name)):
+            long_enough = (row for row in rows if index < len(row.cells))
+            rows = [row for row in long_enough if folded(str(row.cells[index])) in wanted]
+    rows = [*header.sheet.rows[: header.index + 1], *rows]
+    return replace(header, sheet=replace(header.sheet, rows=rows))
+
+
+def _places(header: Header, options: Reading) -> dict[str, int]:
     titles = header.names
     places = _stated(titles, options)
     unknown = {}
@@ -161,7 +188,7 @@ def find_columns(sheets: list[Sheet], options: Reading) -> tuple[Header, dict[st
             for example in question.examples:
                 example["columns"] = {"name": asked["name"] + 1}
         raise question
-    return header, places
+    return places
 
 
 def _country_index(

@@ -207,3 +207,46 @@ def test_disputed_yearly_rule_keeps_its_dates_and_offers_a_rule_for_each_reading
 )
 def test_rule_with_a_single_reading_gets_no_warning(rule: str) -> None:
     assert not days_and_warnings(f"RRULE:FREQ={rule}")[1]
+
+
+MIDNIGHT = "DTSTART:20270531T000000Z"
+
+
+def closed_in(zone: str, event: str, **options) -> tuple[str, list[str]]:
+    """The days that an event closes in a market's time zone, and the warnings."""
+    reading = Reading(file="", timezone=zone, currencies={}, **options)
+    return closed(ics(event), reading), reading.summary.warnings
+
+
+@pytest.mark.parametrize("zone", ["America/Chicago", "Pacific/Honolulu", "Australia/Sydney"])
+@pytest.mark.parametrize("listed", [(), ("",)], ids=["plain", "listed as closed"])
+@pytest.mark.parametrize(
+    ("event", "days"),
+    [
+        (MIDNIGHT, "270531"),
+        (f"{MIDNIGHT}|DTEND:20270602T000000Z", "270531 270601"),
+        (f"{MIDNIGHT}|DTEND:20270531T235959Z", "270531"),
+        (f"{MIDNIGHT}|RRULE:FREQ=DAILY;COUNT=3|EXDATE:20270601T000000Z", "270531 270602"),
+        ("DTSTART;VALUE=DATE:20270531|RDATE:20270906T000000Z", "270531 270906"),
+    ],
+)
+def test_whole_days_from_midnight_utc_keep_their_dates(zone, listed, event, days) -> None:
+    assert closed_in(zone, event, closed=listed)[0] == days
+
+
+@pytest.mark.parametrize(
+    ("event", "day"), [(MIDNIGHT, "2027-05-31"), (f"{MIDNIGHT}|DURATION:PT1H", "2027-05-30")]
+)
+def test_midnight_utc_gets_a_warning_where_it_is_on_the_day_before(event: str, day: str) -> None:
+    days, (warning,) = closed_in("America/Chicago", f"{event}|SUMMARY:Spring", closed=("Spring",))
+    assert days == day[2:].replace("-", "")
+    assert f'"Spring" on {day} (line 3)' in warning
+    assert closed_in("Asia/Karachi", event, closed=("",)) == ("270531", [])
+
+
+@pytest.mark.parametrize("other", ["DTSTART:2021", f"{DAY}|DESCRIPTION:Public holiday in Bavaria"])
+def test_an_event_that_where_leaves_out_does_not_block_the_calendar(other: str) -> None:
+    text = ics("DTSTART:20210324|LOCATION:Hesse", f"{other}|LOCATION:Bavaria")
+    assert closed(text, FileTable(file="", where={"LOCATION": "Hesse"})) == "210324"
+    with pytest.raises(FileError):
+        closed(text, FileTable(file="", where={"LOCATION": "Bavaria"}))

@@ -37,6 +37,53 @@ def test_totals_outside_the_selected_section_are_no_question() -> None:
     assert total_held(text, 'FILE.where.section="Issued"') == 5
 
 
+BOOKS = "Book,Holder,Amount\nNorth,Ash,11.50\nNorth,Elm,22.50\nSouth,Oak,47\n{}\nSouth,Fir,3"
+NORTH, SOUTH = 'FILE.where.Book="North"', 'FILE.where.Book="South"'
+
+
+@pytest.mark.parametrize(
+    "row",
+    [
+        "South,Total Harbour Holdings,9",
+        "South,Total,51",
+        "South,Average,25",
+        "South,Yew,1,200",
+        'South,Yew,"1.200,50"\nSouth,Box,0.25',
+    ],
+)
+def test_a_doubtful_row_blocks_a_file_only_if_where_selects_it(row: str) -> None:
+    text = BOOKS.format(row)
+    assert total_held(text, NORTH) == 34
+    assert not loaded("balances", text, CUSTODIAN, NORTH).warnings
+    assert "line 5" in str(refused("balances", text, CUSTODIAN, SOUTH))
+
+
+def test_a_doubtful_row_that_is_left_out_still_begins_its_group() -> None:
+    text = "Book,Holder,Amount\nNorth,Ash,11\n,Elm,23\nSouth,Total Harbour Holdings,9\n,Fir,3"
+    assert total_held(text, NORTH, 'FILE.blanks="repeat"') == 34
+    assert 'blanks = "' in str(refused("balances", text, CUSTODIAN, NORTH))
+
+
+def test_a_wrong_total_of_all_groups_is_a_warning_under_where() -> None:
+    text = BOOKS.format("South,Yew,1") + "\n,Total,99"
+    assert total_held(text, NORTH) == 34
+    (warning,) = loaded("balances", text, CUSTODIAN, NORTH).warnings
+    assert "a difference of +14.00" in warning
+    assert "skip = [7]" in warning
+    assert not loaded("balances", text, CUSTODIAN, NORTH, "FILE.skip=[7]").warnings
+
+
+def test_a_split_number_before_the_column_of_where_is_refused() -> None:
+    text = "Holder,Amount,Book\nAsh,11,North\nElm,1,200,North"
+    assert "if 1,200 is one number" in str(refused("balances", text, CUSTODIAN, NORTH))
+
+
+def test_the_names_in_a_list_of_participants_may_repeat_in_rows_that_are_left_out() -> None:
+    rows = "{0},Ash,bank,{1}\n{0},Elm,bank,{1}0\n"
+    text = "Book,Bank,Role,Cash\n" + rows.format("South", 7) + rows.format("North", 5)
+    assert sorted(holdings(loaded("balances", text, NORTH)).values()) == [5_00, 50_00]
+
+
 PARTS = [
     (HOLDERS + "Gesamt,730\ndavon Ausland,60", 5),
     (HOLDERS + "Total,730\nInland,700\nAusland,30", 5),
