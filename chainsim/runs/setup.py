@@ -145,9 +145,13 @@ class Setup:
     @cached_property
     def places(self) -> list[Place | None]:
         """Each planned transaction's ``Place`` in the dependency order; None if it never waits."""
-        unannounced = self.scenario.meanings.unannounced_orders
-        overlap_us = self.world.settings.answer_us
-        return list(places(self.plan, overlap_us, unannounced_orders=unannounced))
+        in_order = places(
+            self.plan,
+            self.world.settings.answer_us,
+            unannounced_orders=self.scenario.meanings.unannounced_orders,
+            seats_hold_rounds=self.scenario.as_release in ("0.13.0", "0.14.0", "0.15.0"),
+        )
+        return list(in_order)
 
     def starts_with_client(self, party: str) -> bool:
         """Whether the party has a client that did not join during the run."""

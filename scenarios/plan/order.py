@@ -10,6 +10,8 @@ From schema 5, a restrictive order comes unannounced. It waits for earlier round
 wait for it: its signers, later orders, steps that may undo it, and steps with ``wait = true``.
 A ``move`` holds up no round either. Only these wait for it: steps on its accounts, orders against
 its parties, and steps with ``wait = true``.
+Nor do the verbs ``admit`` and ``expel``, unless they state ``wait = true``. Only these wait for
+them: later changes of seats, a script's transactions, and steps with ``wait = true``.
 
 ``chainsim.simulation.dispatch`` follows this order, and the check ``step-order`` verifies it.
 """
@@ -62,6 +64,8 @@ ALL_ORDERS: Final = "all orders"
 """The group to which every unannounced order belongs."""
 ALL_MOVES: Final = "all moves"
 """The group to which every step of a ``move`` belongs."""
+ALL_SEATS: Final = "all changes of seats"
+"""The group of the steps of ``admit`` and ``expel``."""
 
 PHASES: Final[dict[Ordering, int]] = {"day-terms": -2, "day-start": -1, "day-end": 1}
 """The orderings whose steps come before (negative) or after the other steps of their instant."""
@@ -95,7 +99,7 @@ class Place(msgspec.Struct, frozen=True, gc=False):
     """Whether the ledger refuses the step unless its debits are funded, instead of queueing it.
     Such a step overlaps others only if the balances on the ledger cover it."""
     order_groups: tuple[str, ...] = ()
-    """The groups of an unannounced order or a move, which hold up no round; else empty."""
+    """The groups of an unannounced order, move or change of seats, which hold up no round."""
     awaited_groups: tuple[str, ...] = ()
     """The step waits for the unannounced orders of earlier rounds that are in these groups."""
 
@@ -164,22 +168,32 @@ def body_of(step: Submission) -> tx.Body | None:
 
 
 def places(
-    plan: Iterable[Submission], overlap_us: int, *, unannounced_orders: bool = False
+    plan: Iterable[Submission],
+    overlap_us: int,
+    *,
+    unannounced_orders: bool = False,
+    seats_hold_rounds: bool = False,
 ) -> Iterator[Place | None]:
     """Yield each planned transaction's ``Place``, or None for one that waits for no other.
 
     ``overlap_us`` is the time in which a healthy network gives a result. Steps that may overlap
     don't wait for such recent ones on their accounts, so that the order limits no load.
+    With ``seats_hold_rounds``, all later steps wait for ``admit`` and ``expel``, as up to 0.15.0.
     """
     placer = _Placer(overlap_us)
     groups: set[str] = set()
     for _, instant in groupby(plan, lambda step: (step.at_us, PHASES.get(step.ordering))):
         steps = list(instant)
         for step, place in zip(steps, placer.instant(steps), strict=True):
-            yield _among_orders(step, place, groups) if place and unannounced_orders else place
+            if place and unannounced_orders:
+                yield _among_orders(step, place, groups, seats_hold_rounds=seats_hold_rounds)
+            else:
+                yield place
 
 
-def _among_orders(step: Submission, place: Place, groups: set[str]) -> Place:
+def _among_orders(
+    step: Submission, place: Place, groups: set[str], *, seats_hold_rounds: bool
+) -> Place:
     """Relate a step to the unannounced orders so far, whose ``groups`` an order adds to."""
     signers = [f"orders of {party}" for party in (step.party, *step.cosigners)]
     own: tuple[str, ...] = ()
@@ -202,9 +216,28 @@ def _among_orders(step: Submission, place: Place, groups: set[str]) -> Place:
         body = body_of(step)
         target = _target_of(body) or getattr(body, "account", "") or getattr(body, "source", "")
         known.append(f"moves of {target}" if target else ALL_MOVES)
+    if (
+        step.verb
+        and step.verb.spec.is_about_seat
+        and not (step.verb.spec.wait or seats_hold_rounds)
+    ):
+        own = (ALL_SEATS,)
+    if ALL_SEATS in groups and _follows_seats(step):
+        known = [*known, ALL_SEATS]
     groups.update(own)
     awaited = tuple(group for group in known if group in groups)
     return replace(place, order_groups=own, awaited_groups=awaited) if awaited or own else place
+
+
+def _follows_seats(step: Submission) -> bool:
+    """Whether a step waits for earlier ``admit`` and ``expel`` verbs. A script's transaction may
+    depend on the seats in any way, and a revocation takes one away."""
+    if step.is_scripted or step.ordering == "round":
+        return True
+    if step.verb:
+        return step.verb.spec.is_about_seat or bool(step.verb.spec.revoke)
+    body = body_of(step) if step.type == "LICENCE_SET" else None
+    return isinstance(body, tx.LicenceSet) and body.state == "REVOKED"
 
 
 def _target_group(type_: str, step: Submission) -> str:

@@ -74,12 +74,15 @@ def of_workload(
     context = context_of(scenario, genesis, keys, index)
     workload = scenario.workload[index]
     usual, name = workload.ordering(context), workload_name(scenario.workload, index)
+    is_scripted = isinstance(workload, Script)
     for submission in workload.submissions(context):
         path = intern(f"{name}.{submission.path}")
         if scenario.ordered is False:
             usual = earlier_ordering(workload, submission, genesis.rules_version)
         ordering = usual if submission.ordering == "usual" else submission.ordering
-        yield msgspec.structs.replace(submission, path=path, ordering=ordering, workload=index)
+        yield msgspec.structs.replace(
+            submission, path=path, ordering=ordering, workload=index, is_scripted=is_scripted
+        )
 
 
 def workload_name(workloads: Sequence[Workload], index: int) -> str:

@@ -143,6 +143,11 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
         """The amount, party or account that follows the verb."""
         return str(getattr(self, self.kind))
 
+    @property
+    def is_about_seat(self) -> bool:
+        """Whether the verb is ``admit`` or ``expel``."""
+        return bool(self.admit or self.expel)
+
     def __str__(self) -> str:
         parts = {self.kind: self.subject, "from": self.from_, "to": self.to, "for": self.for_}
         parts["as"] = self.as_

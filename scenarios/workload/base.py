@@ -267,6 +267,8 @@ class Submission(msgspec.Struct, frozen=True):
     """For the proposal of a trade: the business day whose coupons its cash pays for, if known."""
     fallback: Fallback | None = None
     """For the step that names a buyer's cash account, if the run may use another."""
+    is_scripted: bool = False
+    """Whether a script states the transaction itself, and not as a verb."""
 
     @classmethod
     def of(

@@ -259,7 +259,8 @@ class Queues:
         self._deals: Final[dict[str, Queue]] = defaultdict(lambda: Queue(is_deal=True))
 
     def first(self) -> DispatchStep | None:
-        """The earliest step of the plan that is due, and neither done nor deferred."""
+        """The earliest step of the plan that is due, and neither done nor deferred. Changes of
+        seats that hold up no round don't count, since they move no funds."""
         step = self._rounds.first()
         if self._orders:
             for other in (self._orders[ALL_ORDERS].first(), self._orders[ALL_MOVES].first()):

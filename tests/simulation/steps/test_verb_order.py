@@ -137,3 +137,52 @@ def test_two_verbs_of_governance_end_alike_without_times_and_far_apart(pair, val
 
     untimed = [dict([verb]) for verb in pair]
     assert ending(untimed) == ending([untimed[0] | {"at": "2s"}, untimed[1] | {"at": "17s"}])
+
+
+TWO_EXPULSIONS = [{"at": "10s", "expel": "north"}, {"at": "11s", "expel": "south"}]
+TRANSFER = {"source": "bank/cash", "target": "north/cash", "amount": "1.00 USD"}
+
+
+def sent_before_second_expulsion(step, expulsions=TWO_EXPULSIONS, **fields):
+    """Whether a step's first transaction is sent while the first change is not in force yet."""
+    consensus = {"protocol": "besu", "signatures": "fast"}
+    steps = [*expulsions, step | {"at": "16s"}]
+    run = ran(steps, validators=[*FIVE, "registrar", "bank"], consensus=consensus, **fields)
+    assert run.failures == ()
+    rows = [row for row in run.requests.rows() if row["type"] != "NOOP"]
+    expelled_us = max(row["sent_us"] for row in rows if row["type"] == "VALIDATOR_UPDATE")
+    assert expelled_us > 17_000_000
+    return next(row for row in rows if row["planned_us"] == 16_000_000)["sent_us"] < expelled_us
+
+
+@pytest.mark.parametrize(
+    ("step", "goes_ahead"),
+    [
+        (pay("16s", "bank", "south"), True),
+        ({"onboard": "ann", "by": "bank"}, True),
+        ({"freeze": "bank"}, True),
+        ({"revoke": "south"}, False),
+        (pay("16s", "bank", "north", wait=True), False),
+    ],
+    ids=["pay", "onboard", "freeze", "revoke", "strict"],
+)
+def test_only_a_verb_that_needs_the_seats_waits_for_an_expulsion(step, goes_ahead):
+    assert sent_before_second_expulsion(step) == goes_ahead
+
+
+@pytest.mark.parametrize(
+    ("second", "goes_ahead"), [({}, True), ({"wait": True}, False)], ids=["untimed", "strict"]
+)
+def test_an_expulsion_holds_up_business_only_with_wait(second, goes_ahead):
+    expulsions = [TWO_EXPULSIONS[0], {"expel": "south"} | second]
+    assert sent_before_second_expulsion(pay("16s", "bank", "north"), expulsions) == goes_ahead
+
+
+def test_a_scripted_transaction_and_a_file_of_0_15_0_still_wait_for_an_expulsion():
+    assert not sent_before_second_expulsion({"from": "bank", "tx": "TRANSFER", "body": TRANSFER})
+    assert not sent_before_second_expulsion(pay("16s", "bank", "north"), as_release="0.15.0")
+
+
+def test_a_day_opens_without_waiting_for_an_expulsion():
+    days = {"workload": [{"kind": "days"}], "calendar": {"start": "2027-03-01", "day": "15s"}}
+    assert sent_before_second_expulsion(pay("16s", "bank", "north"), **days)
