@@ -23,13 +23,14 @@ from chainsim.dashboard.model.view_model import ViewModel
 from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.dashboard.sentences.wording import stamp
 from chainsim.report.wording import verdict
-from chainsim.report.wording.fork import ForkAccount, Name, account_of
+from chainsim.report.wording.fork import ForkAccount, account_of
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.service.censors import KeptOut
 from chainsim.results.judging.outcome import Tone, outcome_of
 from chainsim.results.values.fork import Fork
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.service.periods import Service
+from chainsim.results.wording.branches import Name
 from chainsim.trace.inability import Inability
 from consensus.lazy import lazy
 from consensus.types import Committee, NodeId, Sequence, View
