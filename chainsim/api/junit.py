@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 from xml.etree import ElementTree
 
 from chainsim.report.wording import money as wording
-from chainsim.report.wording.verdict import full_verdict
+from chainsim.report.wording.verdict import UNTESTED_LIMIT, full_verdict
 from chainsim.results.judging.expectations import tolerated
 from chainsim.results.values.money.totals import Settlements
 from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSummary
@@ -91,6 +91,8 @@ def _expectation(line: ExpectationLine, summary: RunSummary) -> Case:
         return Case(name, "skipped", f"not applicable: {message}")
     if not line.ok:
         return Case(name, "failure", message)
+    if line.untested:
+        return Case(name, "skipped", f"untested, because {UNTESTED_LIMIT}: {message}")
     if line.missed:
         return Case(name, "skipped", f"missed, which doesn't fail the run: {message}")
     is_vacuous = line.name == "sometimes" and not any(

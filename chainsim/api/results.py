@@ -261,9 +261,12 @@ class Run(Outcome):
     def _details(self) -> Table:
         money = self.summary.money
         rows = [
-            (heading, f"{wording.value(money, part, line.asset)} ({part.count:,})")
+            (
+                wording.heading(money, column),
+                f"{wording.value(money, part, line.asset)} ({part.count:,})",
+            )
             for line in money.totals
-            for column, heading in wording.HEADINGS.items()
+            for column in wording.HEADINGS
             if (part := line.part(column))
         ]
         if rows and (limit := wording.SOURCES[money.source]):

@@ -113,10 +113,13 @@ def _write(compared: Comparison, folders: list[Path], target: Path) -> None:
 
 
 def _fields(compared: Comparison) -> dict[str, object]:
+    from chainsim.report.differences import MONEY, NOT_LATE
+
     fields = ("section", "name", "values", "change", "equal")
     rows = [{name: getattr(row, name) for name in fields} for row in compared.rows]
     for row in rows:
-        row["name"] = RELEASED_LABELS.get(row["name"], row["name"])
+        name = RELEASED_LABELS.get(row["name"], row["name"])
+        row["name"] = name.replace(NOT_LATE, "on time") if row["section"] == MONEY else name
     return {
         "equal": compared.equal,
         "runs": compared.runs,

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from msgspec.structs import replace
+
 from chainsim.cli import options, output
 from chainsim.protocols.external.commands import flag
 from chainsim.support.exit_codes import ExitCode
@@ -29,6 +31,10 @@ def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool
     from chainsim.trace.unsafe_quorum import FORKING_RUN
 
     brief = options.is_brief()
+    if not options.is_verbose():
+        # What a change has set aside matters only if the run missed some of it.
+        lines = tuple(line for line in summary.expectations if line.missed_keys != ())
+        summary = replace(summary, expectations=lines)
     steps = _steps(summary, MAX_COMMANDS if brief else 0)
     if has_only_short_certificates(summary):
         steps.append(("see a fork", f"{output.invocation()} {FORKING_RUN}"))

@@ -39,6 +39,8 @@ from scenarios.tables.metrics import METRICS
 
 ITEM_KEYS: Final = ("kind", "series", "reference", "debtor", "creditor", "bid")
 """The fields that identify an obligation, auction, bid or log row in a list of the settlement."""
+NOT_LATE: Final = "settled, not late"
+"""Replaces "on time" in the name of a row, unless all its settlements had a deadline."""
 MONEY: Final = "money"
 """The section with the totals of the table of settlements."""
 
@@ -191,10 +193,12 @@ def _money(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
                 f"{wording.value(it, part, asset)} ({part.count:,})" if part else "0"
                 for it, part in zip(found, parts, strict=True)
             )
-            is_blocked = column == "failed" and any(money.blocked for money in found)
-            yield ComparedRow(
-                MONEY, f"{asset} {'failed or blocked' if is_blocked else heading}", texts
-            )
+            label = heading
+            if column == "on_time" and not all(money.details.had_deadlines for money in found):
+                label = NOT_LATE
+            elif column == "failed" and any(money.blocked for money in found):
+                label = "failed or blocked"
+            yield ComparedRow(MONEY, f"{asset} {label}", texts)
     # A figure that an earlier release didn't record is no difference between the runs.
     if all(money.total_harm for money in found):
         delays = [_delays(remedy.unblocked(harm)) for harm in like_harms(found)]

@@ -69,7 +69,9 @@ def money_table(summary: RunSummary, names: Names) -> MoneyTable:
         ]
 
     return MoneyTable(
-        headings={it: wording.heading(it, summary.is_cut_short).capitalize() for it in columns},
+        headings={
+            it: wording.heading(found, it, summary.is_cut_short).capitalize() for it in columns
+        },
         rounded=list(map(rounded, found.totals)),
         totals=[DueRow(f"Total in {it.asset}", cells(it)) for it in found.totals],
         payers=parties(found.payers),
@@ -122,7 +124,7 @@ def _notes(summary: RunSummary) -> Iterator[str]:
     if any(it.kind == "refund" for it in found.details.totals):
         yield "a refund of reserved cash counts as a payment of the issuer"
     if found.count("delayed"):
-        yield "“Delayed” is later than planned, but before the deadline"
+        yield "“Delayed” is later than planned, but not after any deadline"
     if found.count("late"):
         yield "“Late” is after the end or close of the due day, or after an earlier deadline"
         if scale := time_scale(found.details.day_us):

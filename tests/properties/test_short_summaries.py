@@ -6,7 +6,9 @@ import pytest
 
 import chainsim
 from chainsim.report.story.recovery import interruptions
+from chainsim.report.story.result_line import result_line
 from chainsim.report.wording import money as wording
+from chainsim.results.judging.outcome import untested_faults
 from chainsim.results.values.service.periods import LONG_OUTAGE_US
 from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import spoken
@@ -115,6 +117,38 @@ def check_amounts(summary, words):
     assert sum(not re.search(row, words) for row in amounts) <= counted(words, "amount")
 
 
+def check_claims(run, words):
+    """Only rows with a due time count as on time, and a verdict that isn't good has a reason."""
+    summary, rows = (
+        run.summary,
+        zip(run.settlements["outcome"], run.settlements["due_us"], strict=True),
+    )
+    due = [due_us for outcome, due_us in rows if outcome == "on-time" and due_us is not None]
+    said = re.search(r" settled ([\d,]+) of [\d,]+ on time \(by ", words)
+    assert (int(said[1].replace(",", "")) if said else 0) == len(due)
+    if len(due) < summary.money.count("on_time"):
+        assert re.search("no deadline, longest delay", words)
+        assert "were on time" not in words
+    if untested_faults(summary):
+        assert "met no request" in words or counted(words, "warning")
+    if summary.outcome.tone != "good" and not summary.fork:
+        assert re.search(
+            r"(found, but|fails:|VIOLATED:|expects:|ignores:) \w", result_line(summary)
+        )
+
+
+@pytest.mark.usefixtures("shared_runs")
+@pytest.mark.filterwarnings("ignore:idle time on unreliable links")
+@pytest.mark.parametrize("seed", sized((2,), range(40)))
+def test_market_without_business_days_calls_only_payments_with_a_deadline_on_time(seed):
+    market = site_market(seed)
+    del market["calendar"]["hours"]
+    market["workload"] = [{**market["workload"][1], "start": "9h", "stop": "12h"}]
+    market["faults"] = [each for each in market["faults"] if "when" not in each]
+    run = chainsim.run(load(market))
+    check_claims(run, " ".join(brief(run.summary, run.scenario).split()))
+
+
 @pytest.mark.usefixtures("shared_runs")
 @pytest.mark.filterwarnings("ignore:idle time on unreliable links")
 @pytest.mark.filterwarnings("ignore:.*sells the bill at face value")
@@ -129,6 +163,7 @@ def test_short_summary_fits_and_shows_or_counts_all_that_went_wrong(seed):
     check_opening(words)
     check_expectations(summary, words)
     check_amounts(summary, words)
+    check_claims(run, words)
     if not (summary.fork or summary.outcome.violated or wording.defaulted(summary.money)):
         assert fits_one_screen(summary, run.scenario), text
         opening = text.split("\n", 1)[1].strip().split("\n  ")[0]

@@ -262,7 +262,9 @@ def statements(result: RunResult) -> list[Statement]:
     closing += "; settled" if result.ended == "settled" else "; time is up"
     phrases = [phrase.text for phrase in verdict.concerns(result)]
     phrases += verdict.missed_aside(result)
-    concerns = "; ".join((*verdict.money(result), *phrases, *verdict.proof(result)))
+    concerns = "; ".join(
+        (*verdict.failures(result), *verdict.money(result), *phrases, *verdict.proof(result))
+    )
     first, *rest = filter(None, (closing, concerns) if code or result.fork else (concerns, closing))
     return [
         Statement("RESULT", outcome.tone, first),

@@ -58,7 +58,7 @@ def alarms(summary: RunSummary, outcome: Outcome, names: Names | None = None) ->
     elif summary.ended == "failed":
         yield "the simulator failed before the end, so this covers only the part that ran"
     yield from (f"the ledger split for a time: {it.repair}" for it in summary.checks if it.repair)
-    yield from _broken(summary)
+    yield from violations(summary)
     yield from quorum_alarm(summary)
     if summary.has_unrecorded_fork:
         yield (
@@ -72,7 +72,7 @@ def alarms(summary: RunSummary, outcome: Outcome, names: Names | None = None) ->
         yield from _expected(summary, outcome, names or Names(summary))
 
 
-def _broken(summary: RunSummary) -> list[str]:
+def violations(summary: RunSummary) -> list[str]:
     """Describes the most severe failed check of each kind; the others usually follow from it. Money
     checks are omitted after a fork, because they then compare different branches."""
     failed = {check.name: check for check in _failures(summary)}

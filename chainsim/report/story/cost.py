@@ -256,7 +256,7 @@ def _result(story: Story, group: Sequence[Setback]) -> str:
             )
         case "delayed":
             delay = _up_to(group) + long_duration(longest_us)
-            return f"met its deadline, but settled {delay} later than planned"
+            return f"settled {delay} later than planned"
     verb = "settled"
     # What the faults only made later would have missed the close without them too.
     if story.money.missed_close and first.result != "later":

@@ -19,7 +19,7 @@ from chainsim.report.wording import credit as credit_wording
 from chainsim.report.wording import money as wording
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.verdict import Phrase, business_wait, concerns, on_branch
-from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.judging.outcome import outcome_of, untested_faults
 from chainsim.results.values.money.orders import Escape
 from chainsim.results.values.money.setbacks import Setback
 from chainsim.results.values.summary import RunSummary
@@ -113,7 +113,7 @@ def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator
             yield phrase._replace(text=phrase.text + _because_of_move(summary, names))
         elif phrase.topic == "diverged":  # The phrase begins with an id.
             yield phrase._replace(text=f"after a software bug, {phrase.text}")
-        elif phrase.topic not in ("outage", "short-outages", "idle-faults"):
+        elif phrase.topic not in ("outage", "short-outages", "idle-faults", "untested-faults"):
             # The sentence on the service has the outages, and each fault without effect has a row.
             yield phrase
     if not story.outcome.concerns:
@@ -159,6 +159,8 @@ def _service(summary: RunSummary, story: Story) -> Phrase:
             return Phrase("outage", "availability is unknown")
         if story.outcome.violated:
             return Phrase("outage", "")
+        if all(fault.untested for fault in summary.effective_faults) and untested_faults(summary):
+            return Phrase("outage", "no request met a fault, so the service is untested")
         is_sure = not recovery.is_presumed
         return Phrase("outage", "the network kept serving" if is_sure else "no outage was seen")
     outages, length = interruptions(summary), outage_length(summary, recovery)
@@ -180,5 +182,7 @@ def _business(summary: RunSummary, story: Story, *, is_calm: bool) -> Phrase:
     money = summary.money
     is_complete = money.totals and money.count("on_time") == money.count("due")
     if is_complete and money.source == "plan" and not summary.transactions.open:
-        return Phrase("money", "all settlements were on time")
+        if money.details.had_deadlines:
+            return Phrase("money", "all settlements were on time")
+        return Phrase("money", "all settlements were completed")
     return Phrase("money", "no faults were injected" if is_calm and not summary.faults else "")

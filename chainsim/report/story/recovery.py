@@ -120,7 +120,7 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
         elif self.completed is False and self.is_only_unsold:
             scope = "a planned issue fell short; nothing else failed or was late"
         elif self.completed is False and self.is_only_late:
-            scope = "not on time, although everything settled in the end"
+            scope = "not by the end of the day or a deadline, although all settled in the end"
         elif self.completed is False:
             scope = "not in full by the close and all deadlines"
         return (

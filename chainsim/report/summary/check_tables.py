@@ -15,6 +15,7 @@ HOLDS: Final = Cell("✓", "good")
 FAILS: Final = Cell("✗ FAILS", "bad")
 MISSED: Final = Cell("! missed", "warning")
 """The mark of an unmet expectation that doesn't fail the run."""
+UNTESTED: Final = Cell("! untested", "warning")
 NOT_JUDGED: Final = Cell("○", "dim")
 
 
@@ -57,11 +58,12 @@ def expectation_table(summary: RunSummary) -> Table:
         if line.is_met and (line.subject == "step" or is_surplus):
             smooth += 1
         elif not line.applicable:
-            rows.append((NOT_JUDGED, Cell(f"{line.title}: {line.wanted}: {line.got}", "dim")))
+            text = f"{line.title}: {line.shown.wanted}: {line.shown.got}"
+            rows.append((NOT_JUDGED, Cell(text, "dim")))
         elif not line.asked:
             rows.append((Cell("·", "dim"), f"{line.name}: {line.got}; this doesn't fail the run"))
-        elif line.missed:
-            rows.append((MISSED, _comparison(line)))
+        elif line.missed or line.untested:
+            rows.append((MISSED if line.missed else UNTESTED, _comparison(line)))
         else:
             rows.append((HOLDS if line.ok else FAILS, _comparison(line)))
     if smooth:

@@ -6,13 +6,13 @@ from typing import NamedTuple
 
 from chainsim.report.story.facts import Story, story_of
 from chainsim.report.story.opening import opening
+from chainsim.report.story.result_line import result_line
 from chainsim.report.summary.details import details
 from chainsim.report.summary.findings import findings
 from chainsim.report.summary.lanes import Timeline, timeline_of
 from chainsim.report.summary.rows import figures, unexpected
 from chainsim.report.summary.table import Row
 from chainsim.report.wording.names import Names, names_of
-from chainsim.report.wording.verdict import result_line
 from chainsim.results.values.summary import RunSummary
 from chainsim.results.values.window import lengthening
 from chainsim.support.text.parties import with_labels

@@ -14,20 +14,24 @@ from chainsim.report.summary.check_tables import FAILS, MISSED
 from chainsim.report.summary.table import Row
 from chainsim.report.wording import credit as credit_wording
 from chainsim.report.wording import money as wording
+from chainsim.report.wording import obligations as row_wording
 from chainsim.report.wording.fork import side
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.verdict import (
+    UNTESTED,
+    UNTESTED_LIMIT,
     business_wait,
+    missed_aside,
     on_branch,
     remarks,
     still_waiting,
     uncounted_wait,
 )
-from chainsim.results.judging.outcome import idle_faults, outcome_of
+from chainsim.results.judging.outcome import idle_faults, outcome_of, untested_faults
 from chainsim.results.values.highlights import Highlights
 from chainsim.results.values.money.totals import Breach
 from chainsim.results.values.service.periods import OUTAGE_STATES, spans_of
-from chainsim.results.values.summary import OF_WORKLOAD, NodeLine, RunSummary
+from chainsim.results.values.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
 from chainsim.results.values.window import labelled
 from chainsim.results.wording.branches import scope
 from chainsim.results.wording.changes import entry_failure
@@ -52,6 +56,7 @@ SHOWN_ELSEWHERE: Final = (
     "overnight",
     "unserved",
     "idle-faults",
+    "untested-faults",
 )
 """The concerns that the timeline, the table of steps or rows of their own show."""
 
@@ -82,9 +87,8 @@ def figures(summary: RunSummary, scenario: Scenario | None, told: Container[str]
     yield Row("finality", _finality(summary))
     yield Row("settled", _settled(summary))
     # What a pass leaves out comes next, because no other part of the summary shows it.
-    for line in summary.expectations:
-        if line.missed_keys:
-            yield Row("set aside", line.got, "warning")
+    yield from (Row("set aside", text, "warning") for text in missed_aside(summary))
+    yield from _untested(summary)
     for phrase in warnings(summary):
         if phrase.topic == "liveness-not-judged" and phrase.topic not in told:
             yield Row("warning", phrase.text, "warning", "warning")
@@ -117,10 +121,8 @@ def figures(summary: RunSummary, scenario: Scenario | None, told: Container[str]
         yield Row("evidence", f"signed proof that {listed(first_few(summary.culprits))} cheated")
     yield Row("observers", GAP.join(_states(summary, summary.observers)))
     for fault in idle_faults(summary) if "idle-faults" in outcome_of(summary).concerns else ():
-        who = f" of {fit_names(fault.places or fault.nodes, NAME_CELLS)}" if fault.nodes else ""
-        when = f" at {moment(summary, fault.from_us)}" if fault.began else ""
-        text = f"the {fault.kind} fault{who}{when} did nothing: {fault.no_effect}"
-        yield Row("warning", text, "warning", "warning")
+        text = f"the {fault.kind} fault{_who_and_when(summary, fault)} did nothing"
+        yield Row("untested", f"{text}: {fault.no_effect}", "warning", "warning")
     for sale in sorted(summary.settlement.auctions, key=lambda sale: -sale.differing):
         if sale.compared:
             share = f"{sale.compared - sale.differing} of {sale.compared}"
@@ -128,6 +130,21 @@ def figures(summary: RunSummary, scenario: Scenario | None, told: Container[str]
     yield from (Row("credit", text) for text in credit_wording.totals(summary.money))
     yield Row("refused", _refused(summary))
     yield from (Row("note", text) for text in remarks(summary))
+
+
+def _untested(summary: RunSummary) -> Iterator[Row]:
+    """One row for the faults that met no request, and one for the limits that so show nothing."""
+    if faults := untested_faults(summary):
+        named = first_few(f"{fault.kind}{_who_and_when(summary, fault)}" for fault in faults)
+        yield Row("untested", f"{listed(named)} {UNTESTED}", "warning", "warning")
+    if titles := first_few(line.title for line in summary.expectations if line.untested):
+        text = f"the limit on {listed(titles)}: {UNTESTED_LIMIT}"
+        yield Row("untested", text, "warning", "warning")
+
+
+def _who_and_when(summary: RunSummary, fault: FaultLine) -> str:
+    who = f" of {fit_names(fault.places or fault.nodes, NAME_CELLS)}" if fault.nodes else ""
+    return who + (f" at {moment(summary, fault.from_us)}" if fault.began else "")
 
 
 def _lost_service(summary: RunSummary) -> Iterator[Row]:
@@ -176,7 +193,7 @@ def _losses(summary: RunSummary) -> Iterator[Row]:
                 text = wording.attributed(money, text, column, ", due to the faults")
             if column == "failed" and money.blocked:
                 text += f"; of the total, {wording.blocked(money)}"
-            yield Row(wording.heading(column, summary.is_cut_short), text, "amount")
+            yield Row(wording.heading(money, column, summary.is_cut_short), text, "amount")
     if money.count("extra"):  # it offsets what failed because of the faults
         yield Row("extra", wording.extra(money), "amount", "warning")
     for firm in (summary.highlights or Highlights()).custody or ():
@@ -246,10 +263,22 @@ def _settled(summary: RunSummary) -> str:
     money = summary.money
     if not money.totals:
         return ""
-    words = f"{money.count('on_time'):,} of {money.count('due'):,} on time"
+    timing, settled = money.details.timing, money.count("on_time")
+    undated = money.details.without_deadline
+    words = f"{settled:,} of {money.count('due'):,}"
+    if timing and timing.deadlines:
+        deadline = row_wording.deadline(timing, summary.service.hours)
+        words = f"{settled - undated:,} of {money.count('due'):,} on time ({deadline})"
+        words += f" and {undated:,} more" if undated else ""
+    elif money.count("late"):  # Up to release 0.15.0, a run didn't record its deadlines.
+        words += " not late"
     cash = {line.asset: line.on_time for line in money.totals if line.asset not in money.units}
     if worth := wording.in_assets(money, cash):
         words += f", for {worth}" + (" in cash" if len(cash) < len(money.totals) else "")
+    if timing and undated:
+        words += f"; {undated:,} had no deadline" if timing.deadlines else "; no deadline"
+        if timing.longest_delay_us is not None:
+            words += f", longest delay {long_duration(timing.longest_delay_us)}"
     return f"{words}, measured {scope(summary.fork)}" if summary.fork else words
 
 

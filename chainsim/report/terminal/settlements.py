@@ -24,7 +24,7 @@ def settlements_view(found: Settlements, dot: str, is_cut_short: bool) -> Iterat
     totals = grid("", ">", ">", header=False)
     for line in found.totals:
         for column in (it for it in COLUMNS if line.part(it)):
-            part, label = line.part(column), wording.heading(column, is_cut_short)
+            part, label = line.part(column), wording.heading(found, column, is_cut_short)
             cells = f"{part.count:,}", Text(wording.value(found, part, line.asset))
             totals.add_row(
                 label if column == "due" else f"  {label}", *cells, style=STYLES.get(column)

@@ -46,14 +46,16 @@ class ShortSummary:
         lanes = []
         if overview.timeline:
             lanes = list(timeline_lines(summary, overview.timeline, console))
+        fork, marks = overview.story.fork, ASCII if console.options.ascii_only else UNICODE
+        self._may_scroll: Final = bool(fork or overview.story.outcome.violated)
+        self.verdict: Final = verdict_line(summary, marks, overview.verdict)
         free_lines = SHARED_LINES - len(lanes)
+        if not self._may_scroll:  # The tables make room for a reason that needs further lines.
+            free_lines -= self._height([self.verdict]) - 1
         steps = self._fitted(overview.steps, min(STEP_LINES, free_lines - MIN_FIGURE_LINES))
         figures = self._fitted(overview.figures, free_lines - steps.height)
         self.left_out: Final = [*steps.left_out, *figures.left_out]
         """The rows that the summary only counts."""
-        fork, marks = overview.story.fork, ASCII if console.options.ascii_only else UNICODE
-        self._may_scroll: Final = bool(fork or overview.story.outcome.violated)
-        self.verdict: Final = verdict_line(summary, marks, overview.verdict)
         digest = "" if self._may_scroll else f"digest {summary.digest[:16]} {marks.dot} "
         self._footer: Final = Text(f"  {digest}--verbose prints everything", style="dim")
         parts: list[Sequence[RenderableType]] = [

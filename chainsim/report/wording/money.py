@@ -29,7 +29,7 @@ from chainsim.results.values.money.totals import (
     Sum,
 )
 from chainsim.results.wording.changes import brief_cause
-from chainsim.results.wording.settlements import rounded
+from chainsim.results.wording.settlements import on_time, rounded
 from chainsim.support.text.amounts import amount
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
@@ -93,8 +93,10 @@ def in_assets(summary: Settlements, sums: Mapping[str, Sum], limit: int | None =
     return listed(words)
 
 
-def heading(column: Column, is_cut_short: bool = False) -> str:
+def heading(summary: Settlements, column: Column, is_cut_short: bool = False) -> str:
     """The heading of a column. In a run that is cut short, what is overdue has not failed yet."""
+    if column == "on_time":
+        return on_time(summary.details)
     return "overdue or failed" if is_cut_short and column == "failed" else HEADINGS[column]
 
 
@@ -105,7 +107,7 @@ def outcomes(
     for column in COLUMNS[1:]:
         if part := line.part(column):
             worth = value(summary, part, line.asset)
-            yield column, f"{part.count:,} {heading(column, is_cut_short)} ({worth})"
+            yield column, f"{part.count:,} {heading(summary, column, is_cut_short)} ({worth})"
 
 
 def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
@@ -276,7 +278,11 @@ def delayed(summary: Settlements) -> str:
     longest = long_duration(max(it.longest_delay_us for it in summary.totals))
     delay = f"up to {longest}" if count > 1 else longest
     sums = values(summary, "delayed", MAX_ASSETS)
-    return f"{sums} settled on time, but {delay} later than planned"
+    return f"{sums} {_settled_but(summary)} {delay} later than planned"
+
+
+def _settled_but(summary: Settlements) -> str:
+    return "settled on time, but" if summary.details.had_deadlines else "settled"
 
 
 def _delayed_by_faults(summary: Settlements) -> str:
@@ -288,7 +294,7 @@ def _delayed_by_faults(summary: Settlements) -> str:
         sums = by_asset(caused)
         delay = f"up to {long_duration(max((it.longest_us for it in caused), default=0))} "
     worth = in_assets(summary, sums)
-    return worth and f"{worth} settled on time, but {delay}later than without the faults"
+    return worth and f"{worth} {_settled_but(summary)} {delay}later than without the faults"
 
 
 def escaped_value(summary: Settlements) -> str:

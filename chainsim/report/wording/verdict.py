@@ -18,6 +18,7 @@ from chainsim.results.judging.outcome import (
     gravely_censored,
     idle_faults,
     outcome_of,
+    untested_faults,
 )
 from chainsim.results.values.highlights import Unserved
 from chainsim.results.values.money.orders import ORDER_NOUNS
@@ -47,6 +48,11 @@ FAILURES: Final[dict[Failure, str]] = {
     "liveness": "the network stalls",
 }
 
+UNTESTED: Final = "met no request and caused no outage"
+"""The reason why a fault is untested."""
+UNTESTED_LIMIT: Final = "no fault put it to the test"
+"""The reason why a limit on outages is untested."""
+
 MAX_PHRASES: Final = 3
 """The number of concerns and notes that the closing line has beside its result."""
 
@@ -71,13 +77,22 @@ def verdict(summary: RunSummary) -> str:
     return "; ".join(_with_notes(summary)[0])
 
 
-def result_line(summary: RunSummary) -> str:
-    """The closing line of the short summary: the result, the counts of checks, and any default."""
-    result = f"{_result(summary)}: {_counts(summary, is_short=True)}"
-    default = (phrase.text for phrase in _money(summary) if phrase.topic == "default")
-    if summary.fork and summary.fork.inquiry == "diverged" and not outcome_of(summary).violated:
-        result += "; a fork that an injected bug explains is no violation"
-    return "; ".join((result, *quorum_verdict(summary), *default))
+def default(summary: RunSummary) -> Iterator[str]:
+    """The phrase on an issuer's default, if there is one."""
+    return (phrase.text for phrase in _money(summary) if phrase.topic == "default")
+
+
+def failed_expectation(run: RunResult | RunSummary) -> str:
+    """Name the first expectation that fails the run, and count the others; empty if none does."""
+    # A step that went wrong comes first, because it may be why a limit is missed.
+    failed = sorted((line for line in run.expectations if not line.ok), key=lambda x: not x.step)
+    if not failed:
+        return ""
+    first, *others = failed
+    words = f"{first.title} (wanted {first.shown.wanted}, got {first.shown.got})"
+    if first.step:
+        words = f'the step "{first.step.text}" {first.step.result}'
+    return words + (f", and {len(others):,} more" if others else "")
 
 
 def still_waiting(summary: RunSummary) -> Iterator[str]:
@@ -94,7 +109,8 @@ def proof(run: RunResult | RunSummary) -> Iterator[str]:
         yield f"there is signed proof that {listed(first_few(run.culprits))} cheated"
 
 
-def _result(summary: RunSummary) -> str:
+def result_of(summary: RunSummary) -> str:
+    """The result of the checks and expectations, after any fork."""
     result = conclusion(outcome_of(summary), summary.exit_code)
     return f"{fork_wording.headline(summary.fork)}; {result}" if summary.fork else result
 
@@ -114,8 +130,16 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
         (before if leads and not summary.fork else after).append(phrase.text)
     if "censored" not in outcome_of(summary).concerns and not summary.fork:
         after += still_waiting(summary)
-    result = f"{_result(summary)}: {_counts(summary)}"
+    result = "; ".join((f"{result_of(summary)}: {_counts(summary)}", *failures(summary)))
     return (*before, result, *after, *quorum_verdict(summary), *proof(summary))
+
+
+def failures(run: RunResult | RunSummary) -> Iterator[str]:
+    """Name what fails: the violated properties, and an expectation that decides the exit code."""
+    if checks := [check.name for check in run.checks if not check.ok and check.kind != "coverage"]:
+        yield f"violated: {listed(first_few(checks))}"
+    if run.exit_code == ExitCode.EXPECTATION:
+        yield f"not met: {failed_expectation(run)}"
 
 
 def _serious(summary: RunSummary) -> Iterator[Phrase]:
@@ -153,7 +177,7 @@ def missed_aside(run: RunResult | RunSummary) -> Iterator[str]:
     """Name the missed expectations about the network that a change by hand has set aside."""
     for line in run.expectations:
         if line.missed_keys:
-            yield f"set aside, and missed: {listed(list(line.missed_keys))}"
+            yield f"missed, but not required after your changes: {listed(list(line.missed_keys))}"
 
 
 def remarks(summary: RunSummary) -> Iterator[str]:
@@ -172,21 +196,18 @@ def full_verdict(summary: RunSummary) -> str:
     return "; ".join((verdict(summary), *notes(summary)))
 
 
-def _counts(summary: RunSummary, *, is_short: bool = False) -> str:
-    """The numbers of checks that hold, and of expectations that are met. The short form has only
-    the totals if nothing is wrong, and never counts the checks that had nothing to judge."""
+def _counts(summary: RunSummary) -> str:
+    """The numbers of checks that hold, and of expectations that are met."""
     checks = [check for check in counted(summary) if check.judged]
     asked = [line for line in summary.expectations if line.asked]
     counts = f"{sum(check.ok for check in checks)} of {len(checks)} checks hold"
     abstentions = Counter(check.abstention for check in counted(summary) if not check.judged)
-    if abstentions and not is_short:
+    if abstentions:
         labels = sorted(abstentions, reverse=True)
         counts += f" ({', '.join(f'{abstentions[label]} {label}' for label in labels)})"
     if summary.ended == "interrupted":
         return f"{counts}; expectations are not judged"
-    if is_short and outcome_of(summary).tone == "good":
-        counts = f"{plural(len(checks), 'check')} and {plural(len(asked), 'expectation')}"
-    elif asked:
+    if asked:
         counts += f", {sum(line.is_met for line in asked)} of {len(asked)} expectations are met"
     lines = (line for line in summary.expectations if line.missed_keys is UNSET)
     skipped = [line.subject for line in lines if not line.applicable]
@@ -195,6 +216,8 @@ def _counts(summary: RunSummary, *, is_short: bool = False) -> str:
         # Up to release 0.14.0, they were not judged, and even their number is unknown.
         skipped.remove("set_aside")
         reasons.append("your changes set some aside")
+    if untested := sum(bool(line.untested) for line in asked):
+        reasons.append(f"{untested} untested")
     if asked and skipped:
         reasons.append(f"{len(skipped)} not applicable")
     return f"{counts} ({', '.join(reasons)})" if reasons else counts
@@ -311,6 +334,10 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             yield Phrase(concern, f"{steps} still waited for an earlier one")
         elif concern == "idle-faults":
             yield from without_effect(idle_faults(run), MAX_REASONS)
+        elif concern == "untested-faults":
+            kinds = listed(first_few(fault.kind for fault in untested_faults(run)))
+            count = plural(len(untested_faults(run)), "fault")
+            yield Phrase(concern, f"untested: {count} ({kinds}) {UNTESTED}")
         elif concern == "stuck":
             yield Phrase(concern, "not every honest validator decided a new index after the steps")
 

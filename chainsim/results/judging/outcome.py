@@ -26,6 +26,7 @@ __all__ = [
     "idle_faults",
     "is_undecided",
     "outcome_of",
+    "untested_faults",
 ]
 
 SAFETY_KINDS: Final = ("safety", "money")
@@ -70,6 +71,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
         "untested-order": run.has_untested_order,
         "liveness-not-judged": _is_liveness_unjudged(run),
         "idle-faults": not violated and bool(idle_faults(run)),
+        "untested-faults": bool(untested_faults(run)),
         "stuck": not violated and _is_stuck(run),
     }
     concerns = tuple(it for it in get_args(Concern) if found[it])
@@ -116,6 +118,19 @@ def idle_faults(run: RunResult | RunSummary) -> list[FaultLine]:
         return []
     effective = {it.index for it in run.faults if not it.no_effect}
     return list({it.index: it for it in run.faults if it.index not in effective}.values())
+
+
+def untested_faults(run: RunResult | RunSummary) -> list[FaultLine]:
+    """The faults that had an effect, but met no request and caused no outage, each with its first
+    such period. Empty if the run was cut short, or if a property failed: they may be the cause."""
+    is_violated = any(not check.ok and check.kind != "coverage" for check in run.checks)
+    if run.ended in ("interrupted", "failed") or is_violated or run.schedule:
+        return []
+    first: dict[int, FaultLine] = {}
+    for fault in run.faults:
+        if fault.untested and not fault.no_effect:
+            first.setdefault(fault.index, fault)
+    return list(first.values())
 
 
 def is_named(name: str, check: str, kind: str) -> bool:

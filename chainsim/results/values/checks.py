@@ -146,6 +146,8 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     remarks: tuple[Remark, ...] | msgspec.UnsetType = msgspec.UNSET
     """A verb's remarks, whose text is also in ``covered`` or ``got``. Unset if it has none, and up
     to release 0.14.0."""
+    untested: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set for a limit on outages that is met, if the run has faults and tested none of them."""
 
     @property
     def warnings(self) -> list[Remark]:
@@ -168,6 +170,9 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def shown(self) -> Shown:
         """What was wanted and what the run gave, for people."""
+        if self.missed_keys is not msgspec.UNSET:
+            got = self.got if self.missed_keys else "all met anyway"
+            return Shown(f"your changes made {self.wanted} optional", got)
         return self.readable or Shown(self.wanted, self.got)
 
     @property

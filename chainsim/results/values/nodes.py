@@ -123,6 +123,8 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     refusers: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The members of a coalition that refused to sign a member's removal in this period. The line
     of the removal itself has them only if it failed for lack of signatures."""
+    untested: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if no period of the fault met a request or an outage; unset up to release 0.15.0."""
 
     @property
     def no_effect(self) -> str:

@@ -29,6 +29,7 @@ Concern = Literal[
     "untested-order",
     "liveness-not-judged",
     "idle-faults",
+    "untested-faults",
     "stuck",
 ]
 """A fact that leads the verdict although no check fails, most serious first. ``unpaid``, ``failed``
@@ -42,7 +43,8 @@ Byzantine validators kept a request out for ten seconds or more, or faked its re
 means that money settled which an order blocks without the faults; blocked money is no concern.
 ``untested-order`` means that the plan made a step wait for the delayed order that blocked it,
 unexpectedly, or that the target of a delayed order paid in a run without a comparison.
-``unmet`` means that an expectation of business is missed, but decides no exit code."""
+``unmet`` means that an expectation of business is missed, but decides no exit code.
+``untested-faults`` means that a fault had an effect, but met no request and caused no outage."""
 Failure = Literal["safety", "liveness"]
 
 

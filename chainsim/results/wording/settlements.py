@@ -22,9 +22,17 @@ LABELS: Final[dict[Outcome, str]] = {
 }
 
 
+def on_time(owed: Obligations) -> str:
+    """The label of the outcome ``on-time``, which only claims a deadline that all such rows had."""
+    if owed.had_deadlines:
+        return LABELS["on-time"]
+    return "not late" if owed.count("late") else "settled"
+
+
 def counts(owed: Obligations, gap: str = ", ") -> str:
     """The number of obligations by outcome, worst first."""
-    words = gap.join(f"{count:,} {LABELS[outcome]}" for outcome, count in owed.counts.items())
+    labels = LABELS | {"on-time": on_time(owed)}
+    words = gap.join(f"{count:,} {labels[outcome]}" for outcome, count in owed.counts.items())
     return words + (f" ({owed.delayed:,} of them delayed)" if owed.delayed else "")
 
 

@@ -8,10 +8,10 @@ from datetime import date
 from pathlib import Path
 
 import pytest
+from chainsim.report.narrative import narrative
 
 from chainsim.chain.export.tables import write_tables
 from chainsim.dashboard.app import App
-from chainsim.report.narrative import narrative
 from chainsim.report.wording.money import failed
 from chainsim.report.wording.verdict import verdict
 from chainsim.results.history.receipts import receipts_of

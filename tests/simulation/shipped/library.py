@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from chainsim.report.story.wording import sentences_of
+
 from chainsim.api.chains import verify_folder
 from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
 from chainsim.report.wording.money import defaulted
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import RunSummary

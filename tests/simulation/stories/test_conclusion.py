@@ -1,16 +1,17 @@
 """A summary begins with the worst concern, its amount and its cause."""
 
 import pytest
+from chainsim.report.narrative import seats
+from chainsim.report.story.wording import sentences_of
 
 import chainsim as api
-from chainsim.report.narrative import seats
 from chainsim.report.outages import absences
 from chainsim.report.story.facts import story_of
+from chainsim.report.story.result_line import result_line
 from chainsim.report.story.steps import failed_steps
-from chainsim.report.story.wording import sentences_of
 from chainsim.report.wording import verdict as verdicts
 from chainsim.report.wording.names import Names
-from chainsim.report.wording.verdict import full_verdict, result_line, verdict
+from chainsim.report.wording.verdict import full_verdict, verdict
 from scenarios.loader import load_text
 from tests.simulation.studies.estimated import estimate
 from tests.unit.cli.printed import brief_words

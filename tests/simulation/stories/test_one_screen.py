@@ -141,7 +141,10 @@ def test_a_row_names_the_missed_expectations_that_an_added_fault_set_aside(tmp_p
     path.write_text(NETWORK + "expect = { min_height = 9999, max_view_changes = 0 }")
     scenario = loader.load(str(path), ["--fault=crash node=v3 at=1s for=1s"])
     words = " ".join(brief(chainsim.run(scenario).summary).split())
-    assert "set aside missed min_height ✓ everything holds" in words
+    assert (
+        "set aside missed, but not required after your changes: min_height ✓ everything holds"
+        in words
+    )
     assert "2 expectations digest" in words
 
 
@@ -199,7 +202,9 @@ def test_full_screen_tells_the_outage_once_and_counts_further_failed_steps():
     assert fits_one_screen(run.summary, run.scenario)
     assert "At 11:00 on Monday 12 April, service stopped for 1 h" in text
     counted = re.search(r"and (\d) more step", text)
-    assert text.count("KES from lake") + (int(counted[1]) if counted else 0) == 3
+    rows, _, closing = text.partition("✗ an expectation fails: ")
+    assert 'KES from lake to coast" failed, and 2 more' in closing
+    assert rows.count("KES from lake") + (int(counted[1]) if counted else 0) == 3
     assert "uptime 92.85 % of 14 h open" in text
     assert [words for words in ("no service for", "settled on time") if words in text] == []
 

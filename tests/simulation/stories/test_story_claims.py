@@ -3,11 +3,12 @@
 import re
 
 import pytest
+from chainsim.report.story.wording import paragraphs_of, sentences_of
 
 import chainsim
 from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import paragraphs_of, sentences_of
-from chainsim.report.wording.verdict import full_verdict, result_line
+from chainsim.report.story.result_line import result_line
+from chainsim.report.wording.verdict import full_verdict
 from chainsim.runs.baseline import BESIDE
 from chainsim.support.text.prose import sentences
 from tests.simulation.stories.event_table import events

@@ -3,12 +3,12 @@
 from io import StringIO
 
 import pytest
+from chainsim.report.terminal.queues import queue_rows
 from rich.console import Console
 
 from chainsim.cli.variation_table import tables
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.scene import statements
-from chainsim.report.terminal.queues import queue_rows
 from chainsim.report.terminal.summary import print_summary
 from chainsim.report.wording import money as wording
 from chainsim.report.wording.verdict import full_verdict, verdict

@@ -92,7 +92,7 @@ def test_late_fault_delays_a_payment_of_the_sandbox(chainsim: Chainsim) -> None:
 def test_judgement_survives_in_the_run_folder(chainsim: Chainsim) -> None:
     run = chainsim("run", "quick", "--fault", "crash at=2s", "--set", "workload[0].rate=2/s")
     assert run.returncode == 0
-    assert "set aside: within, min_height, max_view_changes" in run.stdout
+    assert "set aside: your changes made within, min_height, max_view_changes" in run.stdout
     assert chainsim("replay", "@last", "--verify").returncode == 0
 
 

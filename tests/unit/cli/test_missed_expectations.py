@@ -132,7 +132,7 @@ def test_keys_about_the_network_are_named_if_missed_and_leave_the_verdict(expect
 
 
 def test_a_missed_key_that_is_set_aside_is_named_in_every_closing_text(chainsim, tmp_path):
-    path, words = tmp_path / "slow.toml", "set aside, and missed: finality_p99"
+    path, words = tmp_path / "slow.toml", "but not required after your changes: finality_p99"
     path.write_text('extends = "sandbox"\nexpect.finality_p99 = "1s"\n', "utf-8")
     options = ("run", str(path), "--fault", "crash node=primary at=2s")
     for further in (("--out", str(tmp_path)), ("--vary", "consensus.signatures=fast")):

@@ -3,6 +3,8 @@
 import pickle
 
 import pytest
+from chainsim.report.story.wording import sentences_of
+from chainsim.report.terminal.obligations import obligations_view
 from msgspec import UNSET
 from msgspec.structs import replace
 from rich.console import Console
@@ -10,8 +12,6 @@ from rich.console import Console
 import chainsim
 from chainsim.report.money import money_table
 from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
-from chainsim.report.terminal.obligations import obligations_view
 from chainsim.report.wording import money as wording
 from chainsim.report.wording.names import Names
 from chainsim.results.figures.money.totals import MAX_PARTIES

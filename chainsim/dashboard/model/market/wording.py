@@ -13,6 +13,7 @@ from chainsim.report.wording import obligations as row_wording
 from chainsim.results.figures.money.subjects import summarise
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.wording.settlements import LABELS as OUTCOME_LABELS
+from chainsim.results.wording.settlements import on_time
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.refusals import REFUSALS
@@ -30,7 +31,6 @@ LABELS: Final[dict[State, str]] = {
     # Only a comparison with the run without faults shows which part of this they have "held up".
     "held": "waiting",
     "late": "late",
-    "on_time": "on time",
     "open": "open",
 }
 
@@ -54,7 +54,9 @@ def totals(market: Market, asset: str, *, is_exact: bool) -> Iterator[str]:
     for state, sums in market.standing.items():
         if part := sums.get(asset):
             worth = wording.value(market.money, part, asset, is_exact=is_exact)
-            yield f"{part.count:,} {LABELS[state]} ({worth})"
+            is_settled = state == "on_time"
+            label = on_time(market.money.details) if is_settled else LABELS[state]
+            yield f"{part.count:,} {label} ({worth})"
 
 
 def subject(market: Market, item: Item) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from typing import Final
 
 from msgspec import UNSET
 from msgspec.structs import replace
@@ -15,11 +16,17 @@ from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import FaultLine
 from nodes.byzantine.coalition import removed_by
 from nodes.ledger.values.codes import E_QUORUM
+from scenarios.faults import traits_of
 from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.client import ClientFault
+from scenarios.faults.membership import CommitteeChange, ProactiveRecovery
 from scenarios.faults.network import Partition
 from scenarios.faults.process import Crash
 from scenarios.places.sites import nodes_with_standby
 from scenarios.schema import Scenario
+
+_OF_REQUESTS: Final = (ClientFault, CommitteeChange, ProactiveRecovery)
+"""The faults that consist of requests: those of an attacker, and changes of seats or keys."""
 
 
 def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]:
@@ -103,7 +110,27 @@ def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
             for it in during
         )
 
-    return tuple(replace(it, nothing="") if it.nothing and is_reason(it) else it for it in lines)
+    lines = tuple(replace(it, nothing="") if it.nothing and is_reason(it) else it for it in lines)
+    tested = {line.index for line in lines if _is_tested(line, requests)}
+    return tuple(line if line.index in tested else replace(line, untested=True) for line in lines)
+
+
+def _is_tested(line: FaultLine, requests: Requests) -> bool:
+    """Whether a period of a fault met a request or an outage."""
+    if not line.began:
+        return False
+    if issubclass(traits_of(line.kind), _OF_REQUESTS):
+        return True
+    history = requests.history
+    until_us = max(part.until_us or NEVER_US for part in until_restarts(line, history))
+    # A node may need longer to return than its fault lasts.
+    stops = (stop for node in line.nodes for stop in history.stops.get(node, ()))
+    still_down = [stop.until_us for stop in stops if stop.from_us <= until_us < stop.until_us]
+    until_us = max([until_us, line.from_us + 1, *still_down])
+    # A request that is not sent yet can meet only the faults of clients.
+    hits_client = any(node in requests.downtime or node in requests.absences for node in line.nodes)
+    load = requests.awaited if hits_client else requests.under_way
+    return any(spans.within(line.from_us, until_us) for spans in (load, requests.outages))
 
 
 def _refusers(line: FaultLine, requests: Requests) -> tuple[str, ...]:

@@ -19,6 +19,7 @@ from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.rows.requested import PAYMENTS
 from chainsim.results.tables.settlements.table import SettlementLog, SettlementTable
+from chainsim.results.values.money.obligations import Obligations, Timing
 from chainsim.results.values.money.totals import COLUMNS, Line, Part, Settlements
 from chainsim.results.values.spans import Spans
 
@@ -59,6 +60,7 @@ class RunningTable:
         self.finished: Final[list[Movement]] = []
         """All finished payments."""
         self._totals: tuple[Line, ...] = ()
+        self._without_deadline = 0
 
     def read(self, now_us: int) -> Update:
         """Reads the table at the present time. The audit must have caught up with the chain."""
@@ -79,9 +81,11 @@ class RunningTable:
         self._totals = _merged((*self._totals, *fresh.totals))
         table = replace(table, rows=[row for row in table.rows if row.opened_by not in digests])
         rest = condense(table, with_parties=False)
+        self._without_deadline += fresh.details.without_deadline
+        timing = Timing(without_deadline=self._without_deadline + rest.details.without_deadline)
         money = Settlements(
             totals=_merged((*self._totals, *rest.totals)),
-            details=replace(Settlements().details, decimals=rest.details.decimals),
+            details=Obligations(decimals=rest.details.decimals, timing=timing),
             units=dict(table.units),
             exchanges=rest.exchanges,
             credit=rest.credit,

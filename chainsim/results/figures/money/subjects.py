@@ -7,18 +7,22 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import date
 from heapq import nsmallest
 from itertools import chain, islice, zip_longest
-from typing import Final, TypeVar
+from typing import Final, TypeVar, get_args
+
+from msgspec import UNSET, UnsetType
 
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.values.money.obligations import (
     BREACHES,
     FAILURES,
     OUTCOMES,
+    Deadline,
     Delayed,
     Limit,
     Obligation,
     Obligations,
     Outcome,
+    Timing,
     Total,
     business_minutes,
     net_of,
@@ -70,6 +74,21 @@ def summarise(
         delayed=sum(total.delayed.count for total in totals if total.delayed),
         decimals=dict(decimals),
         never_binding=sum(not row.is_binding and row.outcome in FAILURES for row in rows),
+        timing=_timing(rows),
+    )
+
+
+def _timing(rows: Sequence[Movement]) -> Timing | UnsetType:
+    settled = [row for row in rows if row.outcome in ("on-time", "late")]
+    if not settled:
+        return UNSET
+    kinds = {row.due.deadline for row in settled}
+    undated = [row for row in settled if not row.due.deadline]
+    delays_us = (row.delay_us for row in undated)
+    return Timing(
+        deadlines=tuple(kind for kind in get_args(Deadline) if kind in kinds),
+        without_deadline=sum(len(row.amounts) for row in undated),
+        longest_delay_us=max((us for us in delays_us if us is not None), default=None),
     )
 
 
@@ -115,6 +134,7 @@ def _total(group: Sequence[Movement], day_us: int) -> Total:
     first = group[0]
     count, amount = _sum(group)
     tax = sum(sum(row.payout.taxes.values()) for row in group)
+    is_on_time = first.outcome == "on-time" and all(row.due.deadline for row in group)
     return Total(
         kind=first.kind,
         series=first.series,
@@ -131,6 +151,7 @@ def _total(group: Sequence[Movement], day_us: int) -> Total:
         net=net_of(amount, tax),
         quantity=sum(sum(row.goods.quantities.values()) for row in group),
         unit=first.goods.unit,
+        met_deadlines=is_on_time or UNSET,
     )
 
 

@@ -8,6 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.results.figures.highlights.fault_lines import fault_lines
 from chainsim.results.judging.expectations.coverage import harm_left_out, of_asset, of_figure
 from chainsim.results.judging.expectations.facts import Facts, line
 from chainsim.results.values.measured import Measured
@@ -31,6 +32,11 @@ _MISSES: Final[dict[Unit, tuple[str, str]]] = {
 """The words for a value below its bound, and for one above it."""
 _OF_OUTAGES: Final = ("longest_recovery", "time_down")
 """The figures that are only a lower bound while an outage goes on."""
+_OF_SERVICE: Final = (
+    *_OF_OUTAGES,
+    *("time_no_quorum", "time_slow", "uptime_ppm", "availability_ppm", "transactions_in_outages"),
+)
+"""The figures of a limit on outages."""
 
 
 def min_height(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -82,7 +88,17 @@ def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         if verdict.ok and left_out:
             note = f"the limit on {verdict.title} doesn't cover {left_out}"
             verdict = replace(verdict, note=note)
+        if verdict.ok and metric.name in _OF_SERVICE and _tests_no_fault(scenario, facts):
+            verdict = replace(verdict, untested=True)
         yield verdict if _is_exceeded(figure, metric.op, bound) else facts.unless_early(verdict)
+
+
+def _tests_no_fault(scenario: Scenario, facts: Facts) -> bool:
+    """Whether the run has faults, and each either did nothing or met no request and no outage."""
+    if facts.requests is None or facts.interrupted or facts.violated or facts.stalled:
+        return False
+    faults = fault_lines(scenario, facts.requests)
+    return bool(faults) and all(fault.untested or fault.no_effect for fault in faults)
 
 
 def limit_line(

@@ -126,11 +126,11 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     def outage_us(self, row: RequestRow) -> int:
         """The part of a request's wait in which the network gave no service."""
-        return self.during(self._outages, row)
+        return self.during(self.outages, row)
 
     def in_outages(self) -> int:
         """The number of requests that waited while the network gave no service."""
-        return sum(self.outage_us(row) > 0 for row in self.rows) if self._outages else 0
+        return sum(self.outage_us(row) > 0 for row in self.rows) if self.outages else 0
 
     def finality_us(self, row: RequestRow) -> int | None:
         """A request's time to finality (so far, if open); None if the statistics exclude it."""
@@ -156,6 +156,20 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def open(self) -> list[RequestRow]:
         """The requests that were due and still await a result."""
         return [row for row in self.rows if row.open]
+
+    @lazy
+    def under_way(self) -> Spans:
+        """The times at which some request had been sent, and had no result yet."""
+        sent = ((row.sent_us, self.ended_us(row)) for row in self.rows if row.sent_us is not None)
+        return Spans.merged(sent)
+
+    @lazy
+    def awaited(self) -> Spans:
+        """The times at which some request was due and had no result, even if it was not sent."""
+        waits = [(row.due_us, self.ended_us(row)) for row in self.rows]
+        # A step that the plan skips for an absent client is wanted only at its planned time.
+        skipped_us = (row.due_us for row in self.planned if row.step in self.absent)
+        return Spans.merged((*waits, *((at_us, at_us + 1) for at_us in skipped_us)))
 
     @lazy
     def finalities_us(self) -> list[int]:
@@ -254,7 +268,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return self.service.of_network.spans("serving")
 
     @lazy
-    def _outages(self) -> Spans:
+    def outages(self) -> Spans:
         return self.service.spans(*OUTAGE_STATES)
 
 

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.results.tables.settlements.movement import Due, Lateness, Movement, Overtime
 from chainsim.results.values.money.clock import BusinessClock, RealCalendar
-from chainsim.results.values.money.obligations import Outcome
+from chainsim.results.values.money.obligations import Deadline, Outcome
 from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.values.units import CLOCK_DAY_US
 
@@ -127,14 +127,19 @@ class Deadlines(NamedTuple):
             limits_us.append(clock.cut_off(requested_us))
         at_us = _earliest(due.at_us, day_end_us := _earliest(*limits_us))
         overtime = self._overtime(row, at_us) if at_us and at_us == day_end_us else None
+        deadline: Deadline | None = None
+        if at_us is not None and at_us != day_end_us:
+            deadline = "stated"
+        elif at_us is not None or day:
+            deadline = "close" if clock.hours else "day"
         if overtime and clock.hours:
             extended_us = clock.hours.extended(overtime.close_us, clock.extension_us)
             limit_us = min(extended_us, overtime.limit_us)
             is_saved = row.settled_us is not None and row.settled_us <= limit_us
             is_extended_now = overtime.close_us <= self.until_us < min(limit_us, self.duration_us)
             if is_saved or (row.ending is None and is_extended_now):
-                at_us = limit_us
-        return replace(due, date=day, at_us=at_us, overtime=overtime)
+                at_us, deadline = limit_us, "extension"
+        return replace(due, date=day, at_us=at_us, overtime=overtime, deadline=deadline)
 
     def _overtime(self, row: Movement, due_us: int) -> Overtime | None:
         """The time that an extension can give a row; None unless it is outstanding at a close."""

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.values.changes import Cause
 from chainsim.results.values.money.ending import Ending
-from chainsim.results.values.money.obligations import BREACHES, Comparison, Kind, Outcome
+from chainsim.results.values.money.obligations import BREACHES, Comparison, Deadline, Kind, Outcome
 from chainsim.results.values.money.orders import AuthorityOrder
 from chainsim.results.values.money.valuation import Valuation
 from consensus.types import Digest
@@ -76,6 +76,8 @@ class Due(msgspec.Struct, frozen=True, gc=False):
     """Set in the table if the movement is due at a close, and has not ended by then."""
     is_moved: bool = False
     """Whether a holiday that was announced during the run changed the date."""
+    deadline: Deadline | None = None
+    """In the table: the kind of the earliest limit; None if the movement has none."""
 
 
 class Plan(msgspec.Struct, frozen=True, gc=False):

@@ -62,6 +62,9 @@ Effect: TypeAlias = Literal["lost", "extra", "changed", "late", "delayed"]
 Limit: TypeAlias = Literal["programme", "series", "minter", "queue"]
 """The limits on issuance and on the queue, which share the receipt code E_CAP."""
 
+Deadline: TypeAlias = Literal["close", "extension", "day", "stated"]
+"""What limits a row: the market's close, its extension, the end of the due day, or its own time."""
+
 MINUTES_PER_DAY: Final = 24 * 60
 
 
@@ -160,12 +163,25 @@ class Total(msgspec.Struct, frozen=True, kw_only=True):
     unit: str = ""
     """The unit of the quantity, as in ``Obligation``."""
     last_due_date: datetime.date | None = None
+    met_deadlines: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if these rows are ``on-time``, and all had a deadline; unset up to release 0.15.0."""
 
     @property
     def due(self) -> str:
         """The due date, or the first and last one; empty if there is none."""
         dates = dict.fromkeys(filter(None, (self.due_date, self.last_due_date)))
         return " to ".join(map(str, dates))
+
+
+class Timing(msgspec.Struct, frozen=True, kw_only=True):
+    """The deadlines by which settled rows were judged. A row without one can't be late, so it has
+    the outcome ``on-time``, but no output may say so."""
+
+    deadlines: tuple[Deadline, ...] = ()
+    without_deadline: int = 0
+    """The number of settled rows that had no deadline."""
+    longest_delay_us: int | None = None
+    """Their longest time from plan to settlement; None if none of them was planned."""
 
 
 class Obligations(msgspec.Struct, frozen=True, kw_only=True):
@@ -187,6 +203,18 @@ class Obligations(msgspec.Struct, frozen=True, kw_only=True):
     """The decimal places of the chain's tokens, from ``genesis.decimals``."""
     never_binding: int = 0
     """The number of unpaid and failed obligations that only the plan has, such as lost trades."""
+    timing: Timing | msgspec.UnsetType = msgspec.UNSET
+    """Unset if nothing settled, and up to release 0.15.0."""
+
+    @property
+    def without_deadline(self) -> int:
+        """The number of settled rows that are known to have had no deadline."""
+        return self.timing.without_deadline if self.timing else 0
+
+    @property
+    def had_deadlines(self) -> bool:
+        """Whether every row with the outcome ``on-time`` is known to have had a deadline."""
+        return not self.without_deadline if self.timing else not self.count("on-time")
 
     @property
     def listed(self) -> tuple[Obligation, ...]:

@@ -101,7 +101,7 @@ def _settled_without_outage(findings: Findings, money: Money) -> str:
     total = listed(first_few(due)) + (" on average" if is_mean else "")
     if any(harm.at_least for harm in findings.without_outage):
         return f"Without an outage, none of {total} is late, but some still waits at the end."
-    return f"Without an outage, everything settles on time: {total}."
+    return f"Without an outage, everything settles, and nothing is late: {total}."
 
 
 def verdicts(findings: Findings, money: Money) -> Iterator[tuple[str, str]]:

@@ -1,0 +1,188 @@
+"""The summary claims only what a run has tested, and a verdict that isn't good says why."""
+
+import json
+from typing import get_args
+
+import pytest
+from msgspec import UNSET
+from msgspec.structs import replace
+
+import chainsim as api
+from chainsim.report.story.result_line import REASONS, result_line
+from chainsim.report.wording.verdict import full_verdict
+from chainsim.results.values.outcome import Concern
+from scenarios.loader import load_text
+from tests.unit.cli.printed import brief_words, fits_one_screen, invoke
+
+pytestmark = pytest.mark.slow
+
+MARKET = """
+schema = 6
+name = "claims"
+duration = "26h"
+validators = 4
+calendar.start = 2027-03-01
+consensus.signatures = "fast"
+steps = [{steps}]
+faults = {faults}
+{settings}
+
+[genesis]
+include = "none"
+currencies = ["USD"]
+parties = [
+  {{ id = "central-bank", role = "central-bank" }},
+  {{ id = "east", role = "bank", balance = ["1m USD"] }},
+  {{ id = "west", role = "bank" }},
+]
+"""
+DAYS = 'workload = [{ kind = "days" }]'
+HOURS = 'calendar.hours = "09:00-17:00"'
+LIMIT = 'expect.metric = ["longest outage <= 1s"]'
+OVERNIGHT = "crash nodes=v2,v3 at=23:45 for=40m"
+IDLE_CRASH = "crash node=primary at=11:00 for=10m"
+
+
+def pay(at, more=""):
+    return f'{{ at = "{at}", pay = "10 USD", from = "east", to = "west"{more} }}'
+
+
+def market(*faults, steps=None, settings=""):
+    steps = ", ".join(steps or [pay("10:00")])
+    return MARKET.format(steps=steps, faults=json.dumps(faults), settings=settings)
+
+
+def run(*faults, **parts):
+    result = api.run(load_text(market(*faults, **parts), "claims"))
+    assert result.summary.outcome.violated or fits_one_screen(result.summary, result.scenario)
+    return result.summary, brief_words(result.summary, result.scenario)
+
+
+def test_payment_without_a_deadline_has_its_delay_and_is_never_on_time():
+    summary, words = run(OVERNIGHT, steps=[pay("23:50")])
+    assert "1 of 1, for 10.00 USD; no deadline, longest delay 35 min" in words
+    assert "on time" not in words + full_verdict(summary)
+    assert summary.money.count("on_time") == 1  # the figures stay
+
+
+@pytest.mark.parametrize(
+    ("settings", "deadline"), [(DAYS, "the day's end"), (HOURS, "the 17:00 close")]
+)
+def test_payment_that_is_on_time_names_its_deadline_once(settings, deadline):
+    _, words = run(settings=settings)
+    assert "All settlements were on time" in words
+    assert f"1 of 1 on time (by {deadline})" in words
+    assert words.count(deadline) == 1
+
+
+def test_only_the_payments_with_a_deadline_count_as_on_time():
+    # No day is opened for the second payment.
+    day = 'workload = [{ kind = "days", count = 1 }]'
+    _, words = run(steps=[pay("10:00"), pay("25h")], settings=day)
+    assert "1 of 2 on time (by the day's end) and 1 more" in words
+    assert "1 had no deadline, longest delay" in words
+    assert "were on time" not in words
+
+
+def test_run_that_recorded_no_deadlines_is_not_called_on_time():
+    summary, _ = run(settings=DAYS)
+    money = replace(summary.money, details=replace(summary.money.details, timing=UNSET))
+    words = brief_words(replace(summary, settlements=money))
+    assert "settled 1 of 1, for 10.00 USD" in words
+    assert "on time" not in words
+
+
+@pytest.mark.parametrize(
+    "fault",
+    [
+        IDLE_CRASH,
+        "restart node=primary at=11:00",
+        "pause node=primary at=11:00 for=10m",
+        "change-view node=all at=11:00",
+        "crash node=west at=11:00 for=10m",
+    ],
+)
+def test_fault_between_two_requests_is_untested_and_so_is_the_limit(fault):
+    summary, words = run(fault, steps=[pay("10:00"), pay("12:00")], settings=LIMIT)
+    assert (summary.exit_code, summary.faults[0].nothing) == (0, "")
+    assert summary.outcome.concerns == ("untested-faults",)
+    assert f"untested {fault.split()[0]} of" in words
+    assert "untested the limit on longest outage" in words
+    assert "kept serving" not in words
+    assert "! no violation found, but 1 fault met no request (untested)" in words
+    assert "untested" in full_verdict(summary)
+
+
+@pytest.mark.parametrize(
+    "fault",
+    [
+        "crash node=v3 at=09:59 for=10m",
+        "crash nodes=v2,v3 at=11:00 for=1s",  # an outage without requests
+        "crash node=east at=09:59 for=10m",  # a request that can't be sent
+        "rotate-key node=v3 at=11:00",  # it is a request itself
+    ],
+)
+def test_fault_that_meets_a_request_or_causes_an_outage_is_tested(fault):
+    summary, words = run(fault, settings=LIMIT)
+    assert not summary.faults[0].untested
+    assert "untested" not in words
+
+
+def test_limit_is_tested_if_one_of_several_faults_is():
+    summary, words = run("crash node=v3 at=09:59 for=10m", IDLE_CRASH, settings=LIMIT)
+    assert [bool(fault.untested) for fault in summary.faults] == [False, True]
+    assert not any(line.untested for line in summary.expectations)
+    assert "The network kept serving" in words
+    assert "untested crash of v0 at 11:00" in words
+
+
+def test_request_that_waits_for_its_own_client_does_not_test_a_validator():
+    summary, _ = run("crash node=east at=09:59 for=3h", IDLE_CRASH)
+    assert [bool(fault.untested) for fault in summary.faults] == [False, True]
+
+
+def test_every_concern_has_a_reason():
+    assert set(REASONS) == set(get_args(Concern))
+
+
+@pytest.mark.parametrize(
+    ("fault", "parts", "line"),
+    [
+        (OVERNIGHT, {}, "no violation found, but service was down for 40 min"),
+        (
+            OVERNIGHT,
+            {"steps": [pay("23:50")], "settings": DAYS},
+            "no violation found, but 1 settlement came late",
+        ),
+        (
+            OVERNIGHT,
+            {"settings": LIMIT},
+            "an expectation fails: longest outage (wanted <= 1s, got 40 min",
+        ),
+        (
+            IDLE_CRASH,
+            {"steps": [pay("10:00", ', expect_code = "E_FUNDS"')]},
+            'an expectation fails: the step "pay 10 USD',
+        ),
+        ("crash nodes=v2,v3 at=09:00", {}, "LIVENESS IS VIOLATED: the network stood still, as too"),
+    ],
+)
+def test_closing_line_says_why_the_run_is_not_good(fault, parts, line):
+    summary, _ = run(fault, **parts)
+    assert result_line(summary).startswith(line)
+
+
+def test_what_was_set_aside_is_printed_only_if_missed_or_with_verbose(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    path = tmp_path / "claims.toml"
+    path.write_text(market(settings="expect.min_height = 1\nexpect.max_view_changes = 0"))
+
+    def printed(*options):
+        return " ".join(invoke("run", str(path), *options)[1].split())
+
+    harmless = ("--fault", "crash node=v3 at=09:59 for=10m")
+    assert "set aside" not in printed(*harmless)
+    verbose = printed(*harmless, "--verbose")
+    assert "your changes made min_height, max_view_changes optional: all met anyway" in verbose
+    missed = printed("--fault", "crash node=primary at=09:59 for=10m")
+    assert "missed, but not required after your changes: max_view_changes" in missed
