@@ -147,6 +147,7 @@ class Dispatcher:
         else:
             self._waiting.is_disturbed |= bool(now_us and (event.offline or event.impaired))
             self._attempts.doubts_receipts = event.doubts_receipts
+            self._verbs.purchases.offline = event.offline if event.can_serve else ()
             for client in self._patience.on_conditions(event):
                 self._on_return(now_us, client)
         if self._attempts.unfunded:

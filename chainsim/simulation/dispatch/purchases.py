@@ -10,7 +10,7 @@ are under way, or that an absent party holds up.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Final
 
 from msgspec.structs import replace
@@ -30,8 +30,8 @@ from scenarios.verbs.spec import Fallback
 GRACE_US: Final = 100_000
 """The time for which a purchase that lacks its price waits for payments that begin with it."""
 MAX_GRACES: Final = 20
-"""How often that wait may be repeated while the price is under way. The limit keeps a payer that
-has crashed from holding up the steps behind the purchase."""
+"""How often that wait may be repeated while the price is under way. The limit keeps a slow
+payer from holding up the steps behind the purchase."""
 
 _COUPONS: Final[list[Key]] = [("type", "COUPON_PAY"), ("type", "REDEEM")]
 """The keys of the steps that pay into accounts which they don't name."""
@@ -54,6 +54,8 @@ class Purchases:
         self._resending: Final = resending
         self._funds: Final = funds
         self._effects: Final = effects
+        self.offline: Collection[NodeId] = ()
+        """The clients that can't reach a quorum that works. Their payments are not under way."""
 
     def wait(self, now_us: int, step: DispatchStep) -> DispatchStep | None:
         """Make a step whose turn has come wait until its cash account can be chosen. Returns the
@@ -124,8 +126,10 @@ class Purchases:
     def _under_way(self, account: str, currency: str) -> int:
         """The minor units that the submissions without a result pay into an account."""
         total = 0
-        for client in self._clients.values():
-            for step in client.unanswered():
+        for client, sender in self._clients.items():
+            if client in self.offline:
+                continue
+            for step in sender.unanswered():
                 if step.executed_us > step.sent_us:  # The balance has it already.
                     continue
                 for leg in self._legs(step):

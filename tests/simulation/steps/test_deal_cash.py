@@ -140,6 +140,12 @@ def test_a_purchase_that_the_usual_account_cannot_pay_uses_the_named_one(deal, s
     assert [(row["cash_from"], row["outcome"]) for row in deals] == [("ida/safe", "on-time")]
 
 
+def test_a_purchase_does_not_count_on_an_unordered_payment_of_a_crashed_bank():
+    workload = [logged("ida/safe"), unordered("ida/cash", "5s", "south")]
+    cash = cash_after(PURCHASE, workload=workload, faults=[down("south")])
+    assert cash == {"cash": 2600, "safe": 100}
+
+
 def test_a_coupon_pays_for_a_purchase():
     tables = document(PURCHASE | {"at": "30s"}, workload=[{"kind": "coupons"}])
     tables["genesis"]["parties"][0]["balance"] = ["9000 USD"]
@@ -166,6 +172,7 @@ def test_a_purchase_from_the_named_account_is_accepted_again_once_the_seller_has
         (logged("ida/cash", "south/cash"), [down("south")]),
         (unordered("ida/cash", "8990ms", "south"), []),
         (unordered("ida/cash", "9s", "south"), []),
+        (unordered("ida/cash", "5s", "south"), [down("v0"), down("v1")]),
         (unordered("ida/cash", "9005ms", "south"), []),
     ],
 )
