@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from msgspec import UNSET
+
 from chainsim.report.story import cost
 from chainsim.report.story.facts import Story
 from chainsim.report.story.faults import moment
@@ -51,6 +53,11 @@ def details(
     yield Row("due", on_branch(summary, still_due(summary.obligations)))
     if summary.money.source == "obligations":  # The totals of such older runs leave auctions out.
         yield from _unsettled_auctions(summary)
+    if "extended" not in story.outcome.concerns:  # An extension that was used is a warning.
+        yield Row("extension", on_branch(summary, wording.extension(summary.money)))
+    if summary.money.setbacks is UNSET and summary.effective_faults:
+        # Older releases didn't record the lengths by which the short summary chooses this row.
+        yield Row("delayed", on_branch(summary, wording.delayed(summary.money)))
     yield from _held_up(summary)
     yield Row("order", "; ".join(cost.held_back(summary, names)))
     if story.fork:
@@ -111,9 +118,16 @@ def _attacks(summary: RunSummary) -> Iterator[Row]:
         yield Row("waits", text)
     if summary.rejected:
         yield Row("forgeries", f"{rejected(summary.rejected)}, counted at each receiver")
+    is_once = any(
+        check.name == "exactly-once" and check.judged and check.ok for check in summary.checks
+    )
     for attack in highlights.attacks[:MAX_ATTACKERS]:
-        results = f"{plural(attack.accepted, 'request')} executed, {attack.refused:,} refused"
-        yield Row("attack", f"{node_names([attack.client])}: {results}")
+        executed = f"{plural(attack.accepted, 'request')} executed"
+        if attack.accepted and is_once:  # Otherwise, a replay would seem to have succeeded.
+            executed = f"{plural(attack.accepted, 'original request')} executed and no duplicate"
+        yield Row(
+            "attack", f"{node_names([attack.client])}: {executed}, {attack.refused:,} refused"
+        )
     if summary.money.totals and any(attack.accepted for attack in highlights.attacks):
         yield Row("attack", "the amounts cover the planned business, not what an attacker moved")
 

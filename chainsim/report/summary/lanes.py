@@ -147,6 +147,8 @@ def _downtime(summary: RunSummary, recovery: Recovery) -> str:
     longest = max(outages, key=lambda outage: outage.length_us)
     if outages[1:] and longest.length_us >= LONG_OUTAGE_US:
         length = long_duration(longest.length_us)
+        if not longest.is_over:
+            length = f"at least {length}"
         words += f"; longest stop {length}, from {_time(summary, longest.from_us)}"
     return words
 

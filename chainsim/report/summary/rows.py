@@ -129,7 +129,8 @@ def figures(summary: RunSummary, scenario: Scenario | None, told: Container[str]
             yield Row("auction", f"{sale.series}: {share} figures as published")
     yield from (Row("credit", text) for text in credit_wording.totals(summary.money))
     yield Row("refused", _refused(summary))
-    yield from (Row("note", text) for text in remarks(summary))
+    warned = {phrase.text for phrase in warnings(summary)}
+    yield from (Row("note", text) for text in remarks(summary) if text not in warned)
 
 
 def _untested(summary: RunSummary) -> Iterator[Row]:
