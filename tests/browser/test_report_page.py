@@ -180,11 +180,11 @@ def test_the_save_link_downloads_the_recorded_scenario(
 )
 def test_the_page_fits_the_window_and_shows_all_figures(visit: Visit) -> None:
     shown = visit.page.locator("#answer .story")
-    assert shown.text_content().startswith("✗ The run misses its expectations")
+    assert shown.inner_text().startswith("The run misses 1 expectation: min_height.")
     assert shown.bounding_box()["y"] < 200
     table = visit.page.locator("#money").bounding_box()
     assert table["y"] + table["height"] < 800, "the money is in the first screen"
-    verdict = visit.page.locator("#verdict .verdict")
+    verdict = visit.page.locator("#answer .verdict")
     assert verdict.inner_text().startswith("✗ an expectation fails")
     wide = visit.page.evaluate("document.documentElement.scrollWidth - innerWidth")
     assert wide <= 0, "nothing sticks out to the right"

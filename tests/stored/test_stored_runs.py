@@ -76,6 +76,7 @@ from tests.stored.runs import (
     summary_of,
 )
 from tests.unit.cli.conftest import Chainsim
+from tests.unit.report.reader import Reader
 
 DIVERGING = (FORK, COUPON)
 """Runs whose replay diverges from the recording in every later release."""
@@ -140,11 +141,13 @@ def test_the_report_of_a_stored_run_shows_its_recorded_summary(
         for name in path.split("."):
             value = value[name]
         assert paths[path] == str(value)
-    for check in summary["checks"]:
-        assert f'data-check="{check["name"]}" data-ok="{str(check["ok"]).lower()}"' in page
+    rows = Reader(page).rows
+    checks = {name: mark != "✗ FAILS" for mark, name, *_ in rows["checks"]}
+    assert checks == {check["name"]: check["ok"] for check in summary["checks"]}
+    expectations = [text for _, text in rows.get("expectations", ())]
     for line in summary["expectations"]:
         if not (line["ok"] and ".steps[" in line["name"]):  # these are only counted
-            assert f'data-expectation="{line["name"]}"' in page
+            assert [text for text in expectations if line["name"] in text], line["name"]
     for line in summary["misbehaviour"]:
         assert f'data-culprit="{line["node"]}" data-kind="{line["kind"]}"' in page
     for figure in ("diagram", "heights", "finality", "throughput", "traffic"):

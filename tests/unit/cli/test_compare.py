@@ -181,7 +181,7 @@ def test_compare_starts_with_user_impact_and_changed_settings(
     assert re.match(
         r"small\nNothing failed or was late in either run\.\n"
         r"Changed: the network jitter from 0\.1 to 0\.3\.\n"
-        r"calm: .* No faults were injected\..*\nshaky: .* No faults were injected\..*\n"
+        r"calm: All settlements [^\n]*\nshaky: All settlements [^\n]*\n"
         r"calm: [\d.]+ ms was the longest that a user waited; "
         r"shaky: 7 s was the longest that a user waited\.\n",
         done.stdout,

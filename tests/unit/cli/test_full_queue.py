@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from chainsim.checks.money import queues as queue_check
-from chainsim.report.story.facts import story_of
 from chainsim.report.wording.verdict import verdict
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from nodes.ledger.queues import queue_rules
 from scenarios.loader import load_text
+from tests.unit.cli.printed import told
 
 pytestmark = pytest.mark.slow
 
@@ -45,14 +45,14 @@ def _short_queue(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(module, "MAX_WAITING_PER_PARTY", 1)
 
 
-def test_closing_line_story_and_rows_name_the_full_queue() -> None:
+def test_closing_line_summary_and_rows_name_the_full_queue() -> None:
     scenario = load_text(SCENARIO)
     summary = summarise(scenario, build(scenario).run(), 0)
     assert summary.ok
     phrase = "the ledger's queue was full and refused 2 settlements"
     assert [row.limit for row in summary.money.details.worst] == ["queue", "queue"]
     assert phrase in verdict(summary)
-    assert phrase in story_of(summary).caveats
+    assert phrase in told(summary)
 
 
 @pytest.mark.parametrize("options", [(), ("--screen",)])

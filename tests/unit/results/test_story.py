@@ -1,17 +1,14 @@
-"""The story of a run: its sentences, its table of parties and the recovery objectives."""
-
-import pickle
+"""The story of a run: its rows, its table of parties and the recovery objectives."""
 
 import pytest
-from chainsim.report.story.wording import sentences_of
-from chainsim.report.terminal.obligations import obligations_view
 from msgspec import UNSET
 from msgspec.structs import replace
-from rich.console import Console
 
 import chainsim
 from chainsim.report.money import money_table
-from chainsim.report.story.facts import story_of
+from chainsim.report.story.parties import party_tables
+from chainsim.report.summary.money_tables import objective_table
+from chainsim.report.summary.overview import overview_of
 from chainsim.report.wording import money as wording
 from chainsim.report.wording.names import Names
 from chainsim.results.figures.money.totals import MAX_PARTIES
@@ -19,9 +16,9 @@ from chainsim.results.values.money.totals import Line, Settlements, Sum, Usage
 from chainsim.results.values.service.periods import Period
 from chainsim.runs.baseline import BESIDE
 from tests.simulation.stories.event_table import events
-from tests.unit.cli.printed import brief
+from tests.unit.cli.printed import brief, full, told
 from tests.unit.cli.stress_market import MARKET
-from tests.unit.report.summaries import FORKED, QUIET, banner
+from tests.unit.report.summaries import FORKED, QUIET
 from tests.unit.results.auction_market import AUCTION
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
@@ -34,8 +31,12 @@ def run(*settings, text=MARKET):
     return chainsim.run(text, [BESIDE, *settings]).summary
 
 
+def recovery(summary):
+    return overview_of(summary).story.recovery
+
+
 def cells(summary):
-    tables = story_of(summary).parties
+    tables = party_tables(summary.money, Names(summary))
     return {(row.name, it.scale.label): it.cells(row) for it in tables for row in it.rows}
 
 
@@ -46,23 +47,23 @@ def delayed():
 
 def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
     summary = run(text=AUCTION)
-    assert sentences_of(pickle.loads(pickle.dumps(story_of(summary)))) == (
-        (
-            "4.00 trillion IDR of face value stayed unsold (an auction of FR), because b and c "
-            "missed the auction."
-        ),
-        (
-            "From 09:30 to 11:30 on Monday 3 May, b and c were down. The network kept serving. "
-            "For 2 h, b and c had no service, and their business waited up to 1 h 25 min."
-        ),
-        "1 item of business settled on time: 3.99 trillion IDR.",
+    assert told(summary).startswith(
+        "4.00 trillion IDR of face value stayed unsold (an auction of FR), because b and c "
+        "missed the auction. The network kept serving. "
     )
+    for row in (
+        "b, c 2 clients down, 3 May 09:30 to 11:30",
+        "no service b, c: 2 h",
+        "waited b and c: their business waited up to 1 h 25 min",
+        "for 3.99 trillion IDR",
+    ):
+        assert f"{row} |" in told(summary)
     late = [f"refused bid | by {bank}: the request came after the close" for bank in "bc"]
     assert sorted(events(summary)) == late
     assert cells(summary) == {("treasury", "trillion IDR"): ("4.00", "none", "none")}
     assert [row.name for row in money_table(summary, Names(summary)).payers] == ["unsold", "a"]
     text = " ".join(brief(summary).split())
-    assert text.index("because b and c") < text.index("checks hold") < text.index("digest")
+    assert text.index("because b and c") < text.index("no violation") < text.index("digest")
     assert [word for word in ("000,000", "on others", "up 100") if word in text] == []
 
 
@@ -86,7 +87,7 @@ def test_late_money_is_described_with_its_delay_and_the_sale_among_it(late_aucti
         assert (
             "7.98 trillion IDR missed the close and settled up to 40 min late "
             "(a sale of FR and 2 transfers"
-        ) in banner(summary)
+        ) in told(summary)
 
 
 def test_the_sale_is_named_even_if_plain_payments_outweigh_it(late_auction):
@@ -94,7 +95,7 @@ def test_the_sale_is_named_even_if_plain_payments_outweigh_it(late_auction):
     sale, transfers = money.details.totals
     totals = (replace(transfers, amount=2 * sale.amount), sale)
     money = replace(money, setbacks=UNSET, details=replace(money.details, totals=totals))
-    assert "2 transfers and a sale of FR" in banner(replace(late_auction, settlements=money))
+    assert "2 transfers and a sale of FR" in told(replace(late_auction, settlements=money))
 
 
 def test_a_payment_that_is_never_funded_does_not_hide_the_extension_that_an_outage_needs():
@@ -112,44 +113,43 @@ def test_a_payment_that_is_never_funded_does_not_hide_the_extension_that_an_outa
     compared, alone = run(*settings, text=text), chainsim.run(text, settings).summary
     assert compared.money.count("failed") == 1
     assert wording.extension(compared.money) == "an extension of 41 min would have been needed"
-    assert "would have saved 2 settlements, but none saves the rest" in banner(alone)
+    assert "would have saved 2 settlements, but none saves the rest" in told(alone)
 
 
 def test_no_delay_is_stated_from_a_part_of_an_older_summarys_totals(late_auction):
     details = late_auction.money.details
     details = replace(details, totals=details.totals[:1])
     money = replace(late_auction.money, setbacks=UNSET, details=details)
-    assert "and settled late (4 settlements)" in banner(replace(late_auction, settlements=money))
+    assert "and settled late (4 settlements)" in told(replace(late_auction, settlements=money))
 
 
 def test_a_delay_in_compressed_days_states_their_scale(late_auction):
     money = replace(late_auction.money, details=replace(late_auction.money.details, day_us=HOUR_US))
-    story = banner(replace(late_auction, settlements=money))
+    story = told(replace(late_auction, settlements=money))
     assert "16 h late, with 1 h counting as a day" in story
 
 
 def test_an_extension_is_not_offered_as_the_cure_for_failed_payments():
-    story = story_of(run("faults[0].node=city:north", "faults[0].for=150m"))
-    totals = tuple(replace(line, failed=line.late) for line in story.money.totals)
-    story = replace(story, money=replace(story.money, totals=totals))
-    assert sentences_of(story, has_objectives=True)[-1].startswith(
-        "An extension of 31 min would have saved only late settlements, not failed ones."
-    )
+    summary = run("faults[0].node=city:north", "faults[0].for=150m")
+    totals = tuple(replace(line, failed=line.late) for line in summary.money.totals)
+    text = told(replace(summary, settlements=replace(summary.money, totals=totals)))
+    assert "extension of 31 min would have saved only late settlements, not failed ones" in text
 
 
 def test_late_receipts_miss_the_objectives_and_are_listed_by_party():
     summary = run("faults[0].node=city:north", "faults[0].for=150m")
-    assert (
-        "The two-hour recovery objective of the international standard for settlement systems "
-        "(PFMI) was missed. Settlement on the day of the "
-        "outage was not completed on time. An extension of 31 min would have been needed."
-    ) in banner(summary)
+    table = objective_table(summary, recovery(summary))
+    assert [(name, answer.text) for name, answer, _ in table.rows] == [
+        ("Operations resumed within two hours", "✗ no"),
+        ("The day's settlement was completed", "✗ no"),
+    ]
+    assert "extension an extension of 31 min would have been needed |" in told(summary)
     assert cells(summary)["birch", "USD"] == ("none", "8,000.00", "none")
 
 
 def test_a_delay_within_the_day_costs_liquidity_and_has_no_objectives_without_an_outage(delayed):
     assert cells(delayed) == {("cedar", "EUR"): ("none", "none", "200.00")}
-    assert story_of(delayed).recovery.objectives == ()
+    assert recovery(delayed).objectives == ()
 
 
 @pytest.mark.parametrize(
@@ -167,7 +167,7 @@ def test_operations_resume_in_time_only_if_every_outage_is_seen_to_end_within_tw
 ):
     periods = (Period(state, 0, length_us), *[Period("serving", length_us, 9 * HOUR_US)] * is_over)
     service = replace(delayed.service, periods=periods, resumed_us=None)
-    assert story_of(replace(delayed, service=service)).recovery.resumed_in_time is is_met
+    assert recovery(replace(delayed, service=service)).resumed_in_time is is_met
 
 
 @pytest.mark.parametrize(
@@ -175,18 +175,14 @@ def test_operations_resume_in_time_only_if_every_outage_is_seen_to_end_within_tw
 )
 def test_no_objective_is_met_after_an_interruption_or_a_fork_or_without_real_days(change):
     summary = run("faults[0].node=city:north", "faults[0].at=2027-03-11T11:00:00")
-    assert [objective.is_met for objective in story_of(summary).recovery.objectives] == [True, True]
-    recovery = story_of(replace(summary, **change)).recovery
-    assert (recovery.resumed_in_time, recovery.completed) == (None, None)
+    assert [objective.is_met for objective in recovery(summary).objectives] == [True, True]
+    changed = recovery(replace(summary, **change))
+    assert (changed.resumed_in_time, changed.completed) == (None, None)
 
 
 def test_the_completion_of_a_day_is_unknown_while_payments_are_held_up():
-    assert (
-        story_of(
-            run("faults[0].node=city:north", "duration=2027-03-11T15:45:00")
-        ).recovery.completed
-        is None
-    )
+    summary = run("faults[0].node=city:north", "duration=2027-03-11T15:45:00")
+    assert recovery(summary).completed is None
 
 
 def test_a_party_bears_only_what_the_faults_added_and_unrecorded_liquidity_is_unknown():
@@ -212,9 +208,10 @@ def test_a_failed_bound_gives_the_margin_that_rounding_hides():
 def test_the_close_of_a_day_that_was_never_opened_is_no_resumption():
     fault = {"kind": "crash", "node": "cb", "at": "2027-05-03T16:00:00", "for": "100h"}
     run = chainsim.run(AUCTION, {"faults": [fault], "duration": "2027-05-04T20:00:00"})
-    story = story_of(run.summary)
-    assert (story.recovery.unopened_days, story.recovery.resumed_in_time) == (1, False)
-    assert "resumed" not in " ".join(sentences_of(story))
+    facts = recovery(run.summary)
+    assert (facts.unopened_days, facts.resumed_in_time) == (1, False)
+    assert facts.objectives[0].remark == "the stop lasted at least 10 h 30 min"
+    assert "stalled the business day 2027-05-04 was not opened |" in told(run.summary)
 
 
 @pytest.mark.parametrize(
@@ -232,10 +229,13 @@ def test_two_stops_tell_the_longest_apart_from_the_one_that_never_ends(first_sto
         "faults": [crash | {"at": "1s", "for": first_stop}, crash | {"at": "30s"}],
         "expect": {"liveness": "ignore"},
     }
-    text = " ".join(sentences_of(story_of(chainsim.run(tables).summary)))
-    assert "Service stopped twice" in text
-    assert ("After a later stop, service had not resumed" in text) == is_longest_over
-    assert ("lasted at least" in text) != is_longest_over
+    text = told(chainsim.run(tables).summary)
+    longest = "22.03 s, from 1 s" if is_longest_over else "at least 10 s, from 30 s"
+    assert f"; longest stop {longest} |" in text
+    assert "down for at least" in text
+    assert "without a quorum, which has been missing since 30 s" in text
+    shortage = "no quorum in the longest stop, 2 of 4 could vote, 3 needed (v2, v3 down) |"
+    assert (shortage in text) == is_longest_over
 
 
 def test_payment_whose_deadline_follows_the_last_block_is_told_with_that_deadline():
@@ -251,7 +251,5 @@ def test_payment_whose_deadline_follows_the_last_block_is_told_with_that_deadlin
         "workload": [{"kind": "log", "queue": True, "rows": [row]}],
     }
     summary = chainsim.run(tables).summary
-    assert "missed its deadline and stayed unpaid" in " ".join(sentences_of(story_of(summary)))
-    console = Console(width=120, record=True)
-    console.print(obligations_view(summary.money.details, summary.clock))
-    assert "due 2027-03-10 11:00" in console.export_text()
+    assert "missed its deadline and stayed unpaid" in told(summary)
+    assert "due 2027-03-10 11:00" in full(summary, width=120)

@@ -1,11 +1,12 @@
 """The story blames a fault only for what it added, and judges recovery on the outage's day."""
 
+import re
+
 import pytest
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
+from chainsim.report.summary.overview import overview_of
 from chainsim.report.wording.verdict import full_verdict
 from chainsim.runs.baseline import BESIDE
 from chainsim.runs.build import build
@@ -13,6 +14,7 @@ from chainsim.runs.recorded import summarise
 from nodes.byzantine import BEHAVIOURS
 from scenarios.loader import load_text
 from tests.simulation.stories.event_table import rows
+from tests.unit.cli.printed import full, told
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
@@ -62,12 +64,8 @@ def run(*parts, base=MARKET, is_compared=True):
     return summarise(scenario, build(scenario, memoise=True).run(), 0)
 
 
-def told(summary):
-    return " ".join(sentences_of(story_of(summary)))
-
-
 def objectives(summary):
-    return [objective.is_met for objective in story_of(summary).recovery.objectives]
+    return [objective.is_met for objective in overview_of(summary).story.recovery.objectives]
 
 
 def as_stored_by_an_older_release(summary):
@@ -79,13 +77,13 @@ def test_money_held_up_since_an_earlier_day_is_no_share_of_the_day_of_the_peak()
     stuck = pay("1T16:00", "oak", "ash", 77, "TRANSFER") + pay("2T09:30", "oak", "ash", 10)
     summary = run(stuck, pay("2T14:00", "ash", "elm", 90), crash("1T15:00", "oak", "20h"))
     assert summary.money.hold_up().carried_over == 77_00
-    assert "the faults held up 87.00 EUR. It waited" in told(summary)
+    assert "held up 87.00 EUR at the worst moment; it waited up to 19 h (" in told(summary)
 
 
 def test_payment_that_is_late_anyway_counts_on_the_day_when_it_was_due():
     overnight = pay("1T12:00", "elm", "oak", 60) + pay("2T10:00", "ash", "elm", 200)
     story = told(run(overnight, pay("1T16:30", "ash", "oak", 40), crash("1T16:00", NETWORK, "90m")))
-    assert "held up 40.00 EUR. It waited" in story
+    assert "held up 40.00 EUR at the worst moment; it waited up to 1 h |" in story
     held = run(overnight, crash("2T09:30", NETWORK, "1h")).money.hold_up()
     assert (held.value_held_up, held.day_value, held.carried_over) == (260_00, 200_00, 60_00)
 
@@ -101,13 +99,14 @@ def test_a_far_longer_wait_outside_the_peak_is_told():
     monday = pay("1T11:00", "oak", "ash", 20) + pay("1T13:00", "oak", "ash", 40)
     faults = crash("1T10:00", "oak", "4h") + crash("2T09:55", "oak", "10m")
     story = told(run(monday, pay("2T10:00", "oak", "ash", 80), faults))
-    assert "It waited up to 5 min. At other times, 60.00 EUR waited up to 3 h." in story
+    assert "held up 80.00 EUR at the worst moment; it waited up to 5 min |" in story
+    assert re.search(r"delayed 140.00 EUR [^|]* up to 3 h later than without the faults", story)
 
 
 def test_a_delay_is_the_one_that_the_fault_added_and_not_a_wait_for_cash():
     waiting = pay("1T09:30", "elm", "oak", 50) + pay("1T14:30", "ash", "elm", 50)
     summary = run(waiting, pay("1T16:05", "oak", "ash", 25), crash("1T16:00", "oak", "10m"))
-    assert "held up 25.00 EUR. It waited up to 5 min." in told(summary)
+    assert "held up 25.00 EUR at the worst moment; it waited up to 5 min |" in told(summary)
     assert "25.00 EUR settled on time, but up to 5 min later than without" in full_verdict(summary)
     older = told(as_stored_by_an_older_release(summary))
     assert "25.00 EUR settled on time, but later than without the faults" in older
@@ -146,23 +145,24 @@ def test_an_outage_over_the_close_misses_the_objective_of_completion(is_compared
 def test_the_needed_extension_leaves_out_what_is_as_late_without_the_fault():
     late_anyway = pay("2T12:00", "elm", "oak", 5) + pay("3T10:00", "oak", "elm", 5)
     summary = run(pay("1T16:30", "ash", "oak", 100), late_anyway, crash("1T16:00", NETWORK, "90m"))
-    assert "An extension of 31 min would have been needed." in told(summary)
-    assert "With or without the faults, 5.00 EUR missed the close" in told(summary)
+    assert "extension an extension of 31 min would have been needed |" in told(summary)
+    assert "cause with or without the faults, 5.00 EUR missed the close" in told(summary)
 
 
 def test_a_fault_that_makes_a_late_payment_later_is_blamed_for_that():
     steps = pay("1T12:00", "elm", "oak", 50) + pay("1T17:05", "ash", "elm", 50)
     summary = run(steps, crash("1T16:00", "ash", "20h"))
-    assert "50.00 EUR settled 19 h late (a queued payment), because ash was down" in told(summary)
+    assert "50.00 EUR settled 19 h late (a queued payment), because ash was absent" in told(summary)
     for each in (summary, as_stored_by_an_older_release(summary)):
-        assert "Without the faults, it settles 5 min late." in told(each)
+        assert "without the faults, it settles 5 min late |" in told(each)
         assert "not because of the faults" not in full_verdict(each) + told(each)
 
 
 def test_each_of_two_faults_has_its_time_and_its_own_part_of_the_lateness():
     steps = pay("1T16:10", "ash", "elm", 10) + pay("1T16:20", "oak", "elm", 50)
     story = told(run(steps, crash("1T15:45", NETWORK, "90m"), crash("1T16:00", "ash", "5h")))
-    assert "From 15:45 to 17:15 on Monday 1 March, North was down. From 16:00 to 21:00" in story
+    assert "north 2 validators (v0, v1; leader v0) down, 1 Mar 15:45 to 17:15 |" in story
+    assert "ash client down, 1 Mar 16:00 to 21:00 |" in story
     assert "settled 15 min late (a queued payment), because the network was out" in story
     assert "(a queued payment), because ash was absent and the network was out" in story
 
@@ -171,22 +171,26 @@ def test_each_of_two_faults_has_its_time_and_its_own_part_of_the_lateness():
 def test_an_outage_of_two_hours_meets_the_objective_and_gives_the_time_of_recovery(further):
     summary = run(pay("1T11:30", "ash", "oak", 10), crash("1T11:00", NETWORK, "2h"), further)
     assert objectives(summary) == [True, True]
-    assert "Once the fault had ended, recovery took under a second." in told(summary)
+    assert "once the fault had ended, recovery took under a second" in full(summary, width=200)
 
 
 @pytest.mark.parametrize(
     ("minutes", "words"),
-    [(990, "remained open"), (1050, "missed its deadline and was still unpaid")],
+    [
+        (990, "open 9.00 EUR (1 settlement)"),
+        (1050, "9.00 EUR missed its deadline and was still unpaid"),
+    ],
 )
 def test_an_interrupted_run_calls_nothing_failed_that_can_still_settle(minutes, words):
     scenario = load_text(MARKET + pay("1T16:10", "ash", "oak", 9) + crash("1T16:00", NETWORK, "3h"))
     simulation = build(scenario)
     simulation.world.run(minutes * 60_000_000)
     summary = summarise(scenario, simulation.finish("interrupted"), 0)
-    assert f"9.00 EUR {words}" in told(summary)
+    assert words in told(summary)
+    assert told(summary).count("liveness is not judged") == 1
     assert objectives(summary) == [None, None]
-    text = told(summary) + full_verdict(summary)
-    assert [word for word in ("not completed", "failed") if word in text] == []
+    text = (told(summary) + full_verdict(summary)).replace("overdue or failed", "")
+    assert [word for word in ("stayed unpaid", "failed") if word in text] == []
 
 
 def test_a_new_validator_joins_when_the_change_takes_effect_and_not_when_it_is_proposed():
@@ -205,7 +209,7 @@ def test_a_new_validator_joins_when_the_change_takes_effect_and_not_when_it_is_p
     summary = run(base=text, is_compared=False)
     (change,) = summary.highlights.reconfigurations
     assert change.at_us > 60_000_000
-    assert "At 30 s, joiner was proposed as a validator." in told(summary)
+    assert "joiner candidate proposed as a validator, at 30 s |" in told(summary)
     (row,) = rows(summary)
     assert row.when == summary.clock.time(change.at_us)
     assert row.details.startswith("joiner joined")

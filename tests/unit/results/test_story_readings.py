@@ -5,35 +5,33 @@ import re
 import pytest
 from msgspec.structs import replace
 
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load
 from tests.simulation.stories.event_table import events
+from tests.unit.cli.printed import full, told
 
 pytestmark = pytest.mark.slow
-
-
-def told(summary):
-    return " ".join(sentences_of(story_of(summary)))
 
 
 @pytest.mark.parametrize(
     ("name", "wanted", "unwanted"),
     [
         ("cap-race", "With or without the faults, 150.82 billion PKR", "Because"),
+        ("explore-base", "refused it because the payer had too little cash", "lacked the holdings"),
+        ("double-spender", "not what an attacker moved", "faulty"),
+        ("key-rotation", "v1 a new key for validator was proposed, at 7 s |", "faulty"),
         (
-            "freeze-races-transfer",
-            "refused it because the holdings were frozen.",
-            "ends with",
+            "hostile-clients",
+            "repeater: 58 original requests executed and no duplicate, 0 refused |",
+            "babbler: 0 original",
         ),
-        ("explore-base", "refused it because the payer had too little cash", "did not fit"),
-        ("double-spender", "not what an attacker moved", "distinct"),
-        ("key-rotation", "a new key for v1 was proposed", "reliable"),
-        ("hostile-clients", "original requests of repeater and no duplicate", "distinct"),
         ("explore-money", "(a coupon of SUKUK)", "at first refused"),
-        ("cascading-primary-crashes", "Of 3 attempts to install a new leader, 1", "replaced"),
+        (
+            "cascading-primary-crashes",
+            "1 view change (3 attempted)",
+            "until a new leader took over",
+        ),
     ],
 )
 def test_a_shipped_story_gives_the_context_of_its_facts(shipped_run, name, wanted, unwanted):
@@ -54,6 +52,11 @@ def test_a_shipped_run_lists_its_rulings_with_their_effects(shipped_run, name, w
     table = "\n".join(events(shipped_run(name)))
     assert re.search(wanted, table, re.DOTALL | re.MULTILINE)
     assert unwanted not in table
+
+
+def test_a_step_that_only_the_run_without_faults_refuses_is_listed(shipped_run):
+    text = full(shipped_run("freeze-races-transfer"), width=300)
+    assert re.search(r"TRANSFER of .* OK +E_FROZEN", text)
 
 
 def test_a_loss_beside_a_fault_is_not_attributed_without_a_comparison():

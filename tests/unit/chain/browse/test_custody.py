@@ -5,10 +5,9 @@ import pytest
 
 import chainsim
 from chainsim.report import ledger
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
 from tests.simulation.stories.event_table import events
 from tests.unit.chain.browse.market import market, sent
+from tests.unit.cli.printed import told
 
 pytestmark = pytest.mark.slow
 
@@ -27,10 +26,6 @@ STEPS = (
 @pytest.fixture(scope="module")
 def run(tmp_path_factory):
     return chainsim.run(market(*STEPS, schema=6), out=tmp_path_factory.mktemp("custody"))
-
-
-def told(run):
-    return " ".join(sentences_of(story_of(run.summary, run.scenario)))
 
 
 def test_a_holding_counts_at_its_accounts_custodian_without_the_firms_own(run):
@@ -57,14 +52,14 @@ def test_the_json_of_a_firms_page_has_the_programmes_value(run):
 
 def test_the_story_says_what_a_suspension_left_stranded(run):
     assert "At the end, 2 customers had 200.00 USD of NOTE and 75.00 USD stranded at fir," in told(
-        run
+        run.summary, run.scenario
     )
 
 
 def test_a_reinstated_licence_leaves_nothing_stranded():
     run = chainsim.run(market(*STEPS, {"license": "fir"}, schema=6))
     assert events(run.summary)[-1] == "custody | nothing stranded at fir"
-    assert "stranded" not in told(run)
+    assert "stranded" not in told(run.summary, run.scenario)
     assert "stranded" not in repr(run.chain.programme())
 
 

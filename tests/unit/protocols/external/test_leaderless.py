@@ -3,9 +3,9 @@
 import pytest
 
 import chainsim
-from chainsim.report.story.facts import story_of
 from chainsim.runs.vote_times import timeout_warning
 from scenarios.loader import load_text
+from tests.unit.cli.printed import told
 from tests.unit.protocols.external.leaderless_nodes import Leaderless, LedOnce
 
 pytestmark = pytest.mark.slow
@@ -34,7 +34,7 @@ def test_the_rounds_of_a_protocol_without_leaders_are_no_elections():
     last, stall = run.summary.service.periods[-1], run.summary.first_violation.stall
     assert (last.state, last.reason.kind) == ("stalled", "unexplained")
     assert run.summary.view_changes_attempted == 0
-    assert "the network stood still" in story_of(run.summary, run.scenario).alarms
+    assert "the network stood still" in told(run.summary, run.scenario).lower()
     assert stall.cause == "unknown"
     assert "(index 1)" in str(stall.observations)
 
