@@ -37,15 +37,20 @@ MAX_SETBACKS: Final = 6
 """The number of groups of setbacks that are explained; the rest are counted."""
 
 
-def explanations(story: Story) -> Iterator[tuple[str, str]]:
+def explanations(story: Story, told: Sequence[str]) -> Iterator[tuple[str, str]]:
     """Yield a label and a text for each order that value escaped, and for each group of setbacks
-    with one cause. Losses come first, and then setbacks such as what an order rightly blocked."""
+    with one cause. Losses come first, and then setbacks such as what an order rightly blocked.
+    What the opening has ``told`` is left out."""
     for clause in escapes(story):
-        yield "escaped", clause
+        if clause not in told:
+            yield "escaped", clause
     own = _of_origin(story.money, "anyway", "unknown")
     groups = _losses(story) + _grouped(each for each in own if not _is_loss(story, each))
     for group in groups[:MAX_SETBACKS]:
-        yield "cause", "; ".join(filter(None, _passage(story, group)))
+        clauses = list(filter(None, _passage(story, group)))
+        # The opening may have the first clause in another form, which names the payer.
+        if clauses[0] not in told and explained(story, group) not in told:
+            yield "cause", "; ".join(clauses)
     rest = (setback for group in groups[MAX_SETBACKS:] for setback in group)
     if count := sum(setback.count for setback in rest if setback.result != "delayed"):
         yield "cause", f"{plural(count, 'further settlement')} did not settle on time"
@@ -161,7 +166,7 @@ def escapes(story: Story) -> Iterator[str]:
         fate = next(fates, "other")
         if fate == "lifted":
             yield f"{value} settled after {escape.order} had been lifted"
-            yield "it counts as escaped, because that order blocks it without the faults"
+            yield f"{value} counts as escaped, because the order blocks it without the faults"
         else:
             yield f"{value} escaped {escape.order}"
         if fate == "unsent":

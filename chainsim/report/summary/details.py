@@ -12,6 +12,7 @@ from chainsim.report.story.facts import Story
 from chainsim.report.story.faults import moment
 from chainsim.report.summary.table import Row
 from chainsim.report.summary.validator_rows import faulty_validators
+from chainsim.report.wording import credit as credit_wording
 from chainsim.report.wording import money as wording
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.obligations import still_due
@@ -46,10 +47,10 @@ def details(
     opening: Sequence[Phrase],
 ) -> Iterator[Row]:
     """Yield the facts that neither the short summary nor a table has. Some have no text."""
-    told = [phrase.text for phrase in opening]
-    for label, clause in cost.explanations(story):
-        if not any(clause.startswith(text) for text in told):
-            yield Row(label, on_branch(summary, clause))
+    for label, clause in cost.explanations(story, [phrase.text for phrase in opening]):
+        yield Row(label, on_branch(summary, clause))
+    for clause in credit_wording.caveats(summary.money, names.party):
+        yield Row("credit", on_branch(summary, clause))
     yield Row("due", on_branch(summary, still_due(summary.obligations)))
     if summary.money.source == "obligations":  # The totals of such older runs leave auctions out.
         yield from _unsettled_auctions(summary)

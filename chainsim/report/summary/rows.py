@@ -241,7 +241,7 @@ def _finality(summary: RunSummary) -> str:
     is_counted = wait and not summary.service.clients and wait.max <= (summary.finality_us.max or 0)
     if wait and outage and is_counted and wait.max > outage.length_us:
         words += f",\nincluding up to {seconds(wait.max)} that a step waited for earlier steps"
-    return ";\n".join((words, *uncounted_wait(summary)))
+    return ";\n".join(filter(None, (words, *uncounted_wait(summary))))
 
 
 def _blocks(summary: RunSummary) -> str:

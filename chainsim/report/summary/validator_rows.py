@@ -31,8 +31,8 @@ def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]
     if not outages or "safety" in outcome_of(summary).violated:
         return
     outage = max(outages, key=lambda outage: outage.length_us)
-    if violation and violation.stall and not outage.is_over:
-        return  # The failed check of liveness gives the cause.
+    if violation and violation.stall and not outage.is_over and not summary.fork:
+        return  # The failed check of liveness gives the cause, unless a fork takes its place.
     origin = outage.origin
     which = "in the longest stop, " if outages[1:] else ""
     if origin.state == "no-quorum":

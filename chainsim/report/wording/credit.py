@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from chainsim.results.values.money.totals import Settlements
 from chainsim.results.wording.settlements import rounded
-from chainsim.support.text.prose import listed
+from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import plural
 
 
@@ -59,3 +59,21 @@ def totals(money: Settlements) -> Iterator[str]:
         if credit.missed_draws:
             text += f", {plural(len(credit.missed_draws), 'bank')} could not draw"
         yield text
+
+
+def caveats(money: Settlements, name: Callable[[str], str]) -> Iterator[str]:
+    """Yield the reasons why the totals may look better than the banks' position is. ``name`` gives
+    a party's display name."""
+    lent = money.credit or ()
+    if missed := sorted({bank for credit in lent for bank in credit.missed_draws}):
+        banks = listed(first_few(map(name, missed)))
+        yield f"{banks} could not draw, so the need for credit may be understated"
+    if money.short_borrowers:
+        # The unused total is no reserve, because a bank can't use another's line.
+        banks = listed(first_few(map(name, money.short_borrowers)))
+        yield f"each bank has its own line, and payments of {banks} still lacked cash"
+    if any(credit.is_open for credit in lent):
+        yield "the last day has not ended, so its overnight credit is unknown"
+    elif not overnight(money) and (anyway := _without_faults(money)):
+        # The faults can spare a bank its debt by costing it the purchase.
+        yield f"without the faults, {anyway} would have stayed overnight"
