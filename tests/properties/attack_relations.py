@@ -11,8 +11,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from chainsim.report.story.facts import story_of
-from chainsim.report.wording.names import Names, party_names
+from chainsim.report.summary.lanes import fault_lanes
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from consensus.effects import Broadcast, Send
@@ -156,19 +155,21 @@ class Messages:
         return bool(forged) or (has_withheld and behaviour in ("stall-view", "mutate-round"))
 
 
-def story_names_only_actors(trial: Trial, messages: Messages) -> Iterator[str]:
+def lanes_name_only_actors(trial: Trial, messages: Messages) -> Iterator[str]:
     """A validator is told as acting only if the messages that it sent or withheld show it."""
     summary = trial.summary
-    names = Names(summary, party_names(summary, trial.scenario))
     phrases = {name: kind.DEED for name, kind in BEHAVIOURS.items()}
     phrases |= {"censor": "censored", SECOND_VOTE: "ran the attack"}
-    for clause in story_of(summary, trial.scenario).faults:
-        told = [name for name, phrase in phrases.items() if phrase in clause]
+    for lane in fault_lanes(summary, trial.scenario):
+        told = [name for name, phrase in phrases.items() if phrase in lane.what]
+        # The victims of censorship follow the verb.
+        subject = f"{lane.name} {lane.what.partition(' censored ')[0]}"
+        # A label without room for all of its nodes only counts some of them.
+        counted = {node for period in lane.periods for node in period.nodes}
         for node in summary.nodes if told else ():
-            # The victims of censorship follow the verb.
-            if re.search(rf"\b{names.party(node.id)}\b", clause.partition(" censored ")[0]):
+            if node.id in counted or re.search(rf"\b{node.id}\b", subject):
                 is_shown = any(messages.show(node.id, behaviour) for behaviour in told)
-                yield "" if is_shown else f"{node.id}: the trace doesn't show: {clause}"
+                yield "" if is_shown else f"{node.id}: the trace doesn't show: {lane.what}"
 
 
 def record_has_only_actors(trial: Trial, messages: Messages) -> Iterator[str]:
@@ -232,7 +233,7 @@ RELATIONS = (
     culprits_have_attacked,
     faked_payments_are_told,
     keeping_out_breaks_no_safety,
-    story_names_only_actors,
+    lanes_name_only_actors,
     record_has_only_actors,
     record_misses_no_forgery,
     conflict_begins_when_told,

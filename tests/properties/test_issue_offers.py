@@ -5,13 +5,13 @@ from collections import Counter
 import pytest
 
 import chainsim
-from chainsim.report.story.facts import story_of
 from chainsim.testing import cluster
 from scenarios.support.rng import Stream
 from tests.cases import sized
 from tests.simulation.steps.offer_market import CASH, market, order
 from tests.simulation.steps.verb_market import codes, outcomes
 from tests.simulation.stories.event_table import events
+from tests.unit.cli.printed import told
 
 pytestmark = pytest.mark.slow
 
@@ -74,8 +74,7 @@ def test_another_firms_order_is_refused_and_not_said_to_have_missed_the_offer(sc
     assert (codes(run), holdings(run)["ida/cash", "B0"]) == (["OK"], 1000_00)
     assert "not allowed in the offer: E_CUSTODY" in run.settlements["reason"]
     assert not run.summary.money.missed_bids
-    story = story_of(run.summary)
-    assert story.business[0].startswith("1 item of business settled on time")
+    assert "settled 1 of " in told(run.summary)
     (refused,) = events(run.summary)
     assert refused.endswith("by north: the rules on custodians did not allow it")
 
@@ -88,7 +87,7 @@ def test_an_issue_that_shares_its_offer_fails_and_says_what_arrived():
     run = chainsim.run(market([issue, order(5050, "ivo", "ivo/cash")]))
     assert run.exit_code != 0
     assert outcomes(run)[0].startswith(f"E_AMOUNT ({SHARED}")
-    assert story_of(run.summary).business[0].startswith("2 items of business settled on time")
+    assert "settled 2 of " in told(run.summary)
     # Each buyer pays for half of its order, but the cash for all of it was reserved.
     needs = {row["party"]: row["used_minor"] for row in run.liquidity.rows()}
     assert needs == {"ida": 1000_00, "ivo": 1000_00}

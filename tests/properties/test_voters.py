@@ -1,5 +1,6 @@
-"""Story, report and dashboard say rightly who can vote, in generated runs and in chosen ones."""
+"""Summary and dashboard say rightly who can vote, in generated runs and in chosen ones."""
 
+import re
 from collections import Counter
 
 import pytest
@@ -7,9 +8,9 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.dashboard.app import App
-from chainsim.report.cause import cause
-from chainsim.report.observed import observe
-from chainsim.report.story.network import aftermath, defences
+from chainsim.report.observed import read_summary
+from chainsim.report.summary.overview import overview_of
+from chainsim.report.summary.table import Row
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.runs.build import build
 from chainsim.trace.inability import Inability
@@ -25,6 +26,7 @@ from tests.properties.voter_relations import (
     generate,
     text_of,
 )
+from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import label, live, screen, until
 from tests.unit.report.conftest import recorded
 
@@ -39,9 +41,12 @@ NEW_DISK = (
 )
 
 
+def scenario_of(text, *settings):
+    return load_text(text, overrides=("workload[0].rate=2/s", *settings))
+
+
 def run(folder, text, *settings):
-    scenario = load_text(text, overrides=("workload[0].rate=2/s", *settings))
-    return observe(scenario, recorded(folder, scenario))
+    return read_summary(recorded(folder, scenario_of(text, *settings)))
 
 
 def frame(text, at_s):
@@ -50,14 +55,8 @@ def frame(text, at_s):
     return screen(app, 100, 30)
 
 
-def told(part, observed):
-    return ". ".join(part(observed.summary, outcome_of(observed.summary), observed.names))
-
-
-def as_older_run(observed, replayed_voters=UNSET):
-    service = replace(observed.summary.service, voters=UNSET)
-    summary = replace(observed.summary, service=service)
-    return replace(observed, summary=summary, replayed_voters=replayed_voters)
+def as_older_run(summary):
+    return replace(summary, service=replace(summary.service, voters=UNSET))
 
 
 @pytest.mark.parametrize("seed", [*range(sized(1, 200)), *FAILED_ONCE])
@@ -83,12 +82,13 @@ def test_validators_behind_a_bridge_take_part_only_with_gossip(protocol, words):
     "loss",
     ['kind = "link", loss = 1.0', 'kind = "mangle", drop = true', 'kind = "mangle", hold = true'],
 )
-def test_report_counts_a_validator_whose_messages_are_all_lost(loss, tmp_path):
+def test_record_counts_a_validator_whose_messages_are_all_lost(loss, tmp_path):
     faults = f'{loss}, from = "v2", {BRIEFLY}', f'kind = "crash", node = "v3", {BRIEFLY}'
-    observed = run(tmp_path, text_of(PBFT, 7, *faults), "workload[0].stop=3s")
-    assert "two of seven validators were cut off or down (v2 and v3)" in cause(observed)
-    assert cause(as_older_run(observed)) == "The network kept serving despite the faults."
-    assert cause(as_older_run(observed, observed.replayed_voters)) == cause(observed)
+    summary = run(tmp_path, text_of(PBFT, 7, *faults), "workload[0].stop=3s")
+    unable = summary.service.voters.out_at(2_000_000)
+    assert unable == {"v2": Inability.CUT_OFF, "v3": Inability.DOWN}
+    for version in (summary, as_older_run(summary)):
+        assert told(version).startswith("The network kept serving.")
 
 
 def test_one_way_cuts_that_let_blocks_be_decided_are_no_outage(tmp_path):
@@ -96,7 +96,7 @@ def test_one_way_cuts_that_let_blocks_be_decided_are_no_outage(tmp_path):
         f'kind = "link", loss = 1.0, from = "v3", to = ["v1", "v2"], {BRIEFLY}',
         f'kind = "link", loss = 1.0, from = "v1", to = "v0", {BRIEFLY}',
     )
-    summary = run(tmp_path, text_of(PBFT, 4, *faults)).summary
+    summary = run(tmp_path, text_of(PBFT, 4, *faults))
     assert summary.finality_us.max < 200_000
     assert summary.service.outages() == []
 
@@ -104,11 +104,14 @@ def test_one_way_cuts_that_let_blocks_be_decided_are_no_outage(tmp_path):
 def test_validator_that_left_the_view_alone_is_named_until_the_others_follow(tmp_path):
     deaf = f'kind = "link", loss = 1.0, from = ["v0", "v1", "v2"], to = "v3", {BRIEFLY}'
     text = text_of(PBFT + VIA_V3, 4, deaf, 'kind = "restart", node = "v3", at = "4s"')
-    story = told(aftermath, run(tmp_path, text))
-    assert "v3 gave up on the leader, but the others did not. it waits alone" in story
+    summary = run(tmp_path, text)
+    since = summary.clock.time(summary.service.voters.alone["v3"])
+    assert f"not voting v3 since {since}: it waits in a later view than the others |" in told(
+        summary
+    )
     assert label(frame(text, 5), "OUT") == "v3 is waiting alone for a new leader."
     joined = text_of(PBFT + VIA_V3, 4, deaf, 'kind = "crash", node = "v2", at = "4s"')
-    assert "alone" not in told(aftermath, run(tmp_path, joined))
+    assert "not voting" not in told(run(tmp_path, joined))
 
 
 @pytest.mark.parametrize("protocol", [PBFT, QBFT])
@@ -120,7 +123,7 @@ def test_diverged_validator_votes_again_with_a_new_disk_and_key(protocol, tmp_pa
     )
     text = text_of(protocol, 4, *faults)
     # The key takes effect after a window of blocks, and QBFT waits in each turn of v3.
-    summary = run(tmp_path, text, "consensus.window=4").summary
+    summary = run(tmp_path, text, "consensus.window=4")
     reasons = [each.why for each in summary.service.voters.exclusions if each.node == "v3"]
     assert reasons == [Inability.MUTED, Inability.DOWN, Inability.KEY_LOST]
     assert summary.service.time_us("no-quorum") == 0
@@ -129,20 +132,22 @@ def test_diverged_validator_votes_again_with_a_new_disk_and_key(protocol, tmp_pa
 
 def test_validator_whose_new_key_lacks_a_quorum_does_not_count(tmp_path):
     text = text_of(PBFT, 4, *NEW_DISK, 'kind = "crash", node = "v2", at = "2s", for = "2s"')
-    observed = run(tmp_path, text)
-    assert observed.summary.service.time_us("no-quorum") == 2_000_000
-    for version in (observed, as_older_run(observed)):
-        assert "Two of four validators were down or without a valid key" in cause(version)
+    summary = run(tmp_path, text)
+    assert summary.service.time_us("no-quorum") == 2_000_000
+    for version in (summary, as_older_run(summary)):
+        assert re.search(r"no quorum [^|]*v2[^|]* down[^|]* without a valid key", told(version))
 
 
 @pytest.mark.parametrize(("removed", "is_exceeded"), [("v1", False), ("v3", True)])
 def test_cheats_are_compared_with_the_tolerance_of_their_own_set(removed, is_exceeded, tmp_path):
     cheats = 'kind = "byzantine", behaviour = "false-reply", nodes = ["v1", "v2"]'
     text = text_of(PBFT, 7, cheats, f'kind = "remove-validator", node = "{removed}", at = "1s"')
-    observed = run(tmp_path, text, "workload[0].stop=2s")
-    for version in (observed, as_older_run(observed)):
-        assert ("this network tolerates 1" in told(defences, version)) is is_exceeded
-        assert f"Two of {'six' if is_exceeded else 'seven'} validators cheated" in cause(version)
+    summary = run(tmp_path, text, "workload[0].stop=2s")
+    size, tolerated = (6, 1) if is_exceeded else (7, 2)
+    row = Row("faulty", f"2 of {size} validators (v1, v2); the network tolerates {tolerated}")
+    for version in (summary, as_older_run(summary)):
+        overview = overview_of(version)
+        assert row in (overview.figures if is_exceeded else overview.details)
 
 
 ADDED = 'kind = "add-validator", node = "new", at = "1s"'
@@ -157,19 +162,19 @@ def newcomer_exclusions(summary):
 @pytest.mark.parametrize("protocol", sized([PBFT], [PBFT, QBFT]), ids=lambda it: it[12:16])
 def test_new_member_is_a_voter_only_once_it_has_caught_up(protocol, tmp_path):
     text = text_of(protocol + "\nwindow = 4", 4, ADDED, V3_DOWN, FAR)
-    observed = run(tmp_path, text)
-    (late,) = newcomer_exclusions(observed.summary)
+    summary = run(tmp_path, text)
+    (late,) = newcomer_exclusions(summary)
     assert late.why is Inability.CATCHING_UP
-    assert list(observed.summary.service.spans("no-quorum")) == [(late.from_us, late.until_us)]
-    assert "Two of five validators were down or not caught up (v3 and new)" in cause(observed)
-    app = App(live(observed.scenario), 1_000)
+    assert list(summary.service.spans("no-quorum")) == [(late.from_us, late.until_us)]
+    assert "3 of 5 could vote, 4 needed (v3 down; new not caught up) |" in told(summary)
+    app = App(live(scenario_of(text)), 1_000)
     until(app.run, (late.from_us + late.until_us) // 2)
     assert "new (not caught up)" in label(screen(app, 140, 30), "QUORUM")
 
 
 def test_new_member_that_is_cut_off_is_excluded_by_its_links(tmp_path):
     text = text_of(PBFT + "\nwindow = 4", 4, ADDED, 'kind = "isolate", node = "new", at = "500ms"')
-    summary = run(tmp_path, text).summary
+    summary = run(tmp_path, text)
     assert [each.why for each in newcomer_exclusions(summary)] == [Inability.CUT_OFF]
     assert summary.service.outages() == []
 

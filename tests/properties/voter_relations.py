@@ -13,10 +13,10 @@ from tempfile import TemporaryDirectory
 
 from chainsim.dashboard.app import App
 from chainsim.dashboard.sentences.situation import quorum
-from chainsim.report.cause import Causes
 from chainsim.report.observed import Observed, observe
+from chainsim.report.story.recovery import interruptions
+from chainsim.report.summary.validator_rows import outage_rows
 from chainsim.results.storage import run_folder
-from chainsim.support.text.prose import spelled
 from chainsim.trace.inability import Inability
 from chainsim.trace.recorder import read_trace
 from chainsim.trace.records import Executed
@@ -122,6 +122,8 @@ def contradictions(text: str, folder: Path, seen: Counter[str]) -> Iterator[str]
     edges_us = {end_us, *(each.from_us for each in voters.sets)}
     for each in (*voters.exclusions, *summary.service.periods, *summary.faults):
         edges_us.update((each.from_us, each.until_us or end_us))
+    rows = {row.label: row.text for row in outage_rows(summary, scenario)}
+    longest = max(interruptions(summary), key=lambda outage: outage.length_us, default=None)
     halts = list(summary.service.spans("no-quorum"))
     for from_us, until_us in pairwise(sorted(at_us for at_us in edges_us if at_us <= end_us)):
         at_us = (from_us + until_us) // 2
@@ -136,9 +138,18 @@ def contradictions(text: str, folder: Path, seen: Counter[str]) -> Iterator[str]
             continue
         if scene.margin.halted:
             halts.append((from_us, until_us))
-        report = Causes(observed)._shortage(at_us, is_halted=scene.margin.halted)
-        if scene.margin.missing != tuple(out) or not _agree(quorum(scene), report):
-            yield f"at {at_us} us: {quorum(scene)!r}, but {report!r}"
+        validators = voters.set_at(at_us)
+        size = len(validators.members)
+        counts = size - len(out), size, validators.quorum
+        if scene.margin.missing != tuple(out) or not _agree(quorum(scene), *counts):
+            yield f"at {at_us} us: {quorum(scene)!r}, but the record has {counts} and {out}"
+        # The row tells the beginning of the longest outage's lack of a quorum.
+        if "no quorum" in rows and from_us == longest.origin.from_us and voters.spare_at(at_us) < 0:
+            seen["rows"] += 1
+            numbers = "{} of {} could vote, {} needed".format(*counts)
+            named = set(re.findall(r"\b(?:v\d|new)\b", rows["no quorum"]))
+            if numbers not in rows["no quorum"] or not named <= out.keys():
+                yield f"at {at_us} us: {quorum(scene)!r}, but {rows['no quorum']!r}"
     seen["halts"] += bool(halts)
     seen["blocks"] += summary.height
     for proposed_us, decided_us in _decisions(observed):
@@ -164,15 +175,11 @@ def _decisions(observed: Observed) -> Iterator[tuple[int | None, int | None]]:
         yield row.sent_us, row.final_us
 
 
-def _agree(dashboard: str, report: str) -> bool:
-    """Whether the numbers in the line QUORUM are those of the report's clause."""
+def _agree(dashboard: str, voting: int, size: int, needed: int) -> bool:
+    """Whether the line QUORUM has these numbers."""
     if halted := re.match(r"A quorum needs (\d+)", dashboard):
-        return f"{spelled(int(halted[1]))} are needed" in report
-    voting, size, needed = map(int, re.findall(r"\d+", dashboard)[:3])
-    if voting == size:
-        return not report
-    share = f"{spelled(size - voting)} of {spelled(size)} validators"
-    return report.startswith(share) and f"{spelled(needed)} are needed" in report
+        return int(halted[1]) == needed
+    return [int(number) for number in re.findall(r"\d+", dashboard)[:3]] == [voting, size, needed]
 
 
 if __name__ == "__main__":
