@@ -3,12 +3,12 @@
 import pytest
 
 from chainsim.dashboard.app import App
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
+from chainsim.report.summary.overview import overview_of
 from chainsim.report.wording.verdict import full_verdict
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.runs.build import build
 from tests.simulation.faults.two_sites import SECOND, run, scenario
+from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import label, live, screen, until
 
 pytestmark = pytest.mark.slow
@@ -37,10 +37,6 @@ def attack(behaviour, count, clients=("a",)):
     return [f'{{ kind = "byzantine", behaviour = "{behaviour}", {who} }}']
 
 
-def story(summary):
-    return " ".join(sentences_of(story_of(summary)))
-
-
 def check(summary, name):
     return next(line for line in summary.checks if line.name == name)
 
@@ -55,10 +51,15 @@ def test_one_request_that_is_kept_out_is_neither_an_outage_nor_a_loss(protocol, 
     assert summary.service.outages() == []
     assert "safety" not in outcome_of(summary).violated
     assert "validators censored TRANSFER of a, which waited 20 s" in full_verdict(summary)
-    assert f"{count} validators could not be relied on" in story(summary)
+    assert f"faulty {count} of 4 validators" in told(summary)
     assert "stalls" not in full_verdict(summary)
-    assert "stood still" not in story(summary)
-    assert "no attack" not in story(summary)
+    assert "censored the transfer was still not in the ledger at the end, after 20 s |" in told(
+        summary
+    )
+    has_backers = "attack v1, v2 never led, but would have censored too |" in told(summary)
+    assert has_backers == (behaviour == "censor")
+    assert "stood still" not in told(summary)
+    assert "did nothing" not in told(summary)
     liveness = check(summary, "liveness").detail
     assert " 20 s" in liveness
     assert "no bound holds with more than 1 Byzantine validator" in liveness
@@ -75,9 +76,9 @@ def test_durability_fails_for_a_payment_that_never_ran(protocol):
     summary = run(*settings(protocol), faults=attack("fake-payment", 2))
     assert check(summary, "durability").categories == ("never-executed",)
     assert summary.service.outages() == []
-    assert "accepted a false confirmation of a transfer that no block contains" in story(summary)
-    assert "were lost" not in story(summary)
-    assert "no attack" not in story(summary)
+    assert "accepted a false confirmation of a transfer that no block contains" in told(summary)
+    assert "were lost" not in overview_of(summary).opening
+    assert "did nothing" not in told(summary)
 
 
 @PROTOCOLS

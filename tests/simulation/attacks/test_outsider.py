@@ -10,8 +10,6 @@ from msgspec.structs import replace
 
 from chainsim import open_run
 from chainsim.processes.local.feasibility import Impossible, possible
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from chainsim.simulation.swaps import swapped
@@ -22,6 +20,7 @@ from nodes.touched import ATTACKS
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text
 from tests.stored.runs import DIVERGED, RUNS
+from tests.unit.cli.printed import told
 
 pytestmark = pytest.mark.slow
 
@@ -64,8 +63,11 @@ def test_outsider_changes_no_balance_and_gets_no_member_blamed(protocol):
     assert not summary.culprits
     assert not summary.byzantine
     sent, forged = result.faults[0].touched[ATTACKS], summary.rejected["bad-signature"]
-    told = f"rejected {sent} messages from a non-member and {forged} messages with a forged"
-    assert told in " ".join(sentences_of(story_of(summary, attacked)))
+    row = (
+        f"forgeries the validators rejected {sent} messages from a non-member and {forged} "
+        "messages with a forged signature, counted at each receiver |"
+    )
+    assert row in told(summary, attacked)
 
 
 @both

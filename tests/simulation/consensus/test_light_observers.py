@@ -9,8 +9,7 @@ import msgspec
 import pytest
 
 import chainsim
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
+from chainsim.report.summary.network_tables import watcher_table
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs import recorded
 from chainsim.runs.build import Simulation, build
@@ -164,7 +163,7 @@ def test_rule_29_an_observer_receives_only_headers_and_proofs() -> None:
 
 
 @pytest.mark.parametrize(("interval", "height", "outdated"), [(4, 8, True), (1, 9, False)])
-def test_a_watched_party_has_its_accounts_proven_and_the_story_dates_them(
+def test_a_watched_party_has_its_accounts_proven_and_the_summary_dates_them(
     interval: int, height: int, outdated: bool
 ) -> None:
     observer = {"id": "auditor", "light": True, "watch": ["bank-a"]}
@@ -173,6 +172,7 @@ def test_a_watched_party_has_its_accounts_proven_and_the_story_dates_them(
     [watcher] = done.summary.watchers
     assert all(check.ok for check in done.summary.checks)
     assert watcher.outdated == (("bank-a/bonds", "bank-a/cash") if outdated else ())
-    story = " ".join(sentences_of(story_of(done.summary)))
-    assert f"The newest proof of auditor is for block {height} of 9" in story
-    assert ("are out of date" in story) == outdated
+    ((observer_id, proofs),) = watcher_table(done.summary).rows
+    assert (observer_id, done.summary.height) == ("auditor", 9)
+    assert f"proven up to height {height} · that block was " in proofs.text
+    assert ("out of date: bank-a/bonds and bank-a/cash" in proofs.text) == outdated

@@ -4,15 +4,17 @@ import pytest
 
 import chainsim
 from chainsim.dashboard.app import App
-from chainsim.report.story.facts import story_of
+from chainsim.report.summary.overview import overview_of
 from chainsim.runs.build import build
 from chainsim.studies.stress.findings.verdicts import verdict_on
 from chainsim.studies.stress.outages.targets import selectors_of
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from tests.simulation.faults.two_sites import SECOND, failed_checks, fault, run, scenario
+from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import finish, live
 
 STANDBY = 'validators[0].standby={ city = "london", after = "6s" }'
+HINT = 'hint if the standby sites would fail too, give the fault sites = "both" |'
 BOTH = ', sites = "both"'
 HOUR = 3600 * SECOND
 SITE = '{ city = "singapore", after = "10m" }'
@@ -57,7 +59,7 @@ def test_a_node_cannot_escape_from_an_outage_of_both_sites(outage):
     summary = run(STANDBY, faults=[outage])
     assert not summary.highlights.moves
     assert summary.faults[0].standbys == ("v0",)
-    assert story_of(summary).faults[0].endswith("(standby site included)")
+    assert "(standby site included)" in told(summary)
     assert not failed_checks(summary)
 
 
@@ -90,9 +92,10 @@ def test_a_resolved_scenario_has_the_field_only_if_it_is_stated():
 def test_a_halt_of_four_hours_at_both_sites_misses_the_objective_also_on_the_dashboard():
     market = load_text(MARKET, overrides=[LONG_DAY])
     summary = chainsim.run(market).summary
-    story = story_of(summary, market)
+    overview = overview_of(summary, market)
     assert summary.service.time_us("no-quorum") == 4 * HOUR
-    assert (story.recovery.resumed_in_time, story.moves, story.hint) == (False, (), "")
+    assert (overview.story.recovery.resumed_in_time, overview.timeline.standbys) == (False, [])
+    assert HINT not in told(summary, market)
     app = App(live(market), 1_000)
     finish(app.run)
     shown = {it.name: it.value for row in app.scene().figures.values() for it in row if it}
@@ -108,12 +111,12 @@ def test_a_halt_of_four_hours_at_both_sites_misses_the_objective_also_on_the_das
         ("city:karachi", "", False),
     ],
 )
-def test_the_story_hints_at_sites_if_standbys_replace_an_owner(target, more, has_hint):
+def test_the_summary_hints_at_sites_if_standbys_replace_an_owner(target, more, has_hint):
     crash = f'faults=[{{ kind = "crash", node = "{target}", at = "9h", for = "2h"{more} }}]'
     market = load_text(MARKET, overrides=[crash])
     summary = chainsim.run(market).summary
     assert summary.service.time_us("no-quorum") == 600 * SECOND
-    assert bool(story_of(summary, market).hint) == has_hint
+    assert (HINT in told(summary, market)) == has_hint
 
 
 @pytest.mark.slow

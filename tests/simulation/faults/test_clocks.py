@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 
 import chainsim
-from chainsim.report.story.facts import story_of
 from chainsim.simulation.swaps import swapped
 from chainsim.support.exit_codes import ExitCode
 from consensus.elapsed import Elapsed
 from consensus.pbft.normal_case import NormalCase
 from consensus.protocol import CLOCK_DRIFT_US
 from tests.simulation.runs import Run
+from tests.unit.cli.printed import told
 
 pytestmark = pytest.mark.slow
 
@@ -94,7 +94,7 @@ def test_without_monotonic_time_a_clock_set_back_delays_finality() -> None:
     assert run.result.metrics["finality_max"] > 300_000
 
 
-def test_story_does_not_round_a_small_drift_away() -> None:
+def test_summary_does_not_round_a_small_drift_away() -> None:
     scenario = chainsim.load(
         {
             "schema": 4,
@@ -105,5 +105,4 @@ def test_story_does_not_round_a_small_drift_away() -> None:
             "faults": [{"kind": "drift", "node": "v0", "rate": 1.000001}],
         }
     )
-    story = story_of(chainsim.run(scenario).summary, scenario)
-    assert "running at 100.0001 % speed" in " ".join(story.faults)
+    assert "running at 100.0001 % speed" in told(chainsim.run(scenario).summary, scenario)

@@ -9,12 +9,11 @@ import pytest
 import chainsim
 from chainsim.api.loading import load
 from chainsim.dashboard.app import App
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
 from chainsim.report.wording.verdict import headline
 from chainsim.runs.build import build
 from nodes.ledger.values.records import Balance
 from tests.mutants.recovery import MUTANTS
+from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import live, screen, until
 from tests.unit.protocols.external.support import cli
 
@@ -38,10 +37,6 @@ def failed(run):
     return [check.name for check in run.checks if not check.ok]
 
 
-def story(summary):
-    return " ".join(sentences_of(story_of(summary)))
-
-
 @pytest.mark.parametrize(("protocol", "node"), [("pbft", "v0"), ("qbft", "v1")])
 def test_one_diverged_validator_notices_at_the_next_checkpoint_and_the_others_go_on(protocol, node):
     summary = chainsim.run(market(protocol, [node])).summary
@@ -50,7 +45,15 @@ def test_one_diverged_validator_notices_at_the_next_checkpoint_and_the_others_go
     assert line.node == node
     assert line.at_us < line.noticed_us < line.replaced_us
     assert 0 < line.finals <= 10
-    assert f"Since the error, {line.finals} transactions had become final" in story(summary)
+    erred, noticed = summary.clock.time(line.at_us), summary.clock.time(line.noticed_us)
+    assert (
+        f"diverged {node}: wrong balance of {line.account} in block {line.height}, at {erred}; "
+        f"noticed at {noticed}, and stopped voting for good; "
+        f"{line.finals} transactions became final meanwhile |"
+    ) in told(summary)
+    assert f"repair {node} fetched the ledger's state from the others to catch up |" in told(
+        summary
+    )
     assert [it.id for it in summary.nodes if summary.is_muted(it)] == [node]
 
 
@@ -63,8 +66,8 @@ def test_too_many_diverged_validators_stall_the_chain_at_the_end_of_the_window(p
     assert outage.periods[-1].state == "no-quorum"
     assert outage.periods[-1].reason.nodes == nodes
     assert set(outage.periods[-1].reason.states) == {"at odds with the others' checkpoints"}
-    assert "too few validators agreed to make one stable" in story(summary)
-    assert "will stop" not in story(summary)
+    assert re.search(r"\| no quorum [^|]*checkpoint", told(summary))
+    assert "will stop" not in told(summary)
     assert summary.first_violation.stall.cause == "diverged"
     work = summary.transactions
     assert work.total.startswith(f"{work.final + work.open} ")
@@ -90,21 +93,21 @@ def test_run_that_ends_before_the_window_is_full_warns_if_too_few_can_sign_a_che
 ):
     tables = market(protocol, nodes, *faults, workload=FIVE_PAYMENTS, duration="5s")
     summary = chainsim.run(tables | {"expect": {"beside": "undisturbed"}}).summary
-    text, signers = story(summary), summary.fork.too_few_signers
+    text, signers = told(summary), summary.fork.too_few_signers
     assert failed(summary) == []
     assert (signers.able if signers else None) == able
     assert ("the chain will stop" in text) == (able is not None)
     assert ("the chain will stop" in " ".join(headline(summary))) == (able is not None)
-    assert "made no settlement fail" in text
-    assert "balances are the same" not in text
-    assert (" miscalculated, and never noticed" in text) == (len(nodes) == 3)
+    assert "settled 5 of 5" in text
+    assert "The branches disagree on 1 balance" in text
+    assert text.count("; never noticed; ") == len(nodes)
 
 
 def test_validator_that_crashed_after_the_split_holds_its_branch_only_in_part():
     crash = {"kind": "crash", "node": "v3", "at": "2s"}
     summary = chainsim.run(market("raft", ["v1"], crash)).summary
     assert sorted(branch.behind for branch in summary.fork.branches) == [(), ("v3",)]
-    assert "held by v0 and v2; held in part by v3" in story(summary)
+    assert "held by v0 and v2; held in part by v3" in told(summary)
 
 
 def test_export_of_different_ledgers_names_the_branch_that_it_shows(tmp_path, capsys):
@@ -122,7 +125,7 @@ def test_raft_never_notices_even_after_a_restart_and_the_run_warns_of_different_
     assert summary.fork.culprits == ()
     (balance,) = summary.fork.differences.balances
     assert max(balance.amounts) - min(balance.amounts) == 2
-    assert "It never noticed" in story(summary)
+    assert "; never noticed; " in told(summary)
     details = {check.name: check.detail for check in summary.checks}
     for name in ("agreement", "equal-state-roots"):
         assert details[name].endswith("apart from the diverged blocks of v1")
@@ -131,15 +134,16 @@ def test_raft_never_notices_even_after_a_restart_and_the_run_warns_of_different_
 @pytest.mark.runs_shipped("diverged-validator")
 def test_validator_that_stopped_voting_is_not_listed_as_caught_up(tmp_path, capsys):
     assert cli("run", "diverged-validator", "--out", str(tmp_path)) == 0
-    (row,) = (line for line in capsys.readouterr().out.splitlines() if line.startswith("  v1 "))
+    table = capsys.readouterr().out.partition("\nValidators")[2]
+    row = next(line for line in table.splitlines() if line.startswith("  v1 "))
     assert "only follows the chain; stopped voting" in row
 
 
-def test_story_tells_a_divergence_and_its_outage_apart_from_a_later_crash():
+def test_summary_tells_a_divergence_and_its_outage_apart_from_a_later_crash():
     crash = {"kind": "crash", "node": "v0", "at": "12s", "for": "1s"}
     summary = chainsim.run(market("pbft", ["v0"], crash)).summary
-    text, (outage,) = story(summary), summary.service.outages()
-    assert text.index("miscalculated") < text.index("noticed its error") < text.index("was down")
+    text, (outage,) = told(summary), summary.service.outages()
+    assert "hit by a software bug, at 1 s | v0 validator down, 12 s to 13 s |" in text
     assert f"At {summary.clock.time(outage.from_us)}, service stopped" in text
 
 
@@ -150,7 +154,7 @@ def test_absence_of_a_diverged_validator_explains_outages_until_it_fetches_the_s
     tables = market("qbft", ["v1"], absence, workload=workload, duration="60s")
     summary = chainsim.run(tables).summary
     assert {it for period in summary.service.periods for it in period.reason.states} == {state}
-    assert "had the correct ledger again" in story(summary)
+    assert "had the correct ledger again" in told(summary)
 
 
 def test_result_that_only_a_diverged_entry_node_gives_is_a_warning():

@@ -2,13 +2,11 @@
 
 import pytest
 
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MessageMoved, Routed
 from tests.simulation.faults.two_sites import SECOND, failed_checks, fault, run, scenario
-from tests.unit.cli.printed import brief_words
+from tests.unit.cli.printed import brief_words, told
 
 pytestmark = pytest.mark.slow
 
@@ -23,10 +21,6 @@ def cheats(behaviour, more=""):
     return fault("byzantine", "v3", 5, None, f', behaviour = "{behaviour}"{more}')
 
 
-def story(summary):
-    return " ".join(sentences_of(story_of(summary)))
-
-
 def longest_wait_s(summary, client):
     return next(it.longest_us for it in summary.clients if it.id == client) / SECOND
 
@@ -39,15 +33,10 @@ def test_a_client_exchanges_messages_only_with_its_entry_node():
     assert summary.transactions.final == summary.transactions.submitted > 0
 
 
-def test_the_story_gives_a_partys_own_outage_beside_that_of_its_entry_node():
-    own = fault("crash", "a", 1, 3)
-    text = story(run(via("v3"), faults=[own, fault("crash", "v3")]))
-    assert "was down for 2 s. In all, a lost a further 20 s of service, because its" in text
-
-
 def test_the_short_summary_blames_an_entry_node_only_for_its_share():
     summary = run(via("v3"), faults=[fault("crash", "a", 1, 3), fault("crash", "v3")])
     assert "no service a: 22 s; entry node (v3) was down for 20 s" in brief_words(summary)
+    assert "a client down, 1 s to 3 s" in brief_words(summary)
 
 
 def test_a_fault_that_touched_no_message_costs_no_time_in_the_short_summary():
@@ -65,8 +54,8 @@ def test_a_party_with_one_entry_node_is_out_while_that_node_is(protocol):
     assert (client.id, client.cut_off_us, client.entry_nodes) == ("a", 20 * SECOND, {"v3": "down"})
     assert longest_wait_s(summary, "a") > 17
     # Under QBFT, the turns of the missing validator stop the service too, for 6 s of that time.
-    length = "a further 14 s" if protocol == "qbft" else "20 s"
-    assert f"lost {length} of service, because its entry node (v3) was down" in story(summary)
+    length = "14 s while others had service" if protocol == "qbft" else "20 s"
+    assert f"no service a: {length}; entry node (v3) was down |" in told(summary)
     assert not summary.service.time_us("stalled", "no-quorum")
     assert not failed_checks(summary)
 
@@ -112,7 +101,7 @@ def test_the_service_is_down_while_the_entry_node_of_all_parties_is():
 def test_a_client_that_a_byzantine_entry_node_deceives_is_a_warning_and_no_violation():
     summary = run(via("v3"), faults=[cheats("false-reply")])
     assert not failed_checks(summary)
-    assert "The Byzantine entry node v3 deceived a with" in story(summary)
+    assert "The Byzantine entry node v3 deceived a with" in told(summary)
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
@@ -121,7 +110,10 @@ def test_a_client_that_its_only_entry_node_censors_is_no_violation_of_liveness(p
     summary = run(via("v3"), f"consensus.protocol={protocol}", faults=[censor])
     assert not failed_checks(summary)
     assert summary.faults[0].censored[0].count == summary.transactions.open > 0
-    assert "because its entry node (v3) was censoring" in story(summary)
+    text = told(summary)
+    assert "waited a: 35 s; entry node (v3) was censoring |" in text
+    assert "censored by the end, the ledger had accepted none of the transfers |" in text
+    assert text.count("stayed unpaid") == 1  # The opening has it, with the payer.
     assert summary.effective_faults
     assert not summary.service.time_us("stalled")
 

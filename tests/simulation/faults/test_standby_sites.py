@@ -1,12 +1,12 @@
 """A node with a standby site resumes there, and leaves its faults behind."""
 
+import re
+
 import pytest
 
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
 from chainsim.runs.build import build
 from tests.simulation.faults.two_sites import SECOND, failed_checks, fault, run, scenario
-from tests.unit.cli.printed import brief_words
+from tests.unit.cli.printed import brief_words, told
 
 pytestmark = pytest.mark.slow
 
@@ -119,8 +119,8 @@ def test_a_party_inherits_the_standby_of_its_validator_unless_it_declines(own, m
     party = f'genesis.parties[1]={{ id = "v0", role = "bank"{own} }}'
     summary = run(STANDBY, party, "genesis.accounts[1].owner=v0", faults=[POWER_CUT])
     assert [node for _, node, _ in moves(summary)] == moved
-    story = " ".join(sentences_of(story_of(summary)))
-    assert "At 11 s, v0 resumed at its standby site in London." in story
+    assert re.search(r"standby moves: v0[^|]* at 11 s \|", told(summary))
+    assert {move.city for move in summary.highlights.moves} == {"london"}
 
 
 @pytest.mark.parametrize(("lost", "is_back"), [(["v0"], True), (["v0", "city:london"], False)])

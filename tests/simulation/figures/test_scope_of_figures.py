@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 from msgspec.structs import replace
 
 import chainsim
 from chainsim.dashboard.app import App
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
-from chainsim.report.terminal.layout import figure_rows
+from chainsim.report.summary.money_tables import objective_table
+from chainsim.report.summary.overview import overview_of
+from chainsim.report.summary.rows import figure_rows
 from scenarios.loader import load_text
+from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import finish, label, live, screen, until
 
 pytestmark = pytest.mark.slow
@@ -59,17 +62,13 @@ def run(tmp_path):
     return run_text
 
 
-def story(summary):
-    return " ".join(sentences_of(story_of(summary)))
-
-
 def test_uptime_names_its_window_if_the_simulation_stopped_earlier(run):
     text = market(pay("20s", "1.00 USD"))
     early, whole = run(text).summary, run(text, "stop_early=false").summary
     assert early.figures["uptime_ppm"] == whole.figures["uptime_ppm"] == 950_000
-    assert figure_rows(whole, ", ")["service"].startswith("uptime 95.00 %, time down 5 s")
-    expected = "uptime 95.00 % of 100 s (the last 79.95 s idle), time down 5 s"
-    assert figure_rows(early, ", ")["service"].startswith(expected)
+    assert figure_rows(whole)["service"].startswith("uptime 95.00 % · time down 5 s")
+    expected = "uptime 95.00 % of 100 s (the last 79.95 s idle) · time down 5 s"
+    assert figure_rows(early)["service"].startswith(expected)
     app = App(live(load_text(text)), 1_000)
     finish(app.run)
     app.press("tab")
@@ -124,33 +123,35 @@ def test_a_completed_day_mentions_what_a_freeze_blocked_on_that_day(run, at, rem
     steps = pay("2s", "1.00 USD"), '{ at = "15s", freeze = "ash" }', pay(at, "20.00 USD")
     summary = run(market(*steps), "duration=26h").summary
     assert summary.money.blocked
-    assert story_of(summary).recovery.objectives[1][1:] == (True, remark)
-    facts = story_of(summary)  # only a longer outage has its objectives told
-    longer = sentences_of(replace(facts, recovery=replace(facts.recovery, longest_us=60_000_000)))
-    assert ("the outage was completed" in " ".join(longer)) == (not remark)
+    recovery = overview_of(summary).story.recovery
+    assert recovery.objectives[1][1:] == (True, remark)
+    # Only a longer outage has its objectives shown.
+    _, completion = objective_table(summary, replace(recovery, longest_us=60_000_000)).rows
+    assert completion[2] == remark
 
 
 @pytest.mark.parametrize(
-    ("issued", "paid", "total"),
+    ("issued", "paid", "cash"),
     [
-        ("10 oz GOLD", "2.5 oz GOLD", "12.500 fine ounces of GOLD"),
-        ("10.00 USD", "2.50 USD", "12.50 USD"),
+        ("10 oz GOLD", "2.5 oz GOLD", []),
+        ("10.00 USD", "2.50 USD", ["12.50 USD"]),
     ],
 )
-def test_the_sum_of_a_minting_and_a_transfer_is_called_turnover(run, issued, paid, total):
+def test_a_minting_and_a_transfer_are_summed_only_as_two_settlements(run, issued, paid, cash):
     text = market(f'{{ issue = "{issued}", to = "ash" }}', pay("5s", paid), faults="")
-    assert f"settled on time: a turnover of {total}." in story(run(text).summary)
+    row = re.search(r"settled 2 of 2[^|]*", told(run(text).summary))[0]
+    assert re.findall(r"for ([\d.]+ \w+)", row) == cash
 
 
 def test_under_schema_6_a_run_that_stops_early_ends_at_its_duration(run):
     text = market(pay("20s", "1.00 USD"))
     summary = run(text, "schema=6", "calendar.day=200s").summary
     assert summary.virtual_time_us == summary.figures["virtual_time"] == 100_000_000
-    assert figure_rows(summary, ", ")["service"].startswith("uptime 95.00 %, time down 5 s")
+    assert figure_rows(summary)["service"].startswith("uptime 95.00 % · time down 5 s")
 
 
 def test_an_outage_that_outlasts_the_run_does_not_meet_the_recovery_objective(run):
     outage = OUTAGE.replace('for = "5s"', 'for = "5m"')
     summary = run(market(pay("20s", "1.00 USD"), faults=outage)).summary
-    assert story_of(summary).recovery.resumed_in_time is None
-    assert "service stopped for at least 96 s" in story(summary)
+    assert overview_of(summary).story.recovery.resumed_in_time is None
+    assert "service stopped for at least 96 s" in told(summary)

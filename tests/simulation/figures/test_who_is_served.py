@@ -1,17 +1,17 @@
 """All outputs take from one record who was without service, when, and what ended it."""
 
+import re
+
 import pytest
 
 import chainsim
 from chainsim.dashboard.app import App
-from chainsim.report.cause import cause
-from chainsim.report.observed import observe
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
+from chainsim.report.summary.overview import overview_of
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.service.periods import Absence
 from chainsim.results.values.service.triggers import Trigger
 from tests.simulation.faults.two_sites import SECOND, failed_checks, fault, run, scenario
+from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import live, until
 
 pytestmark = pytest.mark.slow
@@ -64,10 +64,6 @@ def crash(node, at, length):
     return {"kind": "crash", "node": node, "at": at, "for": length}
 
 
-def story(summary):
-    return " ".join(sentences_of(story_of(summary)))
-
-
 @pytest.mark.parametrize("via", [["v3"], ["v3", "v1"]])
 def test_a_party_that_is_cut_off_with_its_entry_node_moves_to_its_standby(via):
     site = 'city = "dubai", standby = { city = "karachi", after = "6s" }'
@@ -105,13 +101,16 @@ def test_a_partys_own_downtime_is_told_without_the_outage_that_it_overlaps():
     ]
     summary = run('genesis.parties[0].via=["v3"]', faults=faults)
     beyond_s = 15 - summary.service.outages()[0].until_us / SECOND
-    assert f"was down for a further {beyond_s:.3g} s" in story(summary)
+    row = f"a: {beyond_s + 9:.4g} s while others had service; entry node (v3) was down for 9 s"
+    assert f"no service {row} |" in told(summary)
 
 
 def test_the_loss_of_the_only_gateway_is_one_outage_with_its_cause():
     summary = run(GATES, 'clients.via=["gate"]', faults=[fault("crash", "gate")])
-    assert "no party could reach the ledger while the entry node (gate) was down" in story(summary)
-    assert "further" not in story(summary)
+    assert "stalled no party could reach the ledger while the entry node (gate) was down |" in told(
+        summary
+    )
+    assert "no service" not in told(summary)
     assert summary.service.clients == ()
 
 
@@ -119,14 +118,14 @@ def test_a_gateway_that_gets_its_blocks_from_another_observer_is_no_outage():
     deaf = '{ kind = "link", from = ["v0", "v1", "v2", "v3"], to = "gate", loss = 1.0, at = "5s" }'
     summary = run(GATES, 'clients.via=["gate"]', faults=[deaf])
     assert not summary.service.outages()
-    assert "for answers, because" in story(summary)
+    assert re.search(r"waited a: [\d.]+ s; entry node \(gate\) was badly connected", told(summary))
     assert summary.transactions.final == summary.transactions.submitted
 
 
 def test_an_entry_node_whose_replies_are_lost_is_to_blame_for_the_absence():
     mute = '{ kind = "mangle", from = "v3", type = "reply", drop = true, at = "5s" }'
     summary = run('genesis.parties[0].via=["v3"]', faults=[mute])
-    assert "by the end of the run, because its entry node (v3) was unreachable" in story(summary)
+    assert "no service a: 35 s; entry node (v3) was unreachable |" in told(summary)
 
 
 def test_a_delay_names_the_entry_node_whose_requests_are_lost():
@@ -141,8 +140,8 @@ def test_a_delay_names_the_entry_node_whose_requests_are_lost():
 @pytest.mark.parametrize(
     ("setting", "remedy", "words"),
     [
-        (STANDBY, "", "After the move to the standby site, recovery took"),
-        ("seed=1", fault("restart", "v0", 11, None), "After the restart, recovery took"),
+        (STANDBY, "", "after the move to the standby site, recovery took"),
+        ("seed=1", fault("restart", "v0", 11, None), "after the restart, recovery took"),
     ],
 )
 def test_recovery_counts_from_the_event_that_restored_the_quorum(setting, remedy, words):
@@ -150,15 +149,15 @@ def test_recovery_counts_from_the_event_that_restored_the_quorum(setting, remedy
     faults = [fault("crash", "city:islamabad", until=None), harmless, *filter(None, [remedy])]
     summary = run(setting, faults=faults)
     outage = summary.service.longest_outage()
-    assert story_of(summary).recovery.after_fault_us == outage.until_us - 11 * SECOND
-    assert words in story(summary)
+    assert overview_of(summary).story.recovery.after_fault_us == outage.until_us - 11 * SECOND
+    assert words in overview_of(summary).story.recovery.after_fault
 
 
 def test_recovery_of_an_unopened_day_counts_from_the_return_of_the_central_bank():
     faults = [crash("city:north", "0s", "9h"), crash("central", "0s", "10h")]
     settings = {"faults": faults, "validators[0].standby": "none"}
     summary = chainsim.run(day(("11:00", "birch", 10)), settings).summary
-    assert story_of(summary).recovery.after_fault_us < 10 * SECOND
+    assert overview_of(summary).story.recovery.after_fault_us < 10 * SECOND
 
 
 @pytest.mark.parametrize("outage_at", ["10h", "14h"])
@@ -166,7 +165,7 @@ def test_settlement_is_not_completed_if_an_absence_made_a_payment_fail_that_day(
     faults = [crash("alder", "10h", "2h"), crash("city:north", outage_at, "5m")]
     market = day(("10:31", "alder", 900, "11:30"), ("15:00", "birch", 10))
     summary = chainsim.run(market, {"faults": faults}).summary
-    assert story_of(summary).recovery.completed is False
+    assert overview_of(summary).story.recovery.completed is False
 
 
 def test_the_search_keeps_each_party_absent_for_its_own_time(tmp_path):
@@ -186,7 +185,7 @@ def test_a_met_limit_on_downtime_warns_if_entry_nodes_alone_exceed_it(via, is_do
     summary = run(GATES, rates, limit, f"clients.via={via}", "workload[0].stop=3s")
     assert summary.exit_code == 0
     assert ("doubt" in outcome_of(summary).concerns) is is_doubted
-    assert ("the entry nodes of some parties (gate) are down" in story(summary)) is is_doubted
+    assert ("the entry nodes of some parties (gate) are down" in told(summary)) is is_doubted
 
 
 def test_the_dashboard_shows_the_obstacle_of_a_party_while_the_quorum_is_lost():
@@ -197,11 +196,9 @@ def test_the_dashboard_shows_the_obstacle_of_a_party_while_the_quorum_is_lost():
     assert {id_: party.absence for id_, party in parties.items()} == {"a": "no entry", "b": ""}
 
 
-def test_the_report_does_not_blame_a_validator_for_a_fault_that_it_has_left_behind(tmp_path):
+def test_the_summary_does_not_blame_a_validator_for_a_fault_that_it_has_left_behind():
     faults = [fault("isolate", "v0", 1, None), fault("crash", "v1", 15), fault("crash", "v3", 15)]
-    stored = chainsim.run(scenario(STANDBY, faults=faults), out=tmp_path)
-    text = cause(observe(stored.scenario, stored.folder))
-    assert "Two of four validators were down (v1 and v3)" in text
+    assert "2 of 4 could vote, 3 needed (v1, v3 down) |" in told(run(STANDBY, faults=faults))
 
 
 def test_a_cut_that_at_first_only_blocks_a_move_still_excuses_the_party_behind_it():

@@ -5,13 +5,11 @@ from rich.console import Console
 
 import chainsim as api
 from chainsim.explore.sweep.worst import worst_lines
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
 from chainsim.report.wording.verdict import verdict
 from chainsim.results.judging import remedy
 from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.ranking import Ranking
-from tests.unit.cli.printed import brief_words
+from tests.unit.cli.printed import brief_words, told
 
 pytestmark = pytest.mark.slow
 
@@ -115,10 +113,6 @@ def market(tmp_path):
     return write
 
 
-def story(summary):
-    return " ".join(sentences_of(story_of(summary)))
-
-
 @pytest.mark.parametrize("race", RACES)
 def test_what_overtakes_a_censored_order_has_escaped_it(market, race):
     tx, steps = RACES[race]
@@ -135,7 +129,7 @@ def test_what_overtakes_a_censored_order_has_escaped_it(market, race):
 def test_an_escape_is_told_and_breaks_a_bound(market, fault, protocol):
     bound = 'expect.metric=[{name="value_escaped", op="==", value="0.00 USD"}]'
     summary = api.run(market(FREEZE, PAY), [fault, bound, f"consensus.protocol={protocol}"]).summary
-    assert "40.00 USD escaped a freeze that court ordered (o1)." in story(summary)
+    assert "40.00 USD escaped a freeze that court ordered (o1)." in told(summary)
     assert "40.00 USD escaped an authority's order" in verdict(summary)
     assert "escaped 40.00 USD" in brief_words(summary)
     assert summary.order_fates == ("other",)
@@ -166,8 +160,8 @@ def test_a_payment_that_only_wins_a_race_for_cash_has_not_escaped(market):
 
 def test_a_blocked_payment_names_its_order_and_still_counts_as_unsettled(market):
     summary = api.run(market(FREEZE, PAY)).summary
-    told = "was blocked (a transfer): the ledger enforced a freeze that court ordered (o1)."
-    assert told in story(summary)
+    cause = "was blocked (a transfer): the ledger enforced a freeze that court ordered (o1) |"
+    assert cause in told(summary)
     assert "40.00 USD was blocked by a freeze" in verdict(summary)
     assert summary.outcome.tone == "good"
     assert summary.figures["value_unsettled"] == 40_00
@@ -185,9 +179,9 @@ OUTAGE = 'faults=[{kind="crash", nodes=["v0", "v1"], at="4s", for="9s"}]'
 def test_a_wait_for_the_blocking_order_is_told_and_keeps_the_exit_code(market, fault):
     bound = 'expect.metric=[{name="value_escaped", op="==", value="0.00 USD"}]'
     summary = api.run(market(FREEZE, PAY.replace(RACING, "")), [fault, bound]).summary
-    told = story(summary)
-    assert "transfer of birch was made to wait for the freeze that court ordered" in told
-    assert "set schema = 5, or wait = false on both steps." in told
+    text = told(summary)
+    assert "transfer of birch was made to wait for the freeze that court ordered" in text
+    assert "set schema = 5, or wait = false on both steps |" in text
     assert summary.money.impacts[0].is_lower_bound("value_escaped")
     assert summary.exit_code == 0
 
@@ -201,11 +195,11 @@ def test_a_fault_that_delays_no_order_leaves_the_figure_exact(market):
 
 def test_a_step_that_waits_for_a_censored_one_is_told_with_a_remedy_that_works(market):
     path = market(FREEZE.replace("birch", "alder"), PAY.replace(RACING, ""))
-    told = story(api.run(path, [censor("FREEZE")]).summary)
-    assert "assumes that birch cooperates: its transfer was held back" in told
-    assert "set wait = false in workload[0].steps[0]." in told
+    text = told(api.run(path, [censor("FREEZE")]).summary)
+    assert "assumes that birch cooperates: its transfer was held back" in text
+    assert "set wait = false in workload[0].steps[0] |" in text
     summary = api.run(path, [censor("FREEZE"), "workload[0].steps[0].wait=false"]).summary
-    assert "cooperates" not in story(summary)
+    assert "cooperates" not in told(summary)
 
 
 @pytest.mark.parametrize("figure", ["value_failed_or_late", "finality_max", "value_escaped"])
@@ -242,7 +236,10 @@ def test_a_key_recovery_without_a_key_undoes_a_rotation(market):
         (
             [FREEZE, PAY, step("8s", "court", "UNFREEZE", 'party="birch", order="o1"')],
             'faults=[{kind="crash", node="birch", at="4s", for="20s"}]',
-            ["40.00 USD settled after a freeze that court ordered (o1) had been lifted."],
+            [
+                "40.00 USD settled after a freeze that court ordered (o1) had been lifted.",
+                "40.00 USD counts as escaped, because the order blocks it without the faults |",
+            ],
         ),
         (
             [FREEZE, PAY],
@@ -252,19 +249,22 @@ def test_a_key_recovery_without_a_key_undoes_a_rotation(market):
         (
             [FREEZE_PART, PAY],
             censor("FREEZE"),
-            ["3 balances, counting an account's free and frozen"],
+            [
+                "changed 3 balances",
+                "censored the freeze reached the ledger after 4.13 s, and was refused |",
+            ],
         ),
         (
             [FREEZE, PAY, step("9s", "cedar", "TRANSFER", leg("9.00 USD", "cedar", "alder"))],
             censor("FREEZE", "fake-payment", '"v0", "v1"'),
-            ["sent false confirmations.", "had enough funds only"],
+            ["sent false confirmations,", "49.00 USD settled only because of the faults"],
         ),
     ],
     ids=["lifted", "unsent", "partitions", "faked"],
 )
-def test_the_story_says_how_value_escaped(market, steps, fault, phrases):
-    told = story(api.run(market(*steps), [fault]).summary)
-    assert [phrase for phrase in phrases if phrase not in told] == [], told
+def test_the_summary_says_how_value_escaped(market, steps, fault, phrases):
+    text = told(api.run(market(*steps), [fault]).summary)
+    assert [phrase for phrase in phrases if phrase not in text] == [], text
 
 
 def test_a_run_that_cannot_show_an_escape_is_amber(market):
@@ -277,6 +277,6 @@ def test_a_run_that_cannot_show_an_escape_is_amber(market):
 
 def test_a_failed_seizure_is_not_told_as_lateness(market):
     days = 'calendar={start=2027-03-01, day="24h"}'
-    told = story(api.run(market(SEIZE, PAY), [censor("FORCED_TRANSFER"), days]).summary)
-    assert "(a seizure)" in told
-    assert " late" not in told
+    text = told(api.run(market(SEIZE, PAY), [censor("FORCED_TRANSFER"), days]).summary)
+    assert "(a seizure)" in text
+    assert " late" not in text

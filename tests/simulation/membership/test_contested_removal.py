@@ -3,10 +3,11 @@
 import pytest
 
 import chainsim
-from chainsim.report.story.facts import story_of
+from chainsim.report.summary.network_tables import fault_table
 from chainsim.report.wording.nodes import what_each_did
 from scenarios.plan.submissions import plan_of
 from tests.simulation.stories.event_table import events
+from tests.unit.cli.printed import told
 
 REMOVAL = {"kind": "remove-validator", "node": "v0", "at": "2s"}
 
@@ -37,21 +38,22 @@ def scripted_removal(**signers):
     return {"at": "2s", "from": "v1", "tx": "VALIDATOR_UPDATE", "body": body} | signers
 
 
-def removed_and_story(scenario):
+def removed_and_text(scenario):
     summary = chainsim.run(scenario).summary
     removed = [node.id for node in summary.nodes if node.removed]
-    story = story_of(summary, scenario)
-    return removed, ". ".join((*story.faults, *story.defences, *events(summary, scenario)))
+    deeds = [row[1].text for row in fault_table(summary).rows]
+    return removed, ". ".join((told(summary, scenario), *deeds, *events(summary, scenario)))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_three_of_seven_survive_a_removal_by_not_signing(protocol):
-    removed, story = removed_and_story(network(coalition(3), REMOVAL, protocol=protocol))
+    removed, story = removed_and_text(network(coalition(3), REMOVAL, protocol=protocol))
     assert not removed
     vote = "the removal of v0: refused (E_QUORUM), with 4 honest signatures and 5 required"
     assert f"{vote}; v1 and v2 refused to sign" in story
-    assert "no attack" not in story
+    assert "it never" not in story
+    assert "did nothing" not in story
 
 
 @pytest.mark.slow
@@ -64,7 +66,7 @@ def test_a_refusal_to_sign_is_an_effect_of_the_fault():
 
 @pytest.mark.slow
 def test_two_of_seven_cannot_prevent_a_removal():
-    removed, story = removed_and_story(network(coalition(2), REMOVAL))
+    removed, story = removed_and_text(network(coalition(2), REMOVAL))
     assert removed == ["v0"]
     assert "v0: accepted, with 5 honest signatures and 5 required; v1 refused to sign" in story
 
@@ -78,8 +80,8 @@ def test_two_of_seven_cannot_prevent_a_removal():
         (coalition(3, "censor", at="5s"), False),
     ],
 )
-def test_the_story_says_if_a_removal_needed_byzantine_signatures(censors, is_needed):
-    removed, story = removed_and_story(network(censors, REMOVAL))
+def test_the_summary_says_if_a_removal_needed_byzantine_signatures(censors, is_needed):
+    removed, story = removed_and_text(network(censors, REMOVAL))
     assert removed == ["v0"]
     assert ("contested vote" in story) is is_needed
     assert ("accepted, with 4 honest signatures and 5 required" in story) is is_needed
@@ -92,7 +94,7 @@ def test_members_neither_send_nor_sign_a_scripted_removal():
     scenario = network(coalition(3), steps=[step])
     (planned,) = plan_of(scenario)
     assert (planned.party, planned.cosigners) == ("v4", ("v5", "v6"))
-    removed, story = removed_and_story(scenario)
+    removed, story = removed_and_text(scenario)
     assert not removed
     assert "with 3 honest signatures and 5 required" in story
 

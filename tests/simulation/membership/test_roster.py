@@ -10,8 +10,6 @@ import chainsim
 from chainsim.dashboard.actions.commands import execute
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.notices import Notice
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.hostility import hostile_validators
 from chainsim.runs.recorded import summarise
@@ -21,6 +19,7 @@ from scenarios.loader import load_text
 from tests.mutants.edits import table
 from tests.properties.governed_markets import governed_market
 from tests.simulation.stories.event_table import events
+from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import arrive, finish, live, screen, small, until, unwatched
 
 pytestmark = pytest.mark.slow
@@ -146,18 +145,18 @@ def test_the_dry_run_stops_once_it_knows_the_byzantine_validators():
     assert stops_us[0] < 600_000
 
 
-def story_and_notices(scenario):
-    """The story with the rows of business events, and the dashboard's notices."""
+def text_and_notices(scenario):
+    """The summary with the rows of business events, and the dashboard's notices."""
     run = live(scenario)
     summary = summarise(scenario, finish(run), 0)
-    story = "\n".join((*sentences_of(story_of(summary, scenario)), *events(summary, scenario)))
+    story = "\n".join((told(summary, scenario), *events(summary, scenario)))
     notices = [record.text for record in run.model.news if isinstance(record, Notice)]
     return story, [text for text in notices if text != "has caught up"]
 
 
 def test_a_seat_that_a_revocation_took_is_told_after_it_and_not_with_the_faults():
     crash = '{ kind = "crash", node = "south", at = "20s" }'
-    story, _ = story_and_notices(
+    story, _ = text_and_notices(
         market(
             ONBOARD + '{ license = "east" },' + ADMIT + '{ at = "25s", revoke = "south" }', crash
         )
@@ -168,7 +167,7 @@ def test_a_seat_that_a_revocation_took_is_told_after_it_and_not_with_the_faults(
 def test_each_change_of_permission_is_told_once():
     steps = ONBOARD + '{ license = "east" },' + ADMIT
     steps += '{ suspend = "east" }, { license = "east" }, { revoke = "south" }'
-    story, notices = story_and_notices(market(steps))
+    story, notices = text_and_notices(market(steps))
     assert notices == [
         "the regulator licensed east",
         "east joined the validators: quorum 4 of 5",
@@ -186,7 +185,7 @@ def test_each_change_of_permission_is_told_once():
 
 def test_a_certificate_and_a_later_licence_are_two_changes():
     steps = ONBOARD + '{ license = "east", as = "noc" }, { license = "east" }'
-    assert story_and_notices(market(steps))[1] == [
+    assert text_and_notices(market(steps))[1] == [
         "the regulator gave east a no-objection certificate",
         "the regulator licensed east",
     ]
@@ -194,7 +193,7 @@ def test_a_certificate_and_a_later_licence_are_two_changes():
 
 def test_a_revocation_by_a_fault_is_told_once():
     fault = '{ kind = "revoke-licence", node = "south", at = "6s" }'
-    story, notices = story_and_notices(market(PAY, fault))
+    story, notices = text_and_notices(market(PAY, fault))
     assert notices == ["the regulator revoked the licence of south"]
     assert story.count("licence | ") == 1
     assert story.count("the regulator revoked") == 1
@@ -203,7 +202,7 @@ def test_a_revocation_by_a_fault_is_told_once():
 def test_a_newcomer_that_never_catches_up_is_told_as_such():
     seated = ADMIT.replace('admit = "east"', 'admit = "east", at_once = true')
     scenario = market(seated + PAY, '{ kind = "pause", node = "east", at = "0s", for = "1h" }')
-    assert "east never caught up with the ledger" in story_and_notices(scenario)[0]
+    assert "not voting east never caught up after joining |" in text_and_notices(scenario)[0]
     app = App(live(scenario), 1_000)
     until(app.run, 4_000_000)
     assert "east is frozen and not caught up" in screen(app, 160, 50)
@@ -224,6 +223,6 @@ def test_a_validator_that_turns_while_it_lags_need_not_vote_again():
 
 
 @pytest.mark.parametrize(("admission", "is_kept"), [("", True), (ADMIT, False)])
-def test_the_story_says_if_a_revoked_firm_still_has_its_seat(admission, is_kept):
-    story, _ = story_and_notices(market(admission + '{ revoke = "south" },'))
+def test_the_summary_says_if_a_revoked_firm_still_has_its_seat(admission, is_kept):
+    story, _ = text_and_notices(market(admission + '{ revoke = "south" },'))
     assert ("south still had a validator's seat" in story) == is_kept

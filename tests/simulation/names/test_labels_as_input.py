@@ -7,7 +7,7 @@ import pytest
 
 import chainsim as api
 from chainsim.dashboard.app import App
-from chainsim.report.terminal.layout import figure_rows
+from chainsim.report.summary.rows import GAP, figure_rows
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import CheckFailed, NoVerdict, WrongUse, cluster
 from scenarios.converting.limits import read_limit
@@ -66,7 +66,7 @@ def test_figures_and_checks_on_the_screens_work_as_input(screens, chainsim):
     run, network = api.run(OUTAGE), cluster(scenario=OUTAGE)
     network.run()
     shown = figures_on(summary)
-    assert len(shown) == sum(len(it.split("|")) for it in figure_rows(run.summary, "|").values())
+    assert len(shown) == sum(len(it.split(GAP)) for it in figure_rows(run.summary).values())
     assert set(figures_on(dashboard)) == set(shown)
     assert summary.count("longest wait") == 1
     for label, value in shown:

@@ -13,7 +13,6 @@ import pytest
 
 import chainsim
 from chainsim.cli import main
-from chainsim.report.story.facts import story_of
 from chainsim.report.wording import credit as credit_wording
 from chainsim.results.judging import remedy
 from chainsim.results.values.money.credit import CreditDay, credit_totals
@@ -21,6 +20,7 @@ from chainsim.results.values.money.figures import money_figure
 from chainsim.results.values.money.totals import Settlements
 from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.ranking import Ranking
+from tests.unit.cli.printed import told
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
@@ -73,7 +73,7 @@ rows = [
 """
 GATE = 'expect.metric=[{name="overnight_credit", op="<=", value="500.00 EUR"}]'
 EARLIER = "faults[0].at=0s"
-MISSED = "alder could not draw a day's credit, so the need for credit may be understated"
+MISSED = "credit alder could not draw, so the need for credit may be understated |"
 
 
 @cache
@@ -99,7 +99,7 @@ def test_an_outage_that_prevents_a_draw_meets_no_bound_on_the_debt(outage):
     assert "metric overnight_credit" in [
         line.name for line in missed.summary.expectations if not line.ok
     ]
-    assert MISSED in story_of(missed.summary).credit
+    assert MISSED in told(missed.summary)
 
 
 def test_a_late_draw_within_its_day_leaves_the_debt_exact():
@@ -113,12 +113,12 @@ def test_starting_an_outage_before_the_draw_is_no_remedy():
     assert not judgement.improved
     assert not judgement.repays_credit
     assert not remedy.judge(longer.money.total_harm, shorter.money.total_harm).worsened
-    assert "without the faults, 417.00 EUR would have stayed overnight" in story_of(longer).credit
+    assert "without the faults, 417.00 EUR would have stayed overnight" in told(longer)
 
 
-def test_the_story_calls_the_debt_of_an_unfinished_day_unknown():
+def test_the_summary_calls_the_debt_of_an_unfinished_day_unknown():
     day = CreditDay(date=None, party="alder", currency="EUR", line=9, peak_use=6, overnight=None)
-    *_, last = credit_wording.story(Settlements(credit=credit_totals([day])), str)
+    *_, last = credit_wording.caveats(Settlements(credit=credit_totals([day])), str)
     assert last == "the last day has not ended, so its overnight credit is unknown"
 
 

@@ -9,12 +9,12 @@ import pytest
 
 import chainsim
 from chainsim.dashboard.app import App
-from chainsim.report.story.facts import story_of
 from chainsim.report.wording import remedy as remedy_wording
 from chainsim.report.wording import verdict as closing
 from chainsim.results.judging import remedy
 from chainsim.results.values.money.totals import TotalHarm
 from scenarios.loader import load
+from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import HOUR_US, in_view, live, screen, until
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
@@ -78,7 +78,7 @@ def test_a_repayment_after_midnight_is_overnight_credit_and_nothing_else():
     assert credit(late) == [(720, 0, 720), (720, 0, 0)]
     assert (late.summary.outcome.tone, late.summary.outcome.concerns) == ("warning", ("overnight",))
     assert not late.summary.money.extension
-    assert UNBOOKED in story_of(late.summary).credit
+    assert UNBOOKED in told(late.summary)
 
 
 def test_a_bank_that_is_down_at_the_end_lacks_no_cash_even_if_it_used_credit_earlier():
@@ -101,10 +101,10 @@ def test_a_debt_for_lack_of_cash_says_what_stays_without_faults():
     ) in closing.money(anyway.summary)
 
 
-def test_the_story_names_a_borrower_whose_line_was_too_small():
-    lent, short, *_ = story_of(run("workload[1].haircut=40").summary).credit
-    assert "banks used" in lent
-    assert short.endswith("payments of bank-b still lacked cash")
+def test_the_summary_names_a_borrower_whose_line_was_too_small():
+    text = told(run("workload[1].haircut=40").summary)
+    assert "credit peak use 80.00 million EUR of 660.00 million EUR" in text
+    assert "credit each bank has its own line, and payments of bank-b still lacked cash |" in text
     assert not run(GATE).summary.money.short_borrowers
 
 
@@ -176,10 +176,9 @@ def test_screened_rows_know_the_overnight_credit_of_each_night():
     assert "owed overnight" in rows[0].money.harms
 
 
-def test_the_story_says_when_a_lost_purchase_spares_a_bank_its_debt():
+def test_the_summary_says_when_a_lost_purchase_spares_a_bank_its_debt():
     no_bid = ("faults[0].node=bank-b", "faults[0].at=9h")
     summary = run("workload[2].rows[3].amount=500000000.00 EUR", *no_bid).summary
     assert summary.figures["overnight_credit"] == 0
-    assert story_of(summary).credit[-1] == (
-        "without the faults, 312.00 million EUR would have stayed overnight"
-    )
+    row = "credit without the faults, 312.00 million EUR would have stayed overnight |"
+    assert row in told(summary)

@@ -8,7 +8,6 @@ from datetime import date
 from pathlib import Path
 
 import pytest
-from chainsim.report.narrative import narrative
 
 from chainsim.chain.export.tables import write_tables
 from chainsim.dashboard.app import App
@@ -23,8 +22,8 @@ from chainsim.support.exit_codes import ExitCode
 from nodes.ledger.execution import Ledger
 from scenarios.loader import load
 from tests.simulation.settlements.obligations_market import OVERDRAWN, scenario, totals
+from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import in_view, live, screen, until
-from tests.unit.report.summaries import banner
 
 pytestmark = pytest.mark.slow
 
@@ -47,10 +46,10 @@ def test_unpaid_coupon_appears_in_every_output_even_if_it_was_never_declared(
     tmp_path: Path,
 ) -> None:
     summary = from_json(to_json(run_recorded(scenario(), tmp_path, "off")).encode())
-    for text in (verdict(summary), banner(summary) + str(narrative(summary))):
+    for text in (verdict(summary), told(summary)):
         assert "1.17 billion PKR" in text
         assert "everything holds" not in text
-        assert "no money was" not in text.lower()
+        assert "All settlements" not in text
     assert verdict(summary).startswith("1.17 billion PKR failed to settle")
     assert summary.exit_code == ExitCode.OK
     assert summary.settlement.market["final_by_value_date_ppm"] == 0

@@ -4,16 +4,13 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from chainsim.report.story.wording import sentences_of
-
 from chainsim.api.chains import verify_folder
-from chainsim.report.story.facts import story_of
 from chainsim.report.wording.money import defaulted
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import RunSummary
 from scenarios import loader
 from scenarios.schema import Scenario
-from tests.unit.cli.printed import brief, fits_one_screen
+from tests.unit.cli.printed import brief, fits_one_screen, told
 
 LONG = ("crash-while-paying-10000", "lossy-100-validators", "national-day")
 """The longest scenarios, which ``make scenarios`` runs."""
@@ -40,11 +37,11 @@ RUN_ELSEWHERE = {
 def check_shipped_run(summary: RunSummary, scenario: Scenario) -> None:
     """Asserts that a stored run met its expectations, attributes its losses, fits one screen,
     and verifies."""
-    story = " ".join(sentences_of(story_of(summary, scenario)))
-    assert summary.exit_code == 0, story
+    text = told(summary, scenario)
+    assert summary.exit_code == 0, text
     missed = [check for check in summary.checks if check.kind == "coverage" and check.findings]
     assert not missed, missed
-    assert "expect.beside" not in story, "a scenario with faults and losses must compare"
+    assert "expect.beside" not in text, "a scenario with faults and losses must compare"
     if not outcome_of(summary).violated and not defaulted(summary.money):
         assert fits_one_screen(summary, scenario), brief(summary, scenario)
     verification = verify_folder(Path(summary.run_dir))

@@ -5,8 +5,6 @@ from datetime import date
 
 import pytest
 
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
 from chainsim.studies.stress.screening.rows import Screening, screened
 from tests.properties.attacks import load
 from tests.properties.order_days import (
@@ -19,6 +17,7 @@ from tests.properties.order_days import (
     run,
     settled,
 )
+from tests.unit.cli.printed import told
 
 pytestmark = pytest.mark.slow
 
@@ -125,9 +124,9 @@ def test_an_auction_closes_without_a_falsely_confirmed_bid():
     }
     day["faults"][0]["for"] = "60s"
     result = run(day)
-    told = " ".join(sentences_of(story_of(result.summary)))
-    assert "held up" not in told
-    assert "a bid of alder was falsely confirmed and never executed" in told
+    text = told(result.summary)
+    assert "held up" not in text
+    assert "alder accepted a false confirmation of a bid that no block contains" in text
     steps = steps_of(result)
     assert [(step.plan.party, step.type) for step in steps if not step.succeeded] == [
         ("alder", "BID")
@@ -155,6 +154,6 @@ def test_money_that_escapes_after_the_close_is_not_said_to_settle_without_the_fa
     day = market([order(30), FLIGHT], [outage, absence])
     day["calendar"]["hours"] = "09:00-09:01"
     trial = run(day)
-    text = " ".join(sentences_of(story_of(trial.summary, trial.scenario)))
+    text = told(trial.summary, trial.scenario)
     assert "does not settle at all without the faults" in text
-    assert "With or without the faults" not in text
+    assert "with or without the faults" not in text.lower()

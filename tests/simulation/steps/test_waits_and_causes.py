@@ -8,8 +8,6 @@ import pytest
 
 import chainsim
 from chainsim.report.observed import recorded_requests
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
 from chainsim.results.figures.money.running import RunningTable
 from chainsim.results.figures.money.totals import condense
 from chainsim.runs.build import build
@@ -18,6 +16,7 @@ from chainsim.testing import CheckFailed, cluster
 from nodes.ledger.transactions import decode
 from tests.simulation.steps.verb_market import market, ran
 from tests.simulation.stories.event_table import events
+from tests.unit.cli.printed import told
 
 pytestmark = pytest.mark.slow
 
@@ -303,8 +302,8 @@ def test_payment_to_a_party_that_an_absent_firm_did_not_onboard_blames_that_firm
         "lionx",
     )
     assert list(run.settlements["outcome"]) == ["unpaid"]
-    story = " ".join(sentences_of(story_of(run.summary, scenario=run.scenario)))
-    assert "stayed unpaid (a payment), because LionX was down" in story
+    story = told(run.summary, run.scenario)
+    assert "stayed unpaid (a payment), because LionX was absent" in story
     assert [row for row in events(run.summary) if row.startswith("refused")] == []
 
 

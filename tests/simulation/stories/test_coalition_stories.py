@@ -1,15 +1,14 @@
-"""The story of a coalition's attack says what the attack achieved, and no more."""
+"""The summary of a coalition's attack says what the attack achieved, and no more."""
 
 import pytest
-from chainsim.report.story.wording import sentences_of
 
-from chainsim.report.story.facts import story_of
 from chainsim.report.wording.changes import headline
 from chainsim.report.wording.nodes import what_each_did
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
 from tests.simulation.stories.event_table import events
+from tests.unit.cli.printed import told
 
 pytestmark = pytest.mark.slow
 
@@ -55,7 +54,7 @@ FREEZE = step("regulator", "FREEZE", 'account = "a/cash", order = "o1"')
 
 
 def attack(behaviour, members, *steps, protocol="pbft", fault=""):
-    """The summary and the story of a run. A veto aims at the regulator, and other attacks at a."""
+    """The summary of a run, and its text. A veto aims at the regulator, and other attacks at a."""
     target = "regulator" if behaviour == "veto" else "a"
     who = f"nodes = {[f'v{n}' for n in range(members)]}, clients = {[target]}"
     when = 'at = 2027-03-01T10:00:00, for = "3m"'
@@ -66,24 +65,30 @@ def attack(behaviour, members, *steps, protocol="pbft", fault=""):
     ]
     scenario = load_text(NETWORK, overrides=overrides)
     summary = summarise(scenario, build(scenario).run(), 0)
-    return summary, " ".join(sentences_of(story_of(summary)))
+    return summary, told(summary)
 
 
 def test_a_faked_payment_that_reached_only_the_leader_stays_unpaid():
     summary, story = attack("fake-payment", 3, pay("b"))
     assert summary.ended == "settled"
     assert "stayed unpaid" in story
+    assert (
+        "censored a accepted a false confirmation of a transfer that no block contains |" in story
+    )
 
 
 def test_a_run_waits_for_a_faked_payment_that_honest_validators_hold():
     _, story = attack("fake-payment", 3, pay("b"), protocol="qbft")
-    assert "1 item of business settled on time" in story
+    assert "| settled 1 of 1" in story
     assert "accepted a false confirmation of a transfer that had not been executed" in story
 
 
 def test_a_fake_within_the_tolerance_deceives_no_client():
     _, story = attack("fake-payment", 2, pay("b"))
-    assert "No client accepted a false confirmation" in story
+    assert (
+        "censored the ledger accepted the transfer in the end, after 6.3 s; "
+        "no client accepted a false confirmation |"
+    ) in story
 
 
 def test_a_split_that_only_swaps_two_payments_is_blamed_on_its_leader():
@@ -115,7 +120,9 @@ def test_a_censored_removal_is_told_as_a_membership_change():
 
 def test_a_vetoed_freeze_is_blamed_on_censorship():
     summary, story = attack("veto", 3, FREEZE, pay("b", minute=2))
-    assert "Because a coalition censored" in story
+    assert story.startswith("50.00 PKR escaped a freeze")
+    assert "censored 1 freeze of regulator" in story
+    assert "censored the ledger accepted the freeze in the end |" in story
     assert "1 from censorship" in headline(summary.changes)
     assert summary.throughput_remark == "100 % final on the day"
 

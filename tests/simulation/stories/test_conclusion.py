@@ -1,20 +1,19 @@
 """A summary begins with the worst concern, its amount and its cause."""
 
+import re
+
 import pytest
-from chainsim.report.narrative import seats
-from chainsim.report.story.wording import sentences_of
 
 import chainsim as api
-from chainsim.report.outages import absences
-from chainsim.report.story.facts import story_of
 from chainsim.report.story.result_line import result_line
 from chainsim.report.story.steps import failed_steps
+from chainsim.report.summary.overview import overview_of
 from chainsim.report.wording import verdict as verdicts
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.verdict import full_verdict, verdict
 from scenarios.loader import load_text
 from tests.simulation.studies.estimated import estimate
-from tests.unit.cli.printed import brief_words
+from tests.unit.cli.printed import brief_words, told
 
 pytestmark = pytest.mark.slow
 
@@ -52,7 +51,7 @@ def week(*steps, faults="", text=WEEK):
 
 
 def opening(summary):
-    return sentences_of(story_of(summary))[0]
+    return overview_of(summary).opening
 
 
 @pytest.mark.parametrize(("code", "concerns"), [("E_FROZEN", ()), ("any", ("untested-order",))])
@@ -62,7 +61,7 @@ def test_only_an_expected_refusal_turns_the_wait_for_an_order_into_a_note(code, 
     summary = api.run(week(ISSUE, FREEZE, expected, second, faults=OUTAGE)).summary
     assert summary.outcome.concerns == concerns
     assert ("a step of oasis waited for the freeze" in full_verdict(summary)) == (not concerns)
-    assert ("to let them race" in str(sentences_of(story_of(summary))).lower()) == bool(concerns)
+    assert ("to let them race" in told(summary)) == bool(concerns)
 
 
 @pytest.mark.parametrize(
@@ -84,7 +83,7 @@ def test_only_the_repayment_of_issued_units_is_held_up(steps, is_repaid, held_up
     assert estimate(scenario)[0].hold_ups[0].value_held_up == held_up
 
 
-def test_a_freeze_leads_the_verdict_and_the_story():
+def test_a_freeze_leads_the_verdict_and_the_summary():
     summary = api.run(week(ISSUE, FREEZE, PAY)).summary
     assert verdict(summary).startswith("5.00 KZT was blocked by a freeze; an expectation fails")
     assert "blocked by a freeze" in brief_words(summary)
@@ -103,7 +102,7 @@ def test_a_default_goes_before_a_larger_failure_and_is_never_cut(monkeypatch):
     summary = api.run(week(ISSUE, spend, text=WEEK.replace("100000 KZT", "1 KZT"))).summary
     assert opening(summary).startswith("50,000.00 KZT missed its deadline and stayed unpaid")
     assert "ministry lacked the cash" in opening(summary)
-    assert " ".join(sentences_of(story_of(summary))).count("stayed unpaid") == 1
+    assert told(summary).count("stayed unpaid") == 1
     monkeypatch.setattr(verdicts, "MAX_PHRASES", 0)
     assert verdict(summary).startswith("the issuer of BILL defaulted on 50,000.00 KZT; ")
     assert "defaulted" in result_line(summary)
@@ -111,29 +110,28 @@ def test_a_default_goes_before_a_larger_failure_and_is_never_cut(monkeypatch):
 
 def test_a_calm_week_begins_with_what_settled():
     summary = api.run(week(ISSUE)).summary
-    assert "settled on time: 99,750.00 KZT" in opening(summary)
-    assert seats(summary, Names(summary)).endswith("held by v0, v1, v2 and v3.")
+    assert opening(summary).startswith("All settlements ")
+    assert re.search(r"settled 2 of 2[^|]* 99,750.00 KZT", told(summary))
 
 
-def test_a_party_that_was_cut_off_leads_the_story_and_has_a_bar():
+def test_a_party_that_was_cut_off_leads_the_summary():
     cut = '{ kind = "isolate", node = "oasis", at = "2027-03-02 10:30", for = "2h" }'
     summary = api.run(week(ISSUE, PAY, faults=cut)).summary
-    assert "oasis was cut off" in opening(summary)
-    assert "its business waited up to 1 h 30 min" in sentences_of(story_of(summary))[1]
-    assert "held up 5.00 KZT" in sentences_of(story_of(summary))[2]
-    ((label, bar),) = absences(summary.service, Names(summary), 65)  # a cell is an hour
-    assert (label, bar) == ("oasis: cut off for 2 h", [(False, 34), (True, 3), (False, 28)])
+    assert "oasis had no service, and its business waited up to 1 h 30 min" in opening(summary)
+    assert "oasis client cut off" in told(summary)
+    assert "held up 5.00 KZT at the worst moment; it waited up to 1 h 30 min |" in told(summary)
+    assert "no service oasis: 2 h |" in told(summary)
 
 
 def test_an_issue_that_reaches_its_deadline_blames_the_absent_issuer_and_not_the_buyer():
     absence = '{ kind = "crash", node = "ministry", at = "2027-03-01 09:30", for = "26h" }'
     scenario = week(ISSUE, faults=absence, text=WEEK.replace("schema = 5", "schema = 6"))
-    first = sentences_of(story_of(api.run(scenario).summary, scenario))[0]
-    assert "because the finance ministry was down" in first
+    first = overview_of(api.run(scenario).summary, scenario).opening
+    assert "because the finance ministry was absent" in first
 
 
 @pytest.mark.parametrize("is_compared", [True, False])
-def test_the_opening_is_one_sentence_and_dependent_steps_follow_their_cause(is_compared):
+def test_the_opening_names_the_absent_firm_and_dependent_steps_follow_their_cause(is_compared):
     steps = (
         '{ at = "2027-03-01 10:00", onboard = "ama", by = "falcon" }',
         '{ at = "2027-03-01 11:00", pay = "5 KZT", from = "lotus", to = "ama" }',
@@ -141,10 +139,8 @@ def test_the_opening_is_one_sentence_and_dependent_steps_follow_their_cause(is_c
     more = 'faults = [{ kind = "crash", node = "falcon", at = "2027-03-01 09:00" }]\n'
     more += 'expect.beside = "undisturbed"' * is_compared
     summary = api.run(week(*steps, text="\n" + more + WEEK.replace("= 5\n", "= 6\n"))).summary
-    assert opening(summary) == (
-        "5.00 KZT missed its deadline and stayed unpaid (a payment), because falcon was down from "
-        "09:00 on Monday 1 March onwards."
-    )
+    assert "stayed unpaid (a payment), because falcon was " in opening(summary)
+    assert "falcon client down, 1 Mar 09:00 to the end" in told(summary)
     root, dependent = failed_steps(summary, Names(summary))
     assert (root.text, root.is_dependent) == ("onboard ama", False)
     assert (dependent.outcome, dependent.is_dependent) == (f"it needs {root.place}", True)
@@ -152,7 +148,7 @@ def test_the_opening_is_one_sentence_and_dependent_steps_follow_their_cause(is_c
 
 def test_an_unpaid_redemption_names_its_frozen_issuer():
     summary = api.run(week(ISSUE, FREEZE.replace("oasis", "ministry"))).summary
-    assert opening(summary).endswith("because the issuer, ministry, was frozen.")
+    assert "because the issuer, ministry, was frozen." in opening(summary)
 
 
 @pytest.mark.filterwarnings("ignore:.*needs a business day")  # nothing pays a coupon here
@@ -171,7 +167,7 @@ def test_a_silent_validator_is_silent_from_the_start_of_its_fault():
         'at = "2027-03-02 10:58", for = "3m" }'
     )
     scenario = week(PAY, faults=silent, text='\nexpect.safety = "ignore"' + WEEK)
-    assert "From 10:58 to 11:01" in " ".join(sentences_of(story_of(api.run(scenario).summary)))
+    assert "2 Mar 10:58 to 11:01" in told(api.run(scenario).summary)
 
 
 @pytest.mark.parametrize(("length", "is_named"), [("2s", False), ("10s", True)])

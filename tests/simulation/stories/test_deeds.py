@@ -5,18 +5,21 @@ from __future__ import annotations
 from functools import cache
 
 import pytest
-from chainsim.report.story.wording import sentences_of
 from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.dashboard.app import App
-from chainsim.report.story.facts import story_of
+from chainsim.report.summary.network_tables import fault_table
+from chainsim.report.summary.overview import overview_of
+from chainsim.report.summary.table import Row
 from chainsim.report.wording.nodes import what_each_did
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import RunSummary, from_json, to_json
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
+from chainsim.support.text.quantities import plural, seconds
 from scenarios.loader import load, load_text
+from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import live, screen, until
 
 pytestmark = pytest.mark.slow
@@ -48,10 +51,6 @@ def run(*faults: str, protocol: str = "pbft", validators: int = 4, expect: str =
     return summarise(scenario, build(scenario, memoise=True).run(), 0)
 
 
-def story(summary: RunSummary) -> str:
-    return " ".join(sentences_of(story_of(summary)))
-
-
 def never_led(protocol: str = "pbft") -> RunSummary:
     return run(byzantine("equivocate", "v0", "v6"), protocol=protocol, validators=7)
 
@@ -59,9 +58,10 @@ def never_led(protocol: str = "pbft") -> RunSummary:
 @BOTH
 def test_of_two_equivocators_only_the_one_that_led_is_told_as_acting(protocol: str) -> None:
     summary = never_led(protocol)
-    assert "v0 (the leader) sent conflicting proposals" in story(summary)
-    assert "There was no attack by v6: it never led while" in story(summary)
-    assert "no proof against" not in story(summary)
+    assert "| v0 validator (leader) sent conflicting proposals" in told(summary)
+    assert "faulty 1 of 7 validators (v0); the network tolerates 2 |" in told(summary)
+    assert "no proof against" not in told(summary)
+    assert "v6: it never led while" in fault_table(summary).rows[0][1].text
     (planned,), (drawn,) = summary.faults, summary.effective_faults
     assert (planned.nodes, planned.from_us) == (("v0", "v6"), 0)
     assert drawn.nodes == ("v0",)
@@ -81,8 +81,8 @@ def test_the_check_of_accusations_names_a_leader_whose_proposals_prove_its_guilt
 def test_a_summary_without_deeds_accuses_no_member_of_a_group() -> None:
     summary = never_led()
     stored = replace(summary, faults=(replace(summary.faults[0], deeds=UNSET),))
-    assert "sent conflicting proposals" not in story(stored)
-    assert "who did what was not recorded" in story(stored)
+    assert "sent conflicting proposals" not in told(stored)
+    assert "who did what was not recorded" in told(stored)
 
 
 @BOTH
@@ -92,15 +92,17 @@ def test_an_accomplice_without_a_conflict_has_no_effect_but_keeps_its_counts(pro
     assert fault.touched
     assert (fault.nothing, fault.no_effect) == ("", "it never voted for two batches")
     assert (summary.exit_code, outcome_of(summary).concerns) == (0, ("idle-faults",))
-    assert "both sides" not in story(summary)
-    assert "The planned faults had no effect" in story(summary)
+    assert "faulty" not in told(summary)
+    assert "fault of v3 at 0 s did nothing: it never voted for two batches" in told(summary)
 
 
 def test_an_accomplice_that_keeps_back_a_vote_that_a_peer_lacks_is_told_as_withholding() -> None:
     lost = '{ kind = "mangle", from = "v3", drop = true, at = "0s", for = "1500ms" }'
     down = '{ kind = "crash", node = "v2", at = "0s", for = "9s" }'
-    text = story(run(byzantine("accomplice", "v3"), lost, down))
-    assert "v3 withheld messages from some validators" in text
+    text = told(run(byzantine("accomplice", "v3"), lost, down))
+    assert "v3 validator withheld messages from some validators" in text
+    assert "no quorum 2 of 4 could vote, 3 needed (v2 down; v3 cut off) |" in text
+    assert "no proof against v3 |" in text
 
 
 def test_a_forgery_that_equals_the_original_is_no_attack() -> None:
@@ -110,7 +112,7 @@ def test_a_forgery_that_equals_the_original_is_no_attack() -> None:
 
 
 def test_a_follower_with_wrong_digests_is_not_told_as_swapping_proposals() -> None:
-    assert "v2 sent altered messages" in story(run(byzantine("wrong-digest", "v2")))
+    assert "v2 validator sent altered messages" in told(run(byzantine("wrong-digest", "v2")))
 
 
 @BOTH
@@ -135,9 +137,11 @@ SLOW = byzantine("delay-proposals", "v0", more='delay = "400ms"')
 @BOTH
 def test_a_slowing_attack_is_told_with_the_waits_during_it(protocol: str) -> None:
     summary = run(SLOW, protocol=protocol)
-    assert summary.highlights.attack_waits.during.max > 400_000
-    assert "During and just after the attack, the " in story(summary)
-    assert "slowed" not in story(summary)  # that is unknown without a comparison
+    during = summary.highlights.attack_waits.during
+    assert during.max > 400_000
+    figures = f"median {seconds(during.p50)}, longest {seconds(during.max)}"
+    requests = plural(during.requests, "request")
+    assert f"waits {requests} during and just after the attack: {figures} |" in told(summary)
 
 
 @BOTH
@@ -146,7 +150,8 @@ def test_a_slowing_attack_is_compared_with_the_run_without_faults(protocol: str)
     waits = summary.highlights.attack_waits
     assert waits.undisturbed.requests == waits.during.requests
     assert waits.undisturbed.max < 100_000 < 400_000 < waits.during.max
-    assert "The attack slowed " in story(summary)
+    usual = f"{seconds(waits.undisturbed.p50)} and {seconds(waits.undisturbed.max)}"
+    assert f"longest {seconds(waits.during.max)}; without the faults {usual} |" in told(summary)
 
 
 def test_the_waits_of_a_short_attack_leave_out_the_requests_after_it() -> None:
@@ -164,10 +169,11 @@ def test_the_waits_of_an_attack_include_the_change_of_leader_after_its_last_act(
     assert summary.highlights.attack_waits.during.max > 4 * SECOND
 
 
-def test_an_attack_that_slows_nothing_is_not_told_as_slowing() -> None:
+def test_an_attack_that_slows_nothing_has_the_usual_waits() -> None:
     summary = run(byzantine("false-reply", "v3"), expect='beside = "undisturbed"')
-    assert summary.highlights.attack_waits
-    assert "wait" not in story(summary)
+    waits = summary.highlights.attack_waits
+    assert waits.during.max == pytest.approx(waits.undisturbed.max, rel=0.05)
+    assert "; without the faults " in told(summary)
 
 
 def test_the_dashboard_shows_the_deeds_of_each_validator_while_the_fault_is_active() -> None:
@@ -185,4 +191,6 @@ def test_too_many_attackers_at_one_time_are_told_although_no_rule_broke(second_a
     first = byzantine("false-reply", "v1", more='at = "0s", until = "1800ms"')
     second = byzantine("false-reply", "v2", more=f'at = "{second_at}"')
     summary = run(first, second, expect='safety = "ignore"')
-    assert ("could not be relied on, and this network tolerates 1" in story(summary)) is is_told
+    row = Row("faulty", "2 of 4 validators (v1, v2); the network tolerates 1")
+    assert (row in overview_of(summary).figures) is is_told
+    assert ("faulty 1 of 4 validators (v1)" in told(summary)) is not is_told

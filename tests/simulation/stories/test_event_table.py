@@ -10,13 +10,11 @@ from rich.console import Console
 
 import chainsim
 from chainsim.report.story.events import MAX_ROWS
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
 from chainsim.report.terminal.summary import print_summary
 from chainsim.results.figures.highlights.acts import MAX_ALIKE
 from tests.simulation.stories.event_table import events, rows
 from tests.unit.chain.browse.market import market
-from tests.unit.cli.printed import brief, invoke
+from tests.unit.cli.printed import brief, invoke, told
 
 pytestmark = pytest.mark.slow
 
@@ -49,9 +47,8 @@ def test_each_event_has_a_row_in_the_order_of_time(run):
     ]
 
 
-def test_neither_the_story_nor_the_short_summary_tells_routine_business(run):
-    story = " ".join(sentences_of(story_of(run.summary, run.scenario)))
-    for text in (story, brief(run.summary, run.scenario)):
+def test_only_the_table_tells_routine_business(run):
+    for text in (told(run.summary, run.scenario), brief(run.summary, run.scenario)):
         routine = ("suspended", "ledger refused", "recorded", "brought", "stranded")
         assert [words for words in routine if words in text] == []
 
@@ -62,7 +59,7 @@ def test_full_summary_and_report_show_a_name_as_text(run, tmp_path):
     assert f"ivy to {NAME}: 5.00 USD" in console.file.getvalue()
     page = tmp_path / "report.html"
     assert invoke("report", str(run.folder), "-o", str(page))[0] == 0
-    assert f"<td>ivy to {html.escape(NAME)}: 5.00 USD</td>" in page.read_text(encoding="utf-8")
+    assert f">ivy to {html.escape(NAME)}: 5.00 USD</td>" in page.read_text(encoding="utf-8")
 
 
 def test_many_alike_refusals_share_a_row_with_their_first_and_last_time():

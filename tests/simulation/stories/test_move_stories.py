@@ -6,13 +6,12 @@ import chainsim
 from chainsim.chain.entries import read_chain
 from chainsim.chain.export.beancount import journal
 from chainsim.dashboard.app import App
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
 from nodes.ledger import transactions as tx
 from nodes.ledger.outcomes.custody import MOVE_ORDER, is_move, move_hash
 from tests.simulation.stories.event_table import events
 from tests.unit.chain.browse.market import market
 from tests.unit.chain.edits import execute
+from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import in_view, live, screen, until
 
 BEFORE = (
@@ -32,10 +31,6 @@ def run(request, tmp_path_factory):
     return chainsim.run(market(*BEFORE, move, late, schema=6), out=tmp_path_factory.mktemp("move"))
 
 
-def told(run):
-    return " ".join(sentences_of(story_of(run.summary, run.scenario)))
-
-
 @pytest.mark.slow
 def test_the_summary_says_what_moved_and_what_stayed(run):
     assert run.ok
@@ -43,11 +38,11 @@ def test_the_summary_says_what_moved_and_what_stayed(run):
     moved = [row.rpartition(": ")[2] for row in table if row.startswith("move | ivy to Elm Bank")]
     assert moved == ["5.00 USD", "300.00 USD of NOTE"]
     assert "custody | 70.00 USD stranded at fir" in table
-    stranded = (
-        "At the end, 1 customer had 70.00 USD stranded at fir, whose licence was not in force."
-    )
-    assert f"ivy lacked the cash. {stranded}" in told(run)  # only the failed payment goes first
-    assert "seiz" not in f"{told(run)} {table}"
+    text = told(run.summary, run.scenario)
+    assert text.startswith("5.00 USD failed to settle")
+    assert text.count("had emptied ivy/cash") == 1
+    assert "stranded 70.00 USD at fir |" in text
+    assert "seiz" not in f"{text} {table}"
     assert not run.summary.money.blocked  # No order has emptied the old account.
 
 

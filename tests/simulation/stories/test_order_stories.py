@@ -4,10 +4,8 @@ import pytest
 
 import chainsim as api
 from chainsim.report.compared_money import effect_of
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
 from chainsim.report.wording.verdict import verdict
-from tests.unit.cli.printed import brief_words
+from tests.unit.cli.printed import brief_words, told
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
@@ -98,7 +96,7 @@ def test_a_leader_change_that_returning_validators_force_begins_at_the_repair(ru
 def test_downtime_under_a_users_attack_is_a_lower_bound(run):
     summary = with_crash(run, f'kind="byzantine", behaviour="{__name__}:Mute", node="v2"')
     assert summary.measured["time_down"].at_least
-    assert "Downtime is a lower bound" in " ".join(sentences_of(story_of(summary)))
+    assert "service stopped for at least " in told(summary)
 
 
 def test_the_closing_lines_name_a_request_that_a_users_attack_kept_out(run):

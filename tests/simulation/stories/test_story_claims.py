@@ -1,18 +1,16 @@
-"""A story doesn't suggest the wrong party, amount, order or cause."""
+"""A summary doesn't suggest the wrong party, amount, order or cause."""
 
 import re
 
 import pytest
-from chainsim.report.story.wording import paragraphs_of, sentences_of
 
 import chainsim
-from chainsim.report.story.facts import story_of
 from chainsim.report.story.result_line import result_line
+from chainsim.report.summary.overview import overview_of
 from chainsim.report.wording.verdict import full_verdict
 from chainsim.runs.baseline import BESIDE
-from chainsim.support.text.prose import sentences
 from tests.simulation.stories.event_table import events
-from tests.unit.cli.printed import brief_words
+from tests.unit.cli.printed import brief_words, told
 
 pytestmark = pytest.mark.slow
 
@@ -49,64 +47,67 @@ def run(*steps, fault="", settings=()):
     return chainsim.run(f"steps = [{', '.join(steps)}]\nfaults = [{fault}]{MARKET}", settings)
 
 
-def paragraphs(result):
-    return sentences_of(story_of(result.summary, result.scenario))
+def text_of(result):
+    return told(result.summary, result.scenario)
 
 
-def conclusion(result):
-    return " ".join(map(sentences, paragraphs_of(story_of(result.summary, result.scenario))[:2]))
+def opening_of(result):
+    return overview_of(result.summary, result.scenario).opening
 
 
-def told(result):
-    return " ".join(paragraphs(result))
+def causes(result):
+    rows = overview_of(result.summary, result.scenario).details
+    return [row.text for row in rows if row.label == "cause"]
 
 
 def test_a_failed_sale_is_not_told_as_the_loss_of_its_absent_seller():
     issue = '{ at = "10h", issue = "1000 USD BOND", to = "ann" }'
     fault = '{ kind = "crash", node = "ministry", at = "9h", for = "26h" }'
-    story = told(run(issue, fault=fault, settings=[*DAYS, BESIDE]))
-    assert "failed to settle (an issue of BOND), because the finance ministry was down" in story
+    story = text_of(run(issue, fault=fault, settings=[*DAYS, BESIDE]))
+    assert "failed to settle (an issue of BOND), because the finance ministry was absent" in story
     assert not re.search("(on|for) the finance ministry", story)
 
 
-def test_the_conclusion_tells_all_that_orders_blocked_in_an_asset():
+def test_the_summary_tells_all_that_orders_blocked_in_an_asset():
     orders = '{ freeze = "bob" }, { suspend = "east" }'
-    opening = conclusion(run(orders, pay(70, "bob", "ann"), pay(55, "east", "ann")))
-    assert re.findall(r"(\S+) USD was blocked", opening) == ["70.00", "55.00"]
+    result = run(orders, pay(70, "bob", "ann"), pay(55, "east", "ann"))
+    assert opening_of(result).startswith("125.00 USD was blocked")
+    assert re.findall(r"(\S+) USD was blocked", " ".join(causes(result))) == ["70.00", "55.00"]
 
 
-def test_the_conclusion_tells_all_failures_in_an_asset():
+def test_the_summary_tells_all_failures_in_an_asset():
     steps = pay(9000, "bob", "east", "10h"), pay(5, "ann", "bob", "12h")
     fault = '{ kind = "crash", node = "ann", at = "11h" }'
-    opening = conclusion(run(*steps, fault=fault, settings=[*DAYS, BESIDE]))
-    assert re.match(r"5\.00 USD [^.]*, because ann was down", opening)
-    assert "With or without the faults, 9,000.00 USD failed" in opening
+    by_fault, anyway = causes(run(*steps, fault=fault, settings=[*DAYS, BESIDE]))
+    assert re.match(r"5\.00 USD [^.]*, because ann was absent", by_fault)
+    assert anyway.startswith("with or without the faults, 9,000.00 USD failed")
 
 
 @pytest.mark.parametrize(("start", "is_at_deadline"), [("15h", True), ("10h", False)])
-def test_the_conclusion_tells_an_outage_in_which_a_deadline_passed(start, is_at_deadline):
+def test_the_summary_tells_an_outage_in_which_a_deadline_passed(start, is_at_deadline):
     faults = f'{{ kind = "crash", nodes = ["v0", "v1"], at = "{start}", for = "3h" }}'
     if not is_at_deadline:
         faults += ', { kind = "crash", node = "ann", at = "15h", for = "3h" }'
-    opening = conclusion(run(pay(5, "ann", "bob", "16h"), fault=faults, settings=DAYS))
-    cause = ", because the network was out" if is_at_deadline else ""
-    assert opening.startswith(f"5.00 USD missed the close and settled 1 h late (a payment){cause}.")
+    opening = opening_of(run(pay(5, "ann", "bob", "16h"), fault=faults, settings=DAYS))
+    ending = "), because the network was out." if is_at_deadline else ", due from ann)."
+    assert opening.startswith(f"5.00 USD missed the close and settled 1 h late (a payment{ending}")
 
 
 def test_a_lateness_of_under_a_minute_is_not_rounded_up():
     fault = '{ kind = "crash", node = "ann", at = "15h", for = "2h" }'
-    opening = conclusion(run(pay(5, "ann", "bob", "16h"), fault=fault, settings=DAYS))
+    opening = opening_of(run(pay(5, "ann", "bob", "16h"), fault=fault, settings=DAYS))
     assert re.search(r"settled [\d.]+ m?s late", opening)
 
 
 @pytest.mark.parametrize(
     ("blocked", "first"), [(70, "9,000.00 USD failed"), (9500, "9,500.00 USD")]
 )
-def test_the_larger_loss_opens_the_story_together_with_the_total(blocked, first):
+def test_the_total_opens_the_summary_and_the_larger_loss_is_explained_first(blocked, first):
     result = run('{ freeze = "bob" }', pay(blocked, "bob", "ann"), pay(9000, "ann", "east"))
-    opening = paragraphs(result)[0]
-    assert opening.startswith(first)
-    assert opening.endswith(f"; in all, {9000 + blocked:,}.00 USD stayed unsettled.")
+    assert opening_of(result).startswith(
+        f"{9000 + blocked:,}.00 USD failed to settle or was blocked"
+    )
+    assert causes(result)[0].startswith(first)
     assert "blocked" not in result_line(result.summary)
 
 
@@ -119,9 +120,10 @@ def test_a_payment_ahead_of_a_delayed_freeze_is_told_without_a_comparison(payer,
     result = run(*steps, fault=fault, settings=DAYS)
     assert ("might have escaped" in brief_words(result.summary)) == is_ahead
     assert (
-        bool(re.search("still paid when the freeze .* was 2 h overdue", told(result))) == is_ahead
+        bool(re.search("still paid when the freeze .* was 2 h overdue", text_of(result)))
+        == is_ahead
     )
-    assert ("undisturbed measures what escaped" in told(result)) == is_ahead
+    assert ("undisturbed measures what escaped" in text_of(result)) == is_ahead
 
 
 def test_licences_and_seats_are_told_in_order_of_time():
@@ -135,7 +137,7 @@ def test_licences_and_seats_are_told_in_order_of_time():
 
 def test_the_regulator_has_one_name():
     result = run('{ suspend = "east" }', pay(55, "east", "ann"))
-    assert "a licence decision that the regulator ordered" in told(result)
+    assert "a licence decision that the regulator ordered" in text_of(result)
     assert "the regulator suspended" in events(result.summary, result.scenario)[0]
 
 
@@ -148,12 +150,12 @@ def forked():
 
 
 def test_a_step_that_one_branch_lacks_is_told_with_that_branch(forked):
-    assert 'On branch A, the step "pay 30 USD from bob to ann" did not finish' in told(forked)
+    assert 'On branch A, the step "pay 30 USD from bob to ann" did not finish' in text_of(forked)
     assert forked.summary.expectations[-1].got.startswith("no result on branch A (")
 
 
 def test_validators_that_a_fork_halts_are_not_told_as_back(forked):
-    assert "At least one validator stopped taking part in decisions." in told(forked)
+    assert "At least one validator stopped taking part in decisions." in text_of(forked)
 
 
 @pytest.mark.parametrize(
@@ -179,7 +181,14 @@ def test_a_trade_whose_deadline_has_not_come_is_not_told_as_failed(others, words
 def test_a_stall_names_a_quorum_that_the_scenario_sets(down, is_tolerable):
     fault = f'{{ kind = "crash", nodes = {down}, at = "5s" }}'
     result = run(pay(10, "ann", "bob"), fault=fault, settings=["consensus.quorum=n"])
-    assert 'The votes needed were set by consensus.quorum = "n".' in told(result)
+    assert f"left {4 - len(down)} of the 4 validators that a quorum needs" in text_of(result)
     (liveness,) = (check for check in result.summary.checks if check.name == "liveness")
     blame = "although 3 would be safe; see consensus.quorum."
     assert (blame in liveness.findings[0].text) == is_tolerable
+
+
+def test_a_lost_quorum_names_the_setting_that_raised_it():
+    fault = '{ kind = "crash", node = "v3", at = "5s", for = "9s" }'
+    result = run(pay(10, "ann", "bob"), fault=fault, settings=["consensus.quorum=n"])
+    row = 'no quorum 3 of 4 could vote, 4 needed by consensus.quorum = "n" (v3 down) |'
+    assert row in text_of(result)

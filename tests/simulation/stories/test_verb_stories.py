@@ -1,4 +1,4 @@
-"""A story tells verbs as the user wrote them, and faults as they turned out."""
+"""A summary tells verbs as the user wrote them, and faults as they turned out."""
 
 import re
 
@@ -6,13 +6,14 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim
-from chainsim.report.story.facts import story_of
-from chainsim.report.story.wording import sentences_of
+from chainsim.report.summary.money_tables import objective_table
+from chainsim.report.summary.overview import overview_of
 from chainsim.runs.baseline import BESIDE
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
 from tests.simulation.stories.event_table import events
+from tests.unit.cli.printed import told
 
 pytestmark = pytest.mark.slow
 
@@ -58,14 +59,10 @@ def run(*steps, faults="", overrides=()):
     return summarise(scenario, build(scenario).run(), 0)
 
 
-def told(summary):
-    return " ".join(sentences_of(story_of(summary)))
-
-
 def test_each_verb_counts_once_and_its_preliminary_steps_stay_out():
     wheat = '{ issue = "400 bushels WHEAT", to = "ann", price = 5 }'
     summary = run(ISSUE, wheat, SELL, PAY, '{ redeem = "1 bushel WHEAT", from = "ann" }')
-    assert "5 items of business settled" in told(summary)
+    assert "settled 5 of 5" in told(summary)
     assert events(summary) == []
     assert {"allotment", "mint", "burn"} < {total.kind for total in summary.money.details.totals}
     assert any(it.name.startswith("issue 400 bushels WHEAT to") for it in summary.expectations)
@@ -79,27 +76,27 @@ def test_a_refusal_names_its_verb_and_its_limit():
     assert re.fullmatch(r"refused expulsion .*: four validators must remain", expulsion)
     text = told(summary)
     assert 'The step "expel v3" failed because four validators must remain, so' in text
-    assert "E_QUORUM" not in text
+    assert "E_QUORUM" not in overview_of(summary).opening
 
 
 def test_objectives_are_omitted_only_after_brief_and_harmless_outages():
     crash = '{ kind = "crash", node = "city:north", at = "9s", until = "60s" }'
     summary = run(ISSUE, SELL, faults=crash)
-    assert "From 00:00:09 to 00:01:00" in told(summary)
-    assert "PFMI" not in told(summary)
-    story = story_of(summary)
-    assert [objective.is_met for objective in story.recovery.objectives] == [True, True]
+    assert "down, 00:00:09 to 00:01:00 |" in told(summary)
+    assert "no quorum 2 of 4 could vote, 3 needed (v2, v3 down) |" in told(summary)
+    recovery = overview_of(summary).story.recovery
+    assert [objective.is_met for objective in recovery.objectives] == [True, True]
+    assert not objective_table(summary, recovery).rows
     doubts = {"longest_us": 60_000_000, "is_extended": True, "is_presumed": True, "completed": None}
     for field, value in doubts.items():
-        other = replace(story, recovery=replace(story.recovery, **{field: value}))
-        assert "PFMI" in " ".join(sentences_of(other))
+        assert len(objective_table(summary, replace(recovery, **{field: value})).rows) == 2
 
 
 def test_a_restart_ends_a_crash_only_for_its_own_node():
     faults = '{ kind = "crash", node = "city:north", at = "4s", until = "22s" }, '
     summary = run(PAY, faults=faults + '{ kind = "restart", node = "v2", at = "12s" }')
-    assert "From 00:00:04 to 00:00:12, v2 " in told(summary)
-    assert "From 00:00:04 to 00:00:22, v3 " in told(summary)
+    assert "v2 validator down, 00:00:04 to 00:00:12" in told(summary)
+    assert "v3 validator down, 00:00:04 to 00:00:22" in told(summary)
 
 
 def test_a_revoked_licence_is_the_cause_of_the_refusals_of_its_investors():
@@ -120,13 +117,14 @@ def test_a_held_step_names_the_absent_party_and_the_step_that_it_waited_for(tmp_
 def test_a_planned_admission_is_told_apart_from_the_faults():
     crash = '{ kind = "crash", node = "v3", at = "20s", for = "5s" }'
     summary = run('{ admit = "east" }', PAY, faults=crash)
-    assert "joined" not in told(summary)
+    assert "east" not in told(summary)
     assert events(summary) == ["membership | east joined the validators: quorum 4 of 5"]
 
 
-def test_a_step_that_escapes_an_order_keeps_its_verb():
+def test_a_verb_that_escapes_an_order_opens_the_summary():
     crash = '{ kind = "crash", node = "regulator", at = "5s", for = "90s" }'
     summary = run(
         '{ at = "20s", freeze = "ann", by = "regulator" }', PAY, faults=crash, overrides=[BESIDE]
     )
-    assert "The ledger accepted a payment only with the faults." in told(summary)
+    assert told(summary).startswith("1.00 USD escaped a freeze")
+    assert [receipt.type for receipt in summary.changes.receipts] == ["TRANSFER"]

@@ -1,14 +1,15 @@
-"""The verdict and the story tell what a party or an operator must know, and claim nothing else."""
+"""Verdict and summary tell what a party or an operator must know, and claim nothing else."""
 
+import re
 from io import StringIO
 
 import pytest
-from chainsim.report.terminal.queues import queue_rows
 from rich.console import Console
 
 from chainsim.cli.variation_table import tables
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.scene import statements
+from chainsim.report.summary.queues import queue_rows
 from chainsim.report.terminal.summary import print_summary
 from chainsim.report.wording import money as wording
 from chainsim.report.wording.verdict import full_verdict, verdict
@@ -18,9 +19,8 @@ from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from chainsim.studies.planning.variation import measure
 from tests.simulation.markets.market_day import down, leg, outage, pay, scenario, script, step
-from tests.unit.cli.printed import brief_words
+from tests.unit.cli.printed import brief_words, told
 from tests.unit.dashboard.support import finish, live
-from tests.unit.report.summaries import banner
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
@@ -47,7 +47,8 @@ def test_a_party_whose_business_waited_without_service_is_named(kind):
     summary, dashboard = run(PAYMENTS, down("a b", "2m", "8m").replace("crash", kind))
     assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("unserved",))
     words = "a had no service, and its business waited up to 5 min"
-    assert f"For 6 min, {words}" in banner(summary)
+    assert words in told(summary)
+    assert "no service a, b: 6 min |" in told(summary)
     assert words in verdict(summary)
     assert words in dashboard
 
@@ -62,7 +63,7 @@ def test_a_wait_that_is_short_apart_from_an_outage_names_no_party(faults):
 
 def test_a_wait_without_an_end_is_told_as_such():
     summary, _ = run(PAYMENTS, down("a", "2m"))
-    assert "its business had waited up to 7 min when the run ended" in banner(summary)
+    assert "its business had waited up to 7 min when the run ended" in told(summary)
 
 
 def test_a_wait_that_ended_is_not_merged_into_one_that_did_not():
@@ -76,7 +77,7 @@ def test_an_extended_auction_is_told():
 securities = "main", opens = "1m", first_bid = "90s", closes = "2m", allots = "6m", \
 settles = "7m", bids = [{ dealer = "c", amount = "100.00 EUR", price = 92 }] }"""
     summary, _ = run(auction, outage("80s", "5m"))
-    assert "The auction of B was extended by 180 s" in banner(summary)
+    assert "the auction of B was extended by 180 s" in told(summary)
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
@@ -95,8 +96,11 @@ def test_every_closing_line_names_a_proven_cheat(protocol):
 def test_an_unnoticed_divergence_is_amber_although_the_validator_crashes(until):
     faults = '{ kind = "diverge", node = "v1", at = "30s" }', down("v1", "5m", until)
     summary, _ = run(PAYMENTS, *faults, settings=["consensus.protocol=raft"])
-    assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("diverged",))
-    assert "v1 miscalculated" in banner(summary)
+    concerns = (
+        ("diverged", "untested-faults") if until else ("diverged",)
+    )  # No payment is due then.
+    assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", concerns)
+    assert "v1 miscalculated" in told(summary)
 
 
 @pytest.mark.parametrize(("amount", "offsets"), [(150, 0), (151, 1)])
@@ -126,8 +130,8 @@ IN_RUPEES = pay("3m", "c", "b", "5000.00 INR")
 
 def test_the_only_currency_of_business_is_shown_exactly_and_figures_keep_their_unit():
     summary, _ = run(script(IN_RUPEES), down("c", "2m"), settings=RUPEES)
-    assert "5,000.00 INR remained open" in banner(summary)
-    assert "EUR" not in " ".join((banner(summary), *wording.impact(summary.money)))
+    assert "5,000.00 INR remained open" in told(summary)
+    assert "EUR" not in " ".join((told(summary), *wording.impact(summary.money)))
     assert summary.money.shown.curve().points[-1].baseline == 500_000
     assert str(summary.measured["value_held_up"]) == "16.43 EUR"
 
@@ -141,7 +145,8 @@ def test_the_table_of_a_variation_shows_the_only_currency_of_business():
 
 def test_business_in_two_currencies_is_added_up_in_the_home_currency():
     summary, _ = run(script(IN_RUPEES, pay("4m", "c", "b")), down("c", "2m", "6m"), settings=RUPEES)
-    assert "held up 100.00 EUR and 5,000.00 INR (converted: 116.43 EUR)" in banner(summary)
+    assert re.search(r"\| delayed (?=[^|]*100.00 EUR)[^|]*5,000.00 INR", told(summary))
+    assert "held up the equivalent of 116.43 EUR at the worst moment" in told(summary)
 
 
 def test_the_dashboard_shows_the_only_currency_of_business_from_the_start():
