@@ -39,14 +39,18 @@ def printed(summary: RunSummary, *, brief: bool = True, encoding: str = "utf-8")
 
 
 @pytest.mark.parametrize("brief", [True, False])
-def test_the_first_screen_has_sides_culprits_and_balances(bond: Run, brief: bool) -> None:
+def test_the_screen_that_ends_with_the_verdict_has_sides_culprits_and_balances(
+    bond: Run, brief: bool
+) -> None:
     text = printed(bond.summary, brief=brief)
-    screen = "\n".join(line.rstrip() for line in text.splitlines()[:24])
+    lines = [line.rstrip() for line in text.splitlines()]
+    end = next(place for place, line in enumerate(lines) if line.startswith("! the ledger forked"))
+    screen = "\n".join(lines[max(0, end - 22) : end + 1])
     assert "block 4 ─┬─ branch A, up to block 5: held by the finance ministry\n" in screen
     assert f"└─ branch B, up to block 5: held by {MARKUP}\n" in screen
     assert "prove Exchange A and Exchange B guilty" in screen
     assert re.search(r"elm/bonds +1,000,000.00 EUR of BILL +0.00 EUR of BILL", screen)
-    assert "measured on branch A" in " ".join(screen.split())
+    assert "measured on branch A" in " ".join(text.split())
     # The short summary has the sides only once, in the drawing.
     assert bool(re.search(r"central-bank.* on branch B", text)) != brief
     assert not re.search("caught up|no proof against|…", text)

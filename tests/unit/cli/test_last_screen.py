@@ -15,6 +15,7 @@ from chainsim import run
 from chainsim.cli import options, output, run_output
 from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSummary
 from tests.unit.cli.conftest import Chainsim
+from tests.unit.cli.printed import brief_words
 
 pytestmark = pytest.mark.slow
 
@@ -66,19 +67,19 @@ def test_a_fork_ends_with_branches_culprits_and_the_largest_disputed_balance(
     bond: RunSummary, screen: Screen
 ) -> None:
     text = screen(bond)
-    assert "branch A up to block 5, held by the finance ministry" in text
-    assert "branch B up to block 5, held by the central bank" in text
-    assert "culprits signed votes prove Exchange A and Exchange B guilty" in text
-    assert "elm/bonds has 1,000,000.00 EUR of BILL on branch A but 0.00 EUR of BILL on" in text
+    assert "branch A, up to block 5: held by the finance ministry" in text
+    assert "branch B, up to block 5: held by the central bank" in text
+    assert "Signed votes prove Exchange A and Exchange B guilty" in text
+    assert "on branch A on branch B elm/bonds 1,000,000.00 EUR of BILL 0.00 EUR of BILL" in text
     assert "checks: agreement, one-prepared-digest, equal-state-roots" in text
     assert "the ledger forked at block 5; SAFETY IS VIOLATED" in text
     assert not FOR_ENGINEERS.search(text)
     assert text.count("chainsim ") == 4
 
 
-@pytest.mark.parametrize(("count", "shown"), [(2, 2), (4, 4), (20, 4)])
-def test_a_fork_of_many_validators_with_long_names_fits_beside_a_users_check(
-    bond: RunSummary, screen: Screen, count: int, shown: int
+@pytest.mark.parametrize("count", [2, 4, 20])
+def test_a_fork_of_many_validators_with_long_names_ends_with_culprits_balances_and_a_users_check(
+    bond: RunSummary, screen: Screen, count: int
 ) -> None:
     def banks(group: str) -> tuple[str, ...]:
         return tuple(f"{group}{number}-commercial-bank-limited" for number in range(30))
@@ -90,12 +91,14 @@ def test_a_fork_of_many_validators_with_long_names_fits_beside_a_users_check(
     fork = replace(bond.fork, branches=branches, culprits=banks("x"), not_compared=banks("x"))
     own = CheckLine(name="mine:Cap", kind="safety", ok=False, detail="Elm holds 100 % of BILL")
     unmet = (ExpectationLine(name="min_height", ok=False, wanted="9", got="5"),) * 9
-    text = screen(replace(bond, fork=fork, checks=(*bond.checks, own), expectations=unmet))
-    assert f"into {count} branches" in text
-    for name in ascii_uppercase[:shown]:
-        assert f"branch {name} up to block 5, held by {name}0-commercial" in text
-    assert "signed votes prove x0-commercial" in text
-    assert "elm/bonds has 1,000,000.00 EUR" in text
+    summary = replace(bond, fork=fork, checks=(*bond.checks, own), expectations=unmet)
+    # The drawing cuts off no name, so with these it begins above the last screen.
+    for name in ascii_uppercase[:count]:
+        assert f"branch {name}, up to block 5: held by {name}0-commercial" in brief_words(summary)
+    text = screen(summary)
+    assert "the ledger forked at block 5" in text
+    assert "Signed votes prove x0-commercial" in text
+    assert "elm/bonds 1,000,000.00 EUR" in text
     assert "mine:Cap: Elm holds 100 % of BILL" in text
 
 

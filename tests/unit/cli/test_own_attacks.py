@@ -87,7 +87,7 @@ def test_idle_time_is_skipped_only_for_a_steady_attack():
 def test_a_stored_run_replays_and_is_read_without_the_attacks_module(chainsim, monkeypatch):
     Path("attacked.toml").write_text(text(SECOND_VOTE))
     story = " ".join(chainsim("run", "attacked.toml").stdout.split())
-    assert f"v0 (the leader) ran the attack {SECOND_VOTE}" in story
+    assert f"validator (leader) ran the attack {SECOND_VOTE}" in story
     (folder,) = map(str, Path("runs").glob("attacked-*"))
     assert chainsim("replay", folder, "--verify").returncode == 0
 

@@ -184,7 +184,7 @@ def test_stall_exits_4_unless_expected_or_ignored(
     arguments = ("run", "./stall.toml", "--set", f"expect.liveness={liveness}")
     done = chainsim(*arguments, "--set", "expect.within=2s")
     assert done.returncode == code
-    assert "first violation: liveness at" in done.stdout
+    assert "First violation: liveness at" in done.stdout
     words = {
         "recovers": "✗ LIVENESS IS VIOLATED",
         "stalls": "it fails as the scenario expects",
