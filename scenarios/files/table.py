@@ -7,9 +7,9 @@ the records. It must also pass the table to ``unused.account_for``.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable
 from functools import cache
-from itertools import accumulate, product
+from itertools import product
 from typing import Final
 
 from msgspec.structs import replace
@@ -66,14 +66,16 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
         raise too_large(limit, "rows")
     names = header.names
     apply_nil_names(records, options)
+    # Totals must be read before `where` can select, so the formats follow its likely choice.
+    own, others = _likely_selection(records, header, options)
     found = Table(
         records=tuple(records),
         units=units | {key: words(unit) for key, unit in options.units.items()},
         own_units=units,
         codes=options.codes,
-        numbers=_number_formats(header, records, columns, options),
-        dates=_date_format(records, options),
-        six_digits=_six_digit_orders(records, names, options),
+        numbers=_number_formats(header, own, others, columns, options),
+        dates=_date_format([*own, *others], options),  # The first clear date decides.
+        six_digits=_six_digit_orders(own, others, names, options),
         remarks=tuple(remarks[: 2 * DEEPEST_HEADER]),
         headers={key: names[number] for number, (key, _) in places.items()},
     )
@@ -99,16 +101,9 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     if not sheet.separator:
         for record, index in product(records, places):
             record.refuse_uncalculated(index)
-    if left_out := [it for it in found.records if it.line not in lines]:
-        for record in left_out:
+    for record in found.records:
+        if record.line in doubts.questions and record.line not in lines:
             doubts.warn_if_total_of_groups(record, selecting, options)
-        others = [*left_out, *(it for it in totals if it.line not in skip)]
-        found = replace(
-            found,
-            numbers=_number_formats(header, records, columns, options, others),
-            dates=_date_format([*records, *others], options),  # The first clear date decides.
-            six_digits=_six_digit_orders(records, names, options, others),
-        )
     if any(it.summed for it in columns):
         if has_totals or not question_sum(found, records, options):
             doubt_double_counting(found, totals, skipped, lines, header, options)
@@ -241,7 +236,7 @@ def _selected(
         wanted = [value] if folded(value) in map(folded, set(cells)) else value.split("|")
         keys = set(map(folded, wanted))
         chosen = {it for it in set(cells) if folded(it) in keys}
-        repeated = list(accumulate(cells, lambda above, cell: cell or above))
+        repeated = _repeated(cells)
         if options.blanks == "repeat":
             cells = repeated
         elif not options.blanks and _labels_groups(cells, records, doubtful):
@@ -258,6 +253,44 @@ def _selected(
         options.summary.note(f'{len(kept):,} of {len(records):,} rows have {name} = "{value}"')
         records = kept
     return records
+
+
+def _repeated(cells: list[str]) -> list[str]:
+    """The cells of a column, with each empty one replaced by the one above."""
+    filled = list(cells)
+    for index in range(1, len(filled)):
+        filled[index] = filled[index] or filled[index - 1]
+    return filled
+
+
+def lines_of_other_groups(header: Header, options: Reading) -> set[int]:
+    """The lines that have an unwanted value in a column of ``where``, even if empty cells repeat
+    the one above. Unlike the final selection, this needs no knowledge of notes and totals."""
+    rows = header.sheet.rows[header.index + 1 :]
+    lines = set()
+    for name, value in options.where.items():
+        wanted = set(map(folded, (value, *value.split("|"))))
+        for index in (n for n, title in enumerate(header.names) if same(title, name)):
+            cells = [str(row.cells[index]) if index < len(row.cells) else "" for row in rows]
+            labels = cells if options.blanks == "empty" else _repeated(cells)
+            for row, cell, label in zip(rows, cells, labels, strict=True):
+                if folded(cell) not in wanted and folded(label) not in wanted:
+                    lines.add(row.line)
+    return lines
+
+
+def _likely_selection(
+    records: list[Record], header: Header, options: Reading
+) -> tuple[list[Record], list[Record]]:
+    """Separate the records that ``where`` may select from the others."""
+    if not options.where:
+        return records, []
+    lines = lines_of_other_groups(header, options)
+    if section := options.where.get(SECTION):
+        wanted = set(map(folded, (section, *section.split("|"))))
+        lines.update(it.line for it in records if folded(it.section) not in wanted)
+    own = [it for it in records if it.line not in lines]
+    return own, [it for it in records if it.line in lines]
 
 
 def _labels_groups(cells: list[str], records: list[Record], doubtful: Collection[int]) -> bool:
@@ -290,9 +323,9 @@ def _split_number(row: SheetRow, numbers: Iterable[CellEntry]) -> FileError | No
 def _number_formats(
     header: Header,
     records: list[Record],
+    left_out: list[Record],
     columns: tuple[Column, ...],
     options: Reading,
-    left_out: Sequence[Record] = (),
 ) -> Callable[[int], Numbers]:
     """Return a function that gives a column (counted from 1) the number parser inferred from its
     cells. The unnamed columns of a matrix share one parser. The rows that are ``left_out``
@@ -345,7 +378,7 @@ def _date_format(records: list[Record], options: Reading) -> Callable[[], Dates]
 
 
 def _six_digit_orders(
-    records: list[Record], names: list[str], options: Reading, left_out: Sequence[Record] = ()
+    records: list[Record], left_out: list[Record], names: list[str], options: Reading
 ) -> Callable[[int], str]:
     """Return a function that gives the order of a column's dates of six digits, if the run's first
     day leaves only one. Each column has its own, since SWIFT's dates may stand beside others."""

@@ -74,10 +74,10 @@ class Doubts:
     def warn_if_total_of_groups(
         self, record: Record, group_columns: list[int], options: Reading
     ) -> None:
-        """Warn of a doubtful row that is left out although it names no other group. It may add up
+        """Warn of a questioned row that is left out although it names no other group. It may add up
         the selected rows too, and show that some are missing."""
         groups = map(record.at, group_columns)
-        if record.line in self.questions and all(not it or LABEL.search(it) for it in groups):
+        if all(not it or LABEL.search(it) for it in groups):
             cause = self.questions[record.line].cause
             options.warn(cause, "to ignore this row", record.line, skip=[record.line])
 

@@ -26,7 +26,8 @@ from scenarios.files.meanings import meanings_needed
 from scenarios.files.options import IGNORE, SECOND_ID, OptionNeeded, Reading, SkippedLines
 from scenarios.files.quantities.money_words import MONEY, is_unit, unit_of, with_codes
 from scenarios.files.records import HARMLESS, NIL, Column, is_placeholder
-from scenarios.files.sheets import FileError, Remedy, Sheet, folded, same, words
+from scenarios.files.sheets import FileError, Remedy, Sheet, same, words
+from scenarios.files.table import lines_of_other_groups
 from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.syntax.shorthands import city_key
 
@@ -122,23 +123,12 @@ def find_columns(sheets: list[Sheet], options: Reading) -> tuple[Header, dict[st
         return header, _places(header, options)
     except OptionNeeded:
         # The rows that `where` leaves out may repeat the names, or fill further columns.
-        if options.where:
+        if left_out := lines_of_other_groups(header, options):
+            rows = tuple(row for row in header.sheet.rows if row.line not in left_out)
+            selection = replace(header, sheet=replace(header.sheet, rows=rows))
             with suppress(FileError):
-                return header, _places(_without_other_groups(header, options), options)
+                return header, _places(selection, options)
         raise
-
-
-def _without_other_groups(header: Header, options: Reading) -> Header:
-    """The table without the rows that have another value in a column of ``where``."""
-    rows = header.sheet.rows[header.index + 1 :]
-    for name, value in options.where.items():
-        # A blank cell may repeat the one above.
-        wanted = {"", *map(folded, (value, *value.split("|")))}
-        for index in (n for n, title in enumerate(header.names) if same(title, name)):
-            long_enough = (row for row in rows if index < len(row.cells))
-            rows = [row for row in long_enough if folded(str(row.cells[index])) in wanted]
-    rows = [*header.sheet.rows[: header.index + 1], *rows]
-    return replace(header, sheet=replace(header.sheet, rows=rows))
 
 
 def _places(header: Header, options: Reading) -> dict[str, int]:

@@ -58,6 +58,12 @@ def test_a_doubtful_row_blocks_a_file_only_if_where_selects_it(row: str) -> None
     assert "line 5" in str(refused("balances", text, CUSTODIAN, SOUTH))
 
 
+def test_another_decimal_mark_in_a_row_that_is_left_out_hides_no_selected_total() -> None:
+    text = "Book,Holder,Amount\nNorth,Ash,11.25\nNorth,Elm,22.50\nNorth,North total,33.75\n"
+    text += 'South,Oak,"47,50"'
+    assert '"North total"' in str(refused("balances", text, CUSTODIAN, NORTH))
+
+
 def test_a_doubtful_row_that_is_left_out_still_begins_its_group() -> None:
     text = "Book,Holder,Amount\nNorth,Ash,11\n,Elm,23\nSouth,Total Harbour Holdings,9\n,Fir,3"
     assert total_held(text, NORTH, 'FILE.blanks="repeat"') == 34
