@@ -11,7 +11,7 @@ import chainsim
 from chainsim.dashboard.app import App
 from chainsim.report.summary.money_tables import objective_table
 from chainsim.report.summary.overview import overview_of
-from chainsim.report.summary.rows import figure_rows
+from chainsim.report.summary.rows import GAP, figure_rows
 from scenarios.loader import load_text
 from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import finish, label, live, screen, until
@@ -67,8 +67,8 @@ def test_uptime_names_its_window_if_the_simulation_stopped_earlier(run):
     early, whole = run(text).summary, run(text, "stop_early=false").summary
     assert early.figures["uptime_ppm"] == whole.figures["uptime_ppm"] == 950_000
     assert figure_rows(whole)["service"].startswith("uptime 95.00 % · time down 5 s")
-    expected = "uptime 95.00 % of 100 s (the last 79.95 s idle) · time down 5 s"
-    assert figure_rows(early)["service"].startswith(expected)
+    expected = "uptime 95.00 % of 100 s (the last 79.95 s idle), time down 5 s"
+    assert figure_rows(early)["service"].startswith(expected.replace(", ", GAP))
     app = App(live(load_text(text)), 1_000)
     finish(app.run)
     app.press("tab")

@@ -100,7 +100,7 @@ def test_an_unnoticed_divergence_is_amber_although_the_validator_crashes(until):
         ("diverged", "untested-faults") if until else ("diverged",)
     )  # No payment is due then.
     assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", concerns)
-    assert "v1 miscalculated" in told(summary)
+    assert "diverged v1: wrong balance of " in told(summary)
 
 
 @pytest.mark.parametrize(("amount", "offsets"), [(150, 0), (151, 1)])
