@@ -49,7 +49,9 @@ def explanations(story: Story, told: Sequence[str]) -> Iterator[tuple[str, str]]
     for group in groups[:MAX_SETBACKS]:
         clauses = list(filter(None, _passage(story, group)))
         # The opening may have the first clause in another form, which names the payer.
-        if clauses[0] not in told and explained(story, group) not in told:
+        if clauses[0] in told or explained(story, group) in told:
+            clauses = [clause for clause in clauses[1:] if clause not in told]
+        if clauses:
             yield "cause", "; ".join(clauses)
     rest = (setback for group in groups[MAX_SETBACKS:] for setback in group)
     if count := sum(setback.count for setback in rest if setback.result != "delayed"):
