@@ -53,7 +53,8 @@ def test_the_deployment_walkthrough_finalises_three_payments_and_passes_collect(
     assert hashes == hashes[:1] * 4
     # On a busy machine the two view changes can add up to an outage, which the verdict warns of.
     assert re.search(
-        r"(everything holds|no violation found): (\d+) of \2 checks hold", " ".join(output.split())
+        r"everything holds: \d+ checks|no violation found, but service was down",
+        " ".join(output.split()),
     ), output
     for log in tmp_path.glob("*.log"):
         assert log.read_text().endswith("stopped signal=SIGTERM height=3\n")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from chainsim.api.loading import load
@@ -29,7 +31,7 @@ def test_the_template_gets_advice_that_shortens_it(chainsim, template):
     assert "about 205 s" in note(template, "calendar.day=1m")
     assert "shorten" not in note(template, "calendar.day=1m")
     shortened = chainsim("run", template, "--set", "calendar.day=1m")
-    assert "items of business settled on time" in shortened.stdout
+    assert re.search(r"settled +([1-9]\d*) of \1\b", shortened.stdout)
 
 
 def test_a_duration_in_hours_is_shortened_with_the_days(template):

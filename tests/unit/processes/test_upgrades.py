@@ -23,8 +23,8 @@ from nodes.ledger.request_checks import unknown_rules
 from nodes.ledger.transactions import RulesUpgrade, Transaction
 from nodes.ledger.versions import LATEST_RULES
 from tests.stored.deployment import http_get
+from tests.unit.cli.printed import told
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
-from tests.unit.report.summaries import banner
 
 pytestmark = pytest.mark.slow
 
@@ -192,10 +192,10 @@ async def test_collect_says_that_a_repaired_split_has_ended_and_follows_the_last
     assert (summary.exit_code, result.chain[0].receipts[0].code) == (3, "OK")
     replaced = f"{stale} executed block 1 differently, and has since replaced it"
     assert headline(summary)[-1].endswith(f"{replaced}; all honest validators now hold one ledger")
-    assert f"{replaced}; all honest validators now hold one ledger" in banner(summary)
-    assert "two ledgers" not in banner(summary)
-    assert "were lost" not in banner(summary)
-    assert "No money was misplaced" in banner(summary)
+    assert f"{replaced}; all honest validators now hold one ledger" in told(summary)
+    assert "two ledgers" not in told(summary)
+    assert "were lost" not in told(summary)
+    assert "No money was misplaced" in told(summary)
 
 
 async def test_refusal_of_an_earlier_call_asks_for_a_new_reference_and_not_for_an_upgrade(

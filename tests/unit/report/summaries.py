@@ -1,4 +1,4 @@
-"""Hand-written summaries of a quiet, a stuck and a forked run, and the banner of a summary."""
+"""Hand-written summaries of a quiet, a stuck and a forked run."""
 
 from __future__ import annotations
 
@@ -18,8 +18,6 @@ from chainsim.results.values.summary import (
     Subject,
     Transactions,
 )
-from scenarios.schema import Scenario
-from tests.unit.cli.printed import told
 
 
 def member(id_: str, role: str = "exchange", *, up: bool = True) -> NodeLine:
@@ -112,7 +110,3 @@ FORKED = replace(
     ),
     misbehaviour=(MisbehaviourLine(node="exchange-a", kind="x", evidence=""),),
 )
-
-
-def banner(summary: RunSummary, scenario: Scenario | None = None) -> str:
-    return told(summary, scenario)
