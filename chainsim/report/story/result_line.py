@@ -7,7 +7,13 @@ from typing import Final
 from chainsim.report.story.alarms import violations
 from chainsim.report.story.recovery import interruptions
 from chainsim.report.wording.quorum import quorum_verdict
-from chainsim.report.wording.verdict import counted, default, failed_expectation, result_of
+from chainsim.report.wording.verdict import (
+    concerns,
+    counted,
+    default,
+    failed_expectation,
+    result_of,
+)
 from chainsim.results.judging.outcome import Concern, outcome_of, untested_faults
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.exit_codes import ExitCode
@@ -70,11 +76,11 @@ def result_line(summary: RunSummary) -> str:
     return "; ".join((line, *quorum_verdict(summary), *default(summary)))
 
 
-def _reasons(summary: RunSummary, concerns: tuple[Concern, ...]) -> list[str]:
+def _reasons(summary: RunSummary, topics: tuple[Concern, ...]) -> list[str]:
     """The distinct reasons for a warning, the worst first."""
     money, work, outages = summary.money, summary.transactions, interruptions(summary)
     down = long_duration(sum(outage.length_us for outage in outages))
-    doubts = (line.doubt for line in (*summary.checks, *summary.expectations) if line.doubt)
+    doubts = (phrase.text for phrase in concerns(summary) if phrase.topic == "doubt")
     values = {
         "late": plural(money.count("late"), "settlement"),
         "open": plural(money.count("open"), "settlement"),
@@ -85,4 +91,4 @@ def _reasons(summary: RunSummary, concerns: tuple[Concern, ...]) -> list[str]:
         "doubt": next(doubts, ""),
         "untested": plural(len(untested_faults(summary)), "fault"),
     }
-    return list(dict.fromkeys(REASONS[concern].format_map(values) for concern in concerns))
+    return list(dict.fromkeys(REASONS[topic].format_map(values) for topic in topics))

@@ -268,7 +268,7 @@ def _settled(summary: RunSummary) -> str:
     undated = money.details.without_deadline
     words = f"{settled:,} of {money.count('due'):,}"
     if timing and timing.deadlines:
-        deadline = row_wording.deadline(timing, summary.service.hours)
+        deadline = row_wording.deadline(timing, summary.service.hours or None)
         words = f"{settled - undated:,} of {money.count('due'):,} on time ({deadline})"
         words += f" and {undated:,} more" if undated else ""
     elif money.count("late"):  # Up to release 0.15.0, a run didn't record its deadlines.

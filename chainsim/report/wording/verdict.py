@@ -336,8 +336,8 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             yield from without_effect(idle_faults(run), MAX_REASONS)
         elif concern == "untested-faults":
             kinds = listed(first_few(fault.kind for fault in untested_faults(run)))
-            count = plural(len(untested_faults(run)), "fault")
-            yield Phrase(concern, f"untested: {count} ({kinds}) {UNTESTED}")
+            faults = plural(len(untested_faults(run)), "fault")
+            yield Phrase(concern, f"untested: {faults} ({kinds}) {UNTESTED}")
         elif concern == "stuck":
             yield Phrase(concern, "not every honest validator decided a new index after the steps")
 

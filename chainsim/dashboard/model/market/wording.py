@@ -31,6 +31,7 @@ LABELS: Final[dict[State, str]] = {
     # Only a comparison with the run without faults shows which part of this they have "held up".
     "held": "waiting",
     "late": "late",
+    "on_time": "settled",
     "open": "open",
 }
 
@@ -54,8 +55,7 @@ def totals(market: Market, asset: str, *, is_exact: bool) -> Iterator[str]:
     for state, sums in market.standing.items():
         if part := sums.get(asset):
             worth = wording.value(market.money, part, asset, is_exact=is_exact)
-            is_settled = state == "on_time"
-            label = on_time(market.money.details) if is_settled else LABELS[state]
+            label = on_time(market.money.details) if state == "on_time" else LABELS[state]
             yield f"{part.count:,} {label} ({worth})"
 
 
