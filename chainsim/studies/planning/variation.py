@@ -18,7 +18,7 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.report.wording.complaints import complaints
-from chainsim.report.wording.verdict import missed_aside
+from chainsim.report.wording.verdict import concerns, missed_aside
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import Outcome, outcome_of
 from chainsim.results.values.measured import Measured
@@ -260,6 +260,7 @@ class MeteredRun:
         warnings = [check.doubt for check in own if check.doubt]
         warnings += (f"missed {line.title}" for line in result.expectations if line.missed)
         warnings += missed_aside(result)
+        warnings += (each.text for each in concerns(result) if each.topic == "untested-faults")
         return RunRow(
             point=point,
             seed=scenario.seed,

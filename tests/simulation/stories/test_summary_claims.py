@@ -172,6 +172,14 @@ def test_closing_line_says_why_the_run_is_not_good(fault, parts, line):
     assert result_line(summary).startswith(line)
 
 
+def test_varied_runs_warn_of_an_untested_fault(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "claims.toml").write_text(market(IDLE_CRASH))
+    code, output = invoke("run", "claims.toml", "--vary", "validators=4")
+    assert code == 0
+    assert "untested: 1 fault (crash) met no request" in " ".join(output.split())
+
+
 def test_what_was_set_aside_is_printed_only_if_missed_or_with_verbose(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     path = tmp_path / "claims.toml"
