@@ -18,7 +18,7 @@ from chainsim.results.values.highlights import Move
 from chainsim.results.values.service.periods import LONG_OUTAGE_US
 from chainsim.results.values.summary import FaultLine, RunSummary
 from chainsim.support.text.names import fit_names
-from chainsim.support.text.prose import first_few, times
+from chainsim.support.text.prose import first_few, single_spaced, times
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios.schema import Scenario
 from scenarios.values.client_ids import party_of
@@ -92,7 +92,7 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
     targets, outages = Targets(summary, scenario), summary.service.outages()
     lanes = []
     for (nodes, deed), periods in by_deed(summary, targets, scenario, targets.shown).items():
-        what = " ".join(deed.split())  # The phrase has a gap in the place of its verb.
+        what = single_spaced(deed)  # The phrase has a gap in the place of its verb.
         when = _when(summary, periods)
         if any(_is_left_behind(summary, period) for period in periods):
             when += " or until a move"

@@ -68,7 +68,7 @@ def subject_table(summary: RunSummary) -> Table:
     for total in owed.totals:
         amounts = "\n".join(row_wording.amounts(owed, total))
         outcome = Cell(row_wording.result(total), STYLES.get(total.outcome, ""))
-        due = total.due.replace(" to ", " to\n")
+        due = " to\n".join(total.due_dates)
         rows.append((row_wording.subject(total), f"{total.count:,}", amounts, due, outcome))
     notes = [left_out(owed.totals_left_out, EXPORT), *row_wording.delays(owed, summary.clock)]
     columns = ("for", ">count", ">amount", ">due", "outcome")

@@ -44,6 +44,8 @@ from nodes.ledger.values.codes import OK
 from scenarios.schema import Scenario
 
 GAP: Final = " · "
+PERCENTILES: Final = {"finality_p50": "p50", "finality_p99": "p99"}
+"""The labels of these figures in a row that is itself labelled "finality"."""
 NOTABLE_ENTRY_US: Final = 1_000_000
 """A client that only passes a dead node, after a time-out that had another cause, loses less."""
 NAME_CELLS: Final = 24
@@ -233,8 +235,11 @@ def figure_rows(summary: RunSummary) -> dict[str, str]:
 
 
 def _finality(summary: RunSummary) -> str:
-    # The row's label is the first word of "finality p50" and "finality p99".
-    words = figure_rows(summary).get("finality", "").replace("finality ", "")
+    words = GAP.join(
+        f"{PERCENTILES.get(figure.name, figure.metric.label)} {figure}"
+        for figure in summary.shown("row")
+        if figure.metric.row == "finality"
+    )
     wait, outage = summary.load.waits_us.get("earlier-steps"), summary.service.longest_outage()
     # Delays add up along a chain of steps, which is how a wait can outlast the outage. With an
     # absent client, the same figure includes the wait for that, which finality leaves out.

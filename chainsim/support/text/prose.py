@@ -41,3 +41,8 @@ def spelled(count: int) -> str:
     """A count in words up to ten, and in digits above."""
     words = ("none", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten")
     return words[count] if count < len(words) else f"{count:,}"
+
+
+def single_spaced(text: str) -> str:
+    """The text without the gaps that empty fields of a template leave."""
+    return " ".join(text.split())

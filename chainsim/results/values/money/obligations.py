@@ -167,10 +167,14 @@ class Total(msgspec.Struct, frozen=True, kw_only=True):
     """Set if these rows are ``on-time``, and all had a deadline; unset up to release 0.15.0."""
 
     @property
-    def due(self) -> str:
+    def due_dates(self) -> list[str]:
         """The due date, or the first and last one; empty if there is none."""
         dates = dict.fromkeys(filter(None, (self.due_date, self.last_due_date)))
-        return " to ".join(map(str, dates))
+        return [str(date) for date in dates]
+
+    @property
+    def due(self) -> str:
+        return " to ".join(self.due_dates)
 
 
 class Timing(msgspec.Struct, frozen=True, kw_only=True):
