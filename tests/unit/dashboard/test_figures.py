@@ -10,7 +10,7 @@ import pytest
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model import readings
 from chainsim.dashboard.model.scene import Statement
-from chainsim.report.terminal.layout import figure_rows
+from chainsim.report.summary.rows import GAP, figure_rows
 from chainsim.results.figures.formulas import FORMULAS
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load, load_text
@@ -56,10 +56,13 @@ def test_final_frame_shows_the_figures_of_the_summary(scenario: Scenario, tmp_pa
         screen(app, 200, 60)  # reading the tables early must not change them
     finish(app.run)
     text = screen(app, 200, 60)
-    rows = figure_rows(run_recorded(scenario, tmp_path, "off"), ", ")
+    rows = figure_rows(run_recorded(scenario, tmp_path, "off"))
     assert {"finality", "service", "load", "users"} <= set(rows)
     for name, words in rows.items():
-        assert f" {words}" in text.partition(f" {name.upper():<8}")[2].partition("\n")[0]
+        assert (
+            f" {words.replace(GAP, ', ')}"
+            in text.partition(f" {name.upper():<8}")[2].partition("\n")[0]
+        )
 
 
 def test_open_requests_count_with_their_wait_so_far_during_an_outage() -> None:

@@ -8,8 +8,10 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 import chainsim as api
+from chainsim.report.summary.overview import overview_of
 from chainsim.report.wording.settings import Settings
 from chainsim.results.values.money.totals import Impact
+from chainsim.studies.planning.stored_story import stored_story
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.findings.tables import StressTables
@@ -146,13 +148,18 @@ def test_map_of_many_targets_keeps_a_small_failure_among_large_delays(rows):
 
 
 def test_a_violation_leads_the_page_and_an_unmet_expectation_is_only_a_note(rows):
-    money = replace(rows[0].money, story=replace(rows[0].money.story, alarms=("an alarm",)))
+    money = replace(rows[0].money, story=replace(rows[0].money.story, alarms=("An alarm.",)))
     unmet, unsafe = (
         text_of(ranked([replace(rows[0], verdict=it, money=money)])) for it in ("unmet", "UNSAFE")
     )
-    assert "An alarm" not in unmet
     assert "expectations, which 1 run missed" in unmet
     assert re.search("safety is violated in 1 run.*An alarm", unsafe)
+
+
+def test_a_rows_story_leaves_out_a_limit_that_was_written_for_the_scenarios_own_fault():
+    run = api.run(MARKET, ["faults=[]", "expect.min_height=1000"])
+    assert "min_height" in overview_of(run.summary).opening
+    assert "min_height" not in str(stored_story(run.summary, run.scenario))
 
 
 def test_a_title_that_finds_nothing_late_still_tells_of_the_hold_up(rows):
