@@ -107,11 +107,15 @@ def refusals_after_moves_name_them(trial: Trial) -> Iterator[str]:
 
 
 def credits_after_moves_warn(trial: Trial) -> Iterator[str]:
-    """The verbs warn of exactly the accounts that were credited after their moves."""
-    remarks = (remark for line in trial.summary.expectations for remark in line.warnings)
-    words = {word for each in remarks if each.kind == "old-account" for word in each.text.split()}
-    warned = {word.rstrip(",") for word in words if "/" in word}
-    credited = {account for account, _ in Ledger(trial).credited}
+    """The verbs warn of exactly the holdings that were credited after their moves."""
+    warned = set()
+    for line in trial.summary.expectations:
+        for remark in line.warnings:
+            if remark.kind == "old-account":
+                words = remark.text.replace(",", "").split()
+                account = next(word for word in words if "/" in word)
+                warned.add((account, words[3] if words[2] == "of" else words[1]))
+    credited = set(Ledger(trial).credited)
     if warned or credited:
         yield "" if warned == credited else f"warned of {warned}, but credited {credited}"
 

@@ -12,7 +12,7 @@ from chainsim.report.story.business import NOUNS, counted
 from chainsim.report.story.grounds import ledger_reason
 from chainsim.results.values.money.obligations import Kind
 from chainsim.results.values.money.setbacks import Parties, Setback
-from chainsim.results.wording.changes import entry_failure
+from chainsim.results.wording.changes import brief_cause, entry_failure
 from chainsim.studies.planning.money import Money
 from chainsim.studies.stress.findings.remedies import HALT_US
 from chainsim.studies.stress.findings.values import LargestHoldUp, Outage
@@ -86,6 +86,8 @@ def _outage_behind(setback: Setback) -> str:
     would blame the payer. A setback records only its root cause, so the receipt that the payer
     missed is not named."""
     cause = setback.cause
+    if cause and cause.move:
+        return brief_cause(cause)
     is_halt = cause is not None and cause.kind == "outage"
     is_late = setback.code == E_DEADLINE or setback.ground == "not-received"
     if not _lacked_cash(setback) and not (is_late and is_halt):
