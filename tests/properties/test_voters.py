@@ -128,6 +128,7 @@ def test_diverged_validator_votes_again_with_a_new_disk_and_key(protocol, tmp_pa
     assert reasons == [Inability.MUTED, Inability.DOWN, Inability.KEY_LOST]
     assert summary.service.time_us("no-quorum") == 0
     assert not any(map(summary.is_muted, summary.nodes))
+    assert ", and stopped voting until its data was replaced; " in told(summary)
 
 
 def test_validator_whose_new_key_lacks_a_quorum_does_not_count(tmp_path):

@@ -7,6 +7,7 @@ from contextlib import AbstractContextManager
 import pytest
 
 import consensus.limits
+from chainsim.runs.recorded import summarise
 from chainsim.simulation.swaps import swapped
 from chainsim.support.exit_codes import ExitCode
 from consensus.common import requests
@@ -22,6 +23,7 @@ from nodes.validator import Validator
 from tests.cases import sized
 from tests.simulation.attacks import weakened
 from tests.simulation.runs import MALLORY, Run
+from tests.unit.cli.printed import told
 
 pytestmark = pytest.mark.slow
 
@@ -56,10 +58,13 @@ def test_honest_clients_are_served_promptly_during_each_attack(kind: str) -> Non
 
 
 def test_only_one_payment_of_a_double_spend_succeeds() -> None:
-    codes = attacked("double-spend", 'rate = "50/s"').receipts("mallory")
+    run = attacked("double-spend", 'rate = "50/s"')
+    codes = run.receipts("mallory")
     assert codes["OK"] == 1
     # 50 acts, each with one number for two payments and another for the third.
     assert codes == {"OK": 1, "E_FREE_BAL": 99}
+    text = told(summarise(run.simulation.scenario, run.result, 0))
+    assert "attack mallory: 1 request executed, 99 refused |" in text
 
 
 def test_a_replayed_request_executes_once() -> None:

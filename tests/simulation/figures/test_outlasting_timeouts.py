@@ -90,11 +90,13 @@ def test_a_prompt_recovery_blames_no_time_out():
     assert summary.service.longest_outage().doubled is None
 
 
-def test_the_story_gives_both_causes_and_the_cap(printed):
+def test_the_summary_gives_both_causes_and_the_cap(printed):
     text = printed("run")
-    assert "at first because too few validators could work together" in text
-    assert "waited for a time-out that had doubled to 64 s" in text
-    assert "consensus.qbft.max_round_timeout would cap it" in text
+    assert "no quorum 2 of 4 could vote, 3 needed (north, east down)" in text
+    assert (
+        "time-out doubled to 64 s, which prolonged a stop by 56.2 s; "
+        "consensus.qbft.max_round_timeout would cap it"
+    ) in text
 
 
 def test_the_dashboard_names_the_time_out_before_it_expires():
@@ -120,6 +122,9 @@ def test_a_second_stop_blames_the_timeout_that_the_first_one_doubled(printed):
     lost = '{kind="mangle", type="commit", drop=true, at=2027-06-08T09:00:30, for="4m"}'
     crash = '{kind="crash", node="primary", at=2027-06-08T09:04:20, for="30m"}'
     settings = ("consensus.protocol=pbft", "validators=5", f"faults=[{lost}, {crash}]")
-    story = printed("run", *(f"--set={setting}" for setting in settings))
-    assert "of another stop, enough validators were ready" in story
-    assert "consensus.max_view_timeout would cap it" in story
+    text = printed("run", *(f"--set={setting}" for setting in settings))
+    assert "stalled in the longest stop, no commit message reaches a quorum" in text
+    assert (
+        "time-out doubled to 240 s, which prolonged a stop by 126 s; "
+        "consensus.max_view_timeout would cap it"
+    ) in text

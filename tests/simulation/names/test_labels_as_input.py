@@ -65,7 +65,7 @@ def test_figures_and_checks_on_the_screens_work_as_input(screens, chainsim):
     summary, dashboard = screens
     run, network = api.run(OUTAGE), cluster(scenario=OUTAGE)
     network.run()
-    shown = figures_on(summary)
+    shown = figures_on(summary.partition("\nTraffic")[2])
     assert len(shown) == sum(len(it.split(GAP)) for it in figure_rows(run.summary).values())
     assert set(figures_on(dashboard)) == set(shown)
     assert summary.count("longest wait") == 1

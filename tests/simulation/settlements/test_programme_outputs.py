@@ -5,30 +5,33 @@ from rich.console import Console
 
 import chainsim
 from chainsim.report.tables import figure_names
-from chainsim.report.terminal.auction import auction_sections
 from chainsim.report.terminal.timeline import loads
 from chainsim.report.terminal.timeline_chart import timeline
 from chainsim.report.wording.obligations import result
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load_text
+from tests.unit.cli.printed import full
 from tests.unit.scenarios.bill_programme import TEXT
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")
-def auctions(tmp_path_factory):
+def summary(tmp_path_factory):
     """Four auctions, of which the bidder can pay for three."""
     cash = 'genesis.accounts[1].balance=["3000000.00 USD"]'
     settings = [cash, "consensus.signatures=fast", "duration=2027-02-23T15:00:00"]
     scenario = load_text(TEXT.replace("2027-02-16", "2027-05-04"), overrides=settings)
-    return run_recorded(scenario, tmp_path_factory.mktemp("runs"), "off").settlement.auctions
+    return run_recorded(scenario, tmp_path_factory.mktemp("runs"), "off")
 
 
-def test_summary_has_a_row_for_each_auction_and_bids_only_for_the_failed_one(auctions):
-    console = Console(width=80, record=True)
-    console.print(*auction_sections(auctions, "+", "-"))
-    text = " ".join(console.export_text().split())
+@pytest.fixture
+def auctions(summary):
+    return summary.settlement.auctions
+
+
+def test_summary_has_a_row_for_each_auction_and_bids_only_for_the_failed_one(summary):
+    text = " ".join(full(summary).split())
     assert "BILL-03 settled USD 1.000 0.990 99.0000 3.9960 BILL-04 unsold USD" in text
     assert text.count("Auction BILL") == text.count("in millions of USD") == 1
     assert "Auction BILL-04" in text

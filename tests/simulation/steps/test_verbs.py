@@ -287,8 +287,8 @@ def test_summary_gives_only_the_first_reason_of_a_failed_sale():
 def test_summary_calls_no_offer_an_auction_and_says_what_pays_coupons():
     issues = (f'issue = "10 USD BOND", to = "{buyer}"' for buyer in ("bob", "carol"))
     text = told(with_steps('issue = "$50", to = "carol"', *issues).replace('"20s"', '"8s"'))
-    assert "3 items of business settled" in text
-    assert "auction of" not in text
+    assert "settled 3 of 5" in text
+    assert "auction" not in text.partition("Validators")[0]
     assert '"coupons" workload' in text
 
 

@@ -176,6 +176,19 @@ def test_an_attack_that_slows_nothing_has_the_usual_waits() -> None:
     assert "; without the faults " in told(summary)
 
 
+@pytest.mark.parametrize(
+    ("event", "deed"),
+    [
+        ("disk-repaired", "found and discarded damaged data on restarting"),
+        ("state-piece-refused", "rejected wrong pieces of the ledger while catching up"),
+    ],
+)
+def test_a_validator_that_repaired_itself_has_a_row(event: str, deed: str) -> None:
+    summary = never_led()
+    repaired = replace(summary, highlights=replace(summary.highlights, repairs={event: ("v2",)}))
+    assert Row("repair", f"v2 {deed}") in overview_of(repaired).details
+
+
 def test_the_dashboard_shows_the_deeds_of_each_validator_while_the_fault_is_active() -> None:
     faults = byzantine("equivocate", "v0", "v6")
     text = SCENARIO.format(faults=faults, protocol="pbft", validators=7, expect="")

@@ -151,6 +151,7 @@ def forked():
 
 def test_a_step_that_one_branch_lacks_is_told_with_that_branch(forked):
     assert 'On branch A, the step "pay 30 USD from bob to ann" did not finish' in text_of(forked)
+    assert "| fork Up to block 1, 2 transactions did not reach every branch." in text_of(forked)
     assert forked.summary.expectations[-1].got.startswith("no result on branch A (")
 
 
