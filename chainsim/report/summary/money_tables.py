@@ -59,7 +59,9 @@ def event_table(summary: RunSummary, names: Names) -> Table:
 def auction_table(summary: RunSummary) -> Table:
     """A row for each auction, if there are too many to list the bids of all."""
     headings, *rows = auction_overview(summary.settlement.auctions) or [[]]
-    return Table("Auctions", (*headings[:3], *(f">{name}" for name in headings[3:])), rows)
+    # A column of numbers never wraps, so long headings would squeeze the other columns.
+    numbers = [">" + name.replace(" ", "\n") for name in headings[3:]]
+    return Table("Auctions", (*headings[:3], *numbers), rows)
 
 
 def subject_table(summary: RunSummary) -> Table:

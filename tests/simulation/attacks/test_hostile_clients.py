@@ -64,7 +64,7 @@ def test_only_one_payment_of_a_double_spend_succeeds() -> None:
     # 50 acts, each with one number for two payments and another for the third.
     assert codes == {"OK": 1, "E_FREE_BAL": 99}
     text = told(summarise(run.simulation.scenario, run.result, 0))
-    assert "attack mallory: 1 request executed, 99 refused |" in text
+    assert "attack mallory: 1 original request executed and no duplicate, 99 refused |" in text
 
 
 def test_a_replayed_request_executes_once() -> None:
