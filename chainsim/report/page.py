@@ -40,8 +40,8 @@ from chainsim.report.summary.overview import overview_of
 from chainsim.report.templates import asset, environment
 from chainsim.report.wording import money as money_wording
 from chainsim.results.figures.measures import REASONS
-from chainsim.results.judging.outcome import Tone
 from chainsim.results.storage.run_folder import SCENARIO
+from chainsim.results.values.outcome import Tone
 from chainsim.results.values.service.periods import LABELS, Service, State
 from chainsim.results.values.summary import RunSummary
 from chainsim.results.wording.branches import scope

@@ -26,9 +26,10 @@ from chainsim.report.wording import verdict
 from chainsim.report.wording.fork import ForkAccount, account_of
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.service.censors import KeptOut
-from chainsim.results.judging.outcome import Tone, outcome_of
+from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.fork import Fork
 from chainsim.results.values.measured import Measured
+from chainsim.results.values.outcome import Tone
 from chainsim.results.values.service.periods import Service
 from chainsim.results.wording.branches import Name
 from chainsim.trace.inability import Inability

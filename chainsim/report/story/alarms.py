@@ -13,7 +13,7 @@ from chainsim.checks.suite import RANKS
 from chainsim.report.story.steps import step_clauses
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.quorum import quorum_alarm
-from chainsim.results.judging.outcome import Outcome
+from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.summary import CheckLine, RunSummary
 from chainsim.support.text.prose import listed
 from chainsim.trace.inability import Inability

@@ -12,10 +12,11 @@ from chainsim.report.story.setbacks import named_setbacks
 from chainsim.report.story.steps import common_cause
 from chainsim.report.wording.fork import ForkAccount, account_of
 from chainsim.report.wording.names import Names
-from chainsim.results.judging.outcome import Outcome, outcome_of
+from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.highlights import Highlights, OrderFate, VerbBusiness
 from chainsim.results.values.money.obligations import BREACHES
 from chainsim.results.values.money.totals import Settlements
+from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.summary import RunSummary
 
 

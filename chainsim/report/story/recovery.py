@@ -13,7 +13,7 @@ import msgspec
 
 from chainsim.report.wording.verdict import while_closed
 from chainsim.results.figures.legacy import recorded_completion
-from chainsim.results.judging.outcome import Outcome
+from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.service.periods import Outage, Period, State
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.quantities import long_duration

@@ -14,7 +14,8 @@ from chainsim.report.wording.verdict import (
     failed_expectation,
     result_of,
 )
-from chainsim.results.judging.outcome import Concern, outcome_of, untested_faults
+from chainsim.results.judging.outcome import outcome_of, untested_faults
+from chainsim.results.values.outcome import Concern
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.exit_codes import ExitCode
 from chainsim.support.text.quantities import long_duration, plural

@@ -12,7 +12,8 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.results.judging.outcome import Tone, outcome_of
+from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.values.outcome import Tone
 from chainsim.results.values.summary import RunSummary
 
 

@@ -330,16 +330,12 @@ def missed_bids(summary: Settlements) -> str:
     return " and ".join(phrases)
 
 
-def changed(changes: Changes, *, with_party: bool = True, with_parts: bool = False) -> str:
+def changed(changes: Changes, *, with_party: bool = True) -> str:
     """A phrase on the final balances that the faults changed, and on the party that has lost the
     most cash; a party that holds something else in return comes second."""
     if not changes.balance_count:
         return ""
     count = f"the faults changed {plural(changes.balance_count, 'balance')}"
-    holdings = {(it.account, it.asset) for it in changes.balances}
-    if with_parts and len(holdings) < len(changes.balances):
-        parts = " and ".join(sorted({it.partition for it in changes.balances}))
-        count += f", counting an account's {parts} parts separately"
     costs = [it for it in changes.costs if it.difference]
     if not costs or not with_party:
         return count

@@ -93,10 +93,6 @@ class Names:
         """An order with the name of its authority in place of the id."""
         return replace(order, authority=self.party(order.authority))
 
-    def entry_failure(self, states: Iterable[tuple[str, str]]) -> str:
-        """Describe entry nodes, given as (id, state): ``entry node (Bank A) was down``."""
-        return wording.entry_failure({self.party(node): state for node, state in states})
-
     def cause(self, cause: Cause) -> str:
         """Describes why a result differs from the run without faults."""
         return wording.cause(self.in_cause(cause))

@@ -14,7 +14,6 @@ from chainsim.report.wording.obligations import still_due
 from chainsim.report.wording.quorum import quorum_verdict
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import (
-    LONG_OUTAGE_US,
     gravely_censored,
     idle_faults,
     outcome_of,
@@ -23,7 +22,7 @@ from chainsim.results.judging.outcome import (
 from chainsim.results.values.highlights import Unserved
 from chainsim.results.values.money.orders import ORDER_NOUNS
 from chainsim.results.values.outcome import Concern, Failure, Outcome
-from chainsim.results.values.service.periods import OUTAGE_STATES, Outage, Service
+from chainsim.results.values.service.periods import LONG_OUTAGE_US, OUTAGE_STATES, Outage, Service
 from chainsim.results.values.summary import IGNORED, CheckLine, FaultLine, NodeLine, RunSummary
 from chainsim.results.wording import branches as fork_wording
 from chainsim.results.wording.changes import outage_of

@@ -3,31 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final, get_args
+from typing import Final, get_args
 
+from chainsim.checks.base import CheckResult
+from chainsim.results.figures.run_result import RunResult
 from chainsim.results.values.nodes import Censored
 from chainsim.results.values.outcome import Concern, Failure, Outcome, Tone
 from chainsim.results.values.service.periods import LONG_OUTAGE_US, OUTAGE_STATES
+from chainsim.results.values.summary import CheckLine, FaultLine, RunSummary
 from chainsim.support.exit_codes import ExitCode
-
-if TYPE_CHECKING:
-    from chainsim.checks.base import CheckResult
-    from chainsim.results.figures.run_result import RunResult
-    from chainsim.results.values.summary import CheckLine, FaultLine, RunSummary
-
-__all__ = [
-    "LONG_OUTAGE_US",
-    "SAFETY_KINDS",
-    "Concern",
-    "Failure",
-    "Outcome",
-    "Tone",
-    "gravely_censored",
-    "idle_faults",
-    "is_undecided",
-    "outcome_of",
-    "untested_faults",
-]
 
 SAFETY_KINDS: Final = ("safety", "money")
 CHECK_GROUPS: Final = {"safety": SAFETY_KINDS, "money": ("money",)}

@@ -12,7 +12,7 @@ from chainsim.report.wording import verdict
 from chainsim.results.figures.harm.overrun import Overrun, overruns
 from chainsim.results.figures.harm.queued import Queued, queued
 from chainsim.results.figures.run_result import RunResult
-from chainsim.results.judging.outcome import Concern, outcome_of
+from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.settlements.rows.attempts import QUEUEING
 from chainsim.results.values.measured import Measured
@@ -29,6 +29,7 @@ from chainsim.results.values.money.totals import (
     Valued,
 )
 from chainsim.results.values.money.valuation import Valuation
+from chainsim.results.values.outcome import Concern
 from chainsim.runs.recorded import summarise
 from chainsim.studies.planning.stored_story import StoredStory, stored_story
 from chainsim.support.text.quantities import long_duration

@@ -13,10 +13,11 @@ from chainsim.report.summary.overview import overview_of
 from chainsim.report.summary.validator_rows import cut_off_by
 from chainsim.report.wording.fork import ForkAccount
 from chainsim.report.wording.names import names_of
-from chainsim.results.judging.outcome import Outcome, outcome_of
+from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.changes import Cause
 from chainsim.results.values.highlights import HeldBack, OrderFate, VerbBusiness
 from chainsim.results.values.money.totals import Settlements, Usage
+from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.moments import Clock
 from consensus.types import Quorum

@@ -20,9 +20,10 @@ import msgspec
 from chainsim.report.wording.complaints import complaints
 from chainsim.report.wording.verdict import concerns, missed_aside
 from chainsim.results.figures.run_result import RunResult
-from chainsim.results.judging.outcome import Outcome, outcome_of
+from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.valuation import Valuation
+from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.summary import FaultLine
 from chainsim.runs.build import build
 from chainsim.runs.schedule_run import ScheduledRun
