@@ -39,10 +39,10 @@ def test_report_of_a_passing_run_opens_with_a_long_outage_as_a_warning(
     assert "<title>holiday, seed 1: needs attention</title>" in html
     assert re.findall(r'class="(?:story|verdict) (\w+)"', html) == ["warning"] * 2
     opening = Reader(html).ids["answer"]
-    assert "From 00:15 to 00:20 on Monday 29 March, " in opening
-    assert ", service stopped for 5 min" in opening
-    assert "Two of four validators are in Karachi, and three are needed." in opening
-    assert "Bangko <b>Sentral</b>" in opening, "as text"
+    assert "At 00:15 on Monday 29 March, service stopped for 5 min." in opening
+    assert re.search(r"karachi\s+2 validators .* down, 29 Mar 00:15 to 00:20", opening)
+    assert "2 of 4 could vote, 3 needed (bsp, v1 down)" in opening
+    assert "Bangko <b>Sentral</b>" in Reader(html).ids["verdict"], "as text"
 
 
 def test_tables_give_clock_times_client_names_and_observers(html: str) -> None:

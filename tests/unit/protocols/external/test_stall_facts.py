@@ -208,7 +208,9 @@ def test_every_lost_message_is_listed_and_nobody_is_said_to_catch_up(run: Run) -
     assert all(f"that of v{n} never reached v{(n + 1) % 4}" in text for n in range(4))
     assert "No response was ever seen to: gossip." in text
     assert "catch up" not in text
-    assert text.count("suspect") == 2  # in the table of checks, and as the first violation
+    summary, _, tables = text.partition("Checks")
+    assert summary.count("suspect") == 1
+    assert tables.count("suspect") == 2  # in the table of checks, and as the first violation
 
 
 def test_timers_that_were_last_set_at_different_times_are_not_merged(run: Run) -> None:
