@@ -361,7 +361,7 @@ def test_a_coupon_that_no_step_pays_is_not_blamed_on_the_outage(
 ) -> None:
     before, _, rest = MARKET.partition('kind = "coupons"')
     unpaid = run(tmp_path, before + rest[rest.index('kind = "script"') :], "duration=8s")
-    assert "(a coupon of B): the scenario has no step that pays this" in cause(unpaid)
+    assert "coupon of B, due from Treasury): the scenario has no step that pays" in cause(unpaid)
     assert "no step" not in cause(market)
 
 

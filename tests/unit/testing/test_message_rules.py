@@ -175,7 +175,7 @@ def test_the_summary_says_that_messages_were_held_back(capsys, tmp_path, monkeyp
     with pytest.raises(SystemExit, match=r"^0$"):
         main(["run", "--fault", "mangle type=commit to=v3 hold=true at=1s for=4s"])
     output = capsys.readouterr().out
-    assert "all COMMIT messages to Exchange B were held back" in " ".join(output.split())
+    assert "all COMMIT messages to exchange-b were held back" in " ".join(output.split())
 
 
 def test_real_processes_refuse_holds_and_picks() -> None:
