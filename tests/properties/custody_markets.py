@@ -194,6 +194,12 @@ def custody_market(seed: int) -> dict:
     """The scenario file of a seed, as tables. A coupon is paid on its third business day."""
     market = _Market(seed)
     dates = {"issue_date": date(2025, 9, 15), "maturity_date": date(2030, 9, 15)}
+    accounts = [it for id_ in market.investors for it in market.second_accounts(id_)]
+    steps = market.steps()
+    consensus = {"protocol": ("pbft", "qbft")[seed % 2], "signatures": "fast"}
+    if not any("admit" in step for step in steps):
+        # Only a new node needs status messages, which take half the time of an idle run.
+        consensus["status_interval"] = "20s"
     return {
         "schema": market.schema,
         "name": "generated-custody",
@@ -201,15 +207,15 @@ def custody_market(seed: int) -> dict:
         "duration": "200s",
         "validators": 4,
         "calendar": {"start": date(2027, 3, 11), "day": "40s"},
-        "consensus": {"protocol": ("pbft", "qbft")[seed % 2], "signatures": "fast"},
+        "consensus": consensus,
         "genesis": {
             "include": "none",
             "regulations_commenced": True,
             "currencies": ["USD"],
             "parties": market.parties(),
-            "accounts": [it for id_ in market.investors for it in market.second_accounts(id_)],
+            "accounts": accounts,
             "series": [{"id": "BOND", "instrument": "bond", "coupon": "6%"} | dates],
         },
-        "steps": market.steps(),
+        "steps": steps,
         "workload": [{"kind": "days"}, {"kind": "coupons"}, *market.side_payments()],
     }
