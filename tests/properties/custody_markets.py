@@ -147,7 +147,8 @@ class _Market:
             body = {"source": f"{bank}/cash", "target": self.second_account(), "amount": "7000 USD"}
             step = {"at": draw.pick(list(INFLOWS)), "from": bank, "tx": "TRANSFER", "body": body}
             workloads.append({"kind": "script", "steps": [step | {"wait": False}]})
-        if draw.below(2):
+        # Loading refuses a log that names an account which a move has emptied.
+        if draw.below(2) and not self.may_move:
             day, time = draw.pick(list(INFLOWS.values()))
             row = {"date": day, "time": time, "from": f"{bank}/cash", "to": self.second_account()}
             rows = [row | {"amount": "6000 USD"}]
