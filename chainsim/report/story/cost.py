@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec import UNSET
 from msgspec.structs import replace
@@ -37,25 +37,31 @@ MAX_SETBACKS: Final = 6
 """The number of groups of setbacks that are explained; the rest are counted."""
 
 
-def explanations(story: Story, told: Sequence[str]) -> Iterator[tuple[str, str]]:
-    """Yield a label and a text for each order that value escaped, and for each group of setbacks
-    with one cause. Losses come first, and then setbacks such as what an order rightly blocked.
-    What the opening has ``told`` is left out."""
-    for clause in escapes(story):
-        if clause not in told:
-            yield "escaped", clause
-    own = _of_origin(story.money, "anyway", "unknown")
-    groups = _losses(story) + _grouped(each for each in own if not _is_loss(story, each))
+class Explanation(NamedTuple):
+    """The text on a group of setbacks with one cause."""
+
+    text: str
+    is_main: bool = False
+    """Whether it is the only account of a loss, which the short summary therefore needs."""
+
+
+def explanations(story: Story, told: Sequence[str]) -> Iterator[Explanation]:
+    """Explain the losses, and then setbacks such as what an order rightly blocked. What the opening
+    has ``told`` is left out."""
+    losses, own = _losses(story), _of_origin(story.money, "anyway", "unknown")
+    groups = losses + _grouped(each for each in own if not _is_loss(story, each))
     for group in groups[:MAX_SETBACKS]:
         clauses = list(filter(None, _passage(story, group)))
+        is_main = group in losses and not (story.is_in_doubt or group[0].is_rightly_blocked)
         # The opening may have the first clause in another form, which names the payer.
         if clauses[0] in told or explained(story, group) in told:
             clauses = [clause for clause in clauses[1:] if clause not in told]
+            is_main = False
         if clauses:
-            yield "cause", "; ".join(clauses)
+            yield Explanation("; ".join(clauses), is_main)
     rest = (setback for group in groups[MAX_SETBACKS:] for setback in group)
     if count := sum(setback.count for setback in rest if setback.result != "delayed"):
-        yield "cause", f"{plural(count, 'further settlement')} did not settle on time"
+        yield Explanation(f"{plural(count, 'further settlement')} did not settle on time")
 
 
 def comparison_hint(summary: RunSummary, story: Story) -> str:

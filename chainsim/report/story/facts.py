@@ -43,6 +43,11 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     stranded: tuple[str, ...]
     """The holdings that lost licences left stranded."""
 
+    @property
+    def is_in_doubt(self) -> bool:
+        """Whether a fork, a broken rule of safety or an early end puts every amount in doubt."""
+        return bool(self.fork) or self.is_cut_short or "safety" in self.outcome.violated
+
 
 def story_of(summary: RunSummary, names: Names) -> Story:
     """The story of a fresh or stored run; ``summarise`` makes a summary of a ``RunResult``."""

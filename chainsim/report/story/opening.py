@@ -36,8 +36,8 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
     full_text = [Phrase("default", clause) for clause in cost.defaults(story)]
     if story.fork or story.is_cut_short or story.outcome.violated or not story.outcome.judged:
         full_text[:0] = [Phrase("alarm", clause) for clause in (*story.alarms, story.holdings)]
-    if story.fork or story.is_cut_short or "safety" in story.outcome.violated:
-        return full_text  # every amount is in doubt
+    if story.is_in_doubt:
+        return full_text
     found = [*_losses(summary, story), *_other_concerns(summary, story, names)]
     phrases, is_long = found[:1], "outage" in story.outcome.concerns
     if stranded := _stranded(summary, story, names):

@@ -47,8 +47,13 @@ def details(
     opening: Sequence[Phrase],
 ) -> Iterator[Row]:
     """Yield the facts that neither the short summary nor a table has. Some have no text."""
-    for label, clause in cost.explanations(story, [phrase.text for phrase in opening]):
-        yield Row(label, on_branch(summary, clause))
+    told = [phrase.text for phrase in opening]
+    for clause in cost.escapes(story):
+        if clause not in told:
+            yield Row("escaped", on_branch(summary, clause))
+    for cause in cost.explanations(story, told):
+        if not cause.is_main:
+            yield Row("cause", on_branch(summary, cause.text))
     for clause in credit_wording.caveats(summary.money, names.party):
         yield Row("credit", on_branch(summary, clause))
     yield Row("due", on_branch(summary, still_due(summary.obligations)))

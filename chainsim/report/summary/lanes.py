@@ -82,7 +82,7 @@ def timeline_of(
     faults = fault_lanes(summary, scenario)
     if not faults and all(period.state == "serving" for period in summary.service.periods):
         return None
-    start, end = _time(summary, 0), _time(summary, summary.service.length_us)
+    start, end = clock_time(summary, 0), clock_time(summary, summary.service.length_us)
     service = _service_lane(summary, recovery)
     return Timeline(start, end, service, faults, list(_standby_lane(summary)))
 
@@ -149,7 +149,7 @@ def _downtime(summary: RunSummary, recovery: Recovery) -> str:
         length = long_duration(longest.length_us)
         if not longest.is_over:
             length = f"at least {length}"
-        words += f"; longest stop {length}, from {_time(summary, longest.from_us)}"
+        words += f"; longest stop {length}, from {clock_time(summary, longest.from_us)}"
     return words
 
 
@@ -158,7 +158,7 @@ def _standby_lane(summary: RunSummary) -> Iterator[Lane]:
     together: dict[str, list[str]] = {}
     for move in _moves(summary):
         node = f"client {party_of(move.node)}" if move.is_client else move.node
-        together.setdefault(_time(summary, move.at_us), []).append(node)
+        together.setdefault(clock_time(summary, move.at_us), []).append(node)
     moves = (f"{fit_names(nodes, NAME_CELLS)} at {when}" for when, nodes in together.items())
     if together:
         yield Lane("standby", f"moves: {'; '.join(first_few(moves))}", "")
@@ -170,7 +170,7 @@ def _span(summary: RunSummary, fault: FaultLine) -> tuple[int, int]:
     return fault.from_us, summary.service.length_us if fault.until_us is None else fault.until_us
 
 
-def _time(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
+def clock_time(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
     """A time, with its day in a run of several real days, unless ``since_us`` is on that day."""
     clock = summary.clock
     local = clock.moment(at_us)
@@ -186,16 +186,16 @@ def _when(summary: RunSummary, periods: Sequence[FaultLine]) -> str:
         return " and ".join(dict.fromkeys(_when(summary, [period]) for period in periods))
     from_us = periods[0].from_us
     until_us = max(_span(summary, period)[1] for period in periods)
-    start = _time(summary, from_us)
+    start = clock_time(summary, from_us)
     if any(it.until_us is None and it.kind not in EVENTS for it in periods):
         words = f"{start} to the end"
-    elif start == _time(summary, until_us):
+    elif start == clock_time(summary, until_us):
         words = f"at {start}"
     elif not periods[1:] and any(it.last_us == until_us for it in periods[0].deeds or ()):
         # These are the times of a cheat's acts; its fault may have begun earlier.
-        words = f"first at {start}, last at {_time(summary, until_us, from_us)}"
+        words = f"first at {start}, last at {clock_time(summary, until_us, from_us)}"
     else:
-        words = f"{start} to {_time(summary, until_us, from_us)}"
+        words = f"{start} to {clock_time(summary, until_us, from_us)}"
     return f"{times(len(periods))} within {words}" if periods[1:] else words
 
 

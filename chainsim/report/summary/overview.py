@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from chainsim.report.story.cost import explanations
 from chainsim.report.story.facts import Story, story_of
 from chainsim.report.story.opening import opening
 from chainsim.report.story.result_line import result_line
@@ -51,13 +52,15 @@ def overview_of(
     labelled, story = with_labels(summary, summary.party_names), story_of(summary, names)
     phrases = opening(labelled, story, names)
     told = {phrase.topic for phrase in phrases}
+    said = [phrase.text for phrase in phrases]
+    causes = [cause.text for cause in explanations(story, said) if cause.is_main]
     heading = story.fork.heading if story.fork else ""
     return Overview(
         setting=_setting(summary),
         opening=f"{heading} {sentences(phrase.text for phrase in phrases)}".strip(),
         timeline=timeline_of(summary, story.recovery, scenario),
         steps=list(unexpected(labelled, names)),
-        figures=_distinct(list(figures(labelled, scenario, told))),
+        figures=_distinct(list(figures(labelled, scenario, told, causes))),
         findings=findings(summary),
         verdict=result_line(labelled),
         details=_distinct(list(details(summary, story, names, scenario, phrases))),

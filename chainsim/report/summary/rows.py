@@ -11,6 +11,7 @@ from chainsim.report.story.opening import warnings
 from chainsim.report.story.steps import failed_steps
 from chainsim.report.summary import validator_rows
 from chainsim.report.summary.check_tables import FAILS, MISSED
+from chainsim.report.summary.lanes import clock_time
 from chainsim.report.summary.table import Row
 from chainsim.report.wording import credit as credit_wording
 from chainsim.report.wording import money as wording
@@ -29,7 +30,7 @@ from chainsim.report.wording.verdict import (
 )
 from chainsim.results.judging.outcome import idle_faults, outcome_of, untested_faults
 from chainsim.results.values.highlights import Highlights
-from chainsim.results.values.money.totals import Breach
+from chainsim.results.values.money.totals import COLUMN_OF, Breach
 from chainsim.results.values.service.periods import OUTAGE_STATES, spans_of
 from chainsim.results.values.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
 from chainsim.results.values.window import labelled
@@ -82,9 +83,12 @@ def unexpected(summary: RunSummary, names: Names) -> Iterator[Row]:
     yield from dependent
 
 
-def figures(summary: RunSummary, scenario: Scenario | None, told: Container[str]) -> Iterator[Row]:
+def figures(
+    summary: RunSummary, scenario: Scenario | None, told: Container[str], causes: Sequence[str]
+) -> Iterator[Row]:
     """The three rows that every run has, then costs, causes, warnings and notes. Some have no
-    text. ``told`` has the topics of the opening, which no warning repeats."""
+    text. ``told`` has the topics of the opening, which no warning repeats, and ``causes``
+    explain the losses that it doesn't."""
     yield Row("blocks", _blocks(summary))
     yield Row("finality", _finality(summary))
     yield Row("settled", _settled(summary))
@@ -112,6 +116,7 @@ def figures(summary: RunSummary, scenario: Scenario | None, told: Container[str]
         yield faulty.row
     yield from validator_rows.censorship_rows(summary)
     yield from validator_rows.divergence_rows(summary)
+    yield from (Row("cause", text, "cause") for text in causes)
     yield from _lost_service(summary)
     yield Row("validators", GAP.join(_states(summary, summary.nodes)))
     if summary.unserved and "unserved" not in told:
@@ -196,6 +201,7 @@ def _losses(summary: RunSummary) -> Iterator[Row]:
                 text = wording.attributed(money, text, column, ", due to the faults")
             if column == "failed" and money.blocked:
                 text += f"; of the total, {wording.blocked(money)}"
+            text += _planned(summary, column)
             yield Row(wording.heading(money, column, summary.is_cut_short), text, "amount")
     if money.count("extra"):  # it offsets what failed because of the faults
         yield Row("extra", wording.extra(money), "amount", "warning")
@@ -205,6 +211,20 @@ def _losses(summary: RunSummary) -> Iterator[Row]:
             amounts = (spoken(it.amount, it.asset, it.unit, decimals) for it in firm.holdings)
             text = on_branch(summary, f"{listed(first_few(amounts))} at {firm.custodian}")
             yield Row("stranded", text, "amount", "warning")
+
+
+def _planned(summary: RunSummary, column: Literal[Breach, "open"]) -> str:
+    """The end of a row that says when its settlements were planned or, without a plan, were due.
+    It is empty if the summary doesn't list them all."""
+    rows = [row for row in summary.money.details.worst if COLUMN_OF.get(row.outcome) == column]
+    if len(rows) != summary.money.count(column):
+        return ""
+    times_us = [row.planned_us for row in rows if row.planned_us is not None]
+    if len(times_us) == len(rows):
+        first, last = (clock_time(summary, at_us) for at_us in (min(times_us), max(times_us)))
+        return f"; planned for {first}" if first == last else f"; planned for {first} to {last}"
+    days = {row.due_date for row in rows}
+    return f"; due on {days.pop()}" if len(days) == 1 and None not in days else ""
 
 
 def _warnings(summary: RunSummary, told: Container[str]) -> Iterator[str]:
@@ -284,7 +304,9 @@ def _settled(summary: RunSummary) -> str:
     if timing and undated:
         words += f"; {undated:,} had no deadline" if timing.deadlines else "; no deadline"
         if timing.longest_delay_us is not None:
-            words += f", longest delay {long_duration(timing.longest_delay_us)}"
+            # What has not settled may have waited for longer.
+            among = "" if settled == money.count("due") else " among these"
+            words += f", longest delay{among} {long_duration(timing.longest_delay_us)}"
     return f"{words}, measured {scope(summary.fork)}" if summary.fork else words
 
 
