@@ -89,16 +89,16 @@ def figures(
     """The three rows that every run has, then costs, causes, warnings and notes. Some have no
     text. ``told`` has the topics of the opening, which no warning repeats, and ``causes``
     explain the losses that it doesn't."""
-    yield Row("blocks", _blocks(summary))
-    yield Row("finality", _finality(summary))
+    yield Row("blocks", _blocks(summary), "figure")
+    yield Row("finality", _finality(summary), "figure")
     yield Row("settled", _settled(summary))
+    yield from _losses(summary)
     # What a pass leaves out comes next, because no other part of the summary shows it.
     yield from (Row("set aside", text, "warning") for text in missed_aside(summary))
     yield from _untested(summary)
     for phrase in warnings(summary):
         if phrase.topic == "liveness-not-judged" and phrase.topic not in told:
             yield Row("warning", phrase.text, "warning", "warning")
-    yield from _losses(summary)
     # No figure shows that an amount went astray, so this warning comes before the delays.
     for line in summary.expectations:
         for remark in line.warnings:
@@ -302,11 +302,12 @@ def _settled(summary: RunSummary) -> str:
     if worth := wording.in_assets(money, cash):
         words += f", for {worth}" + (" in cash" if len(cash) < len(money.totals) else "")
     if timing and undated:
-        words += f"; {undated:,} had no deadline" if timing.deadlines else "; no deadline"
+        # What has not settled may have had a deadline, or waited for longer.
+        is_all = undated == money.count("due")
+        words += "; no deadline" if is_all else f"; {undated:,} had no deadline"
         if timing.longest_delay_us is not None:
-            # What has not settled may have waited for longer.
-            among = "" if settled == money.count("due") else " among these"
-            words += f", longest delay{among} {long_duration(timing.longest_delay_us)}"
+            delay = long_duration(timing.longest_delay_us)
+            words += f", longest delay {delay}" if is_all else f", their longest delay {delay}"
     return f"{words}, measured {scope(summary.fork)}" if summary.fork else words
 
 

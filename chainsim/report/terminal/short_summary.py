@@ -97,6 +97,11 @@ class ShortSummary:
         heights = [len(Text(row.text).wrap(self._console, width, overflow="fold")) for row in rows]
         count = shown_rows(heights, max_lines)
         shown, left_out = rows[:count], rows[count:]
+        figures = [row for row in shown if row.noun == "figure"]
+        if figures and any(row.noun == "amount" for row in left_out):
+            # A hidden loss misleads more than a hidden figure of the network, so that gives way.
+            others = [row for row in rows if row is not figures[-1]]
+            return self._fitted([*others, figures[-1]._replace(noun="note")], max_lines)
         if nouns := Counter(row.noun for row in left_out):
             counts = [plural(number, f"more {noun}") for noun, number in nouns.items()]
             shown.append(Row("", f"and {', '.join(counts)}"))

@@ -78,8 +78,8 @@ def lack_after(move: Overtake, when: str) -> str:
     """A clause on why a step lacked its funds after a move, which took place at ``when``."""
     if not move.is_credit:
         return f"{move_name(move)} had emptied {move.account} at {when}"
-    delivery = f"that {move.deal} then delivered to the old account {move.account}"
-    return f"{move_name(move)} {_effect_of(move)} at {when}; {delivery}"
+    overtaken = f"an earlier {move.deal}, which {move_name(move)} overtook at {when}"
+    return f"{overtaken}, had delivered to the old account {move.account}"
 
 
 def entry_failure(states: Mapping[str, str], *, is_present: bool = False) -> str:

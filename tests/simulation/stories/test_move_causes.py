@@ -114,7 +114,9 @@ def test_sale_of_what_went_to_the_old_account_has_the_move_as_its_cause(is_compa
     result = run([ISSUE, MOVE.replace(', by = "sec"', ""), sale], "cb", is_compared=is_compared)
     delay = " while cb was absent" if is_compared else ""
     assert causes(result) == [f"{OVERTOOK} an issue{delay}"] * 2
-    assert "that issue then delivered to the old account fund/cash" in brief_words(result.summary)
+    short = brief_words(result.summary)
+    assert f"an earlier issue, which {OVERTOOK} at " in short
+    assert "had delivered to the old account fund/cash" in short
     # The issue has spent the cash that it had reserved, so the move has left nothing behind.
     warning = (
         "1,000.00 EUR of BILL went to the old account fund/cash, after the move of east to west"

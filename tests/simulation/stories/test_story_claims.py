@@ -56,7 +56,8 @@ def opening_of(result):
 
 
 def causes(result):
-    rows = overview_of(result.summary, result.scenario).details
+    overview = overview_of(result.summary, result.scenario)
+    rows = overview.figures + overview.details
     return [row.text for row in rows if row.label == "cause"]
 
 
@@ -99,15 +100,15 @@ def test_a_lateness_of_under_a_minute_is_not_rounded_up():
     assert re.search(r"settled [\d.]+ m?s late", opening)
 
 
-@pytest.mark.parametrize(
-    ("blocked", "first"), [(70, "9,000.00 USD failed"), (9500, "9,500.00 USD")]
-)
-def test_the_total_opens_the_summary_and_the_larger_loss_is_explained_first(blocked, first):
+@pytest.mark.parametrize("blocked", [70, 9500])
+def test_the_total_opens_the_summary_and_a_failure_is_explained_before_what_was_blocked(blocked):
     result = run('{ freeze = "bob" }', pay(blocked, "bob", "ann"), pay(9000, "ann", "east"))
     assert opening_of(result).startswith(
         f"{9000 + blocked:,}.00 USD failed to settle or was blocked"
     )
-    assert causes(result)[0].startswith(first)
+    failure, order = causes(result)
+    assert failure.startswith("9,000.00 USD failed")
+    assert order.startswith(f"{blocked:,}.00 USD was blocked")
     assert "blocked" not in result_line(result.summary)
 
 

@@ -80,7 +80,7 @@ def test_only_the_payments_with_a_deadline_count_as_on_time():
     day = 'workload = [{ kind = "days", count = 1 }]'
     _, words = run(steps=[pay("10:00"), pay("25h")], settings=day)
     assert "1 of 2 on time (by the day's end) and 1 more" in words
-    assert "1 had no deadline, longest delay" in words
+    assert "1 had no deadline, their longest delay" in words
     assert "were on time" not in words
 
 

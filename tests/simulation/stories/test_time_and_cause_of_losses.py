@@ -49,3 +49,17 @@ def test_each_of_two_losses_has_its_time_and_one_cause():
     everything = told(run.summary, run.scenario)
     assert everything.count("because the network was out") == 1
     assert everything.count("the scenario has no step that pays this") == 1
+
+
+def test_a_full_screen_leaves_out_the_finality_before_a_loss():
+    # Steps that fail, and faults of their own, take the lines that the losses need.
+    unfunded = [
+        {"at": f"0{hour}:00", "pay": "1m KES", "from": "baobab", "to": "acacia"} for hour in (8, 9)
+    ]
+    crashes = [f"crash node=v{node} at=1{node}:00 for={node + 1}m" for node in range(4)]
+    steps, faults = unfunded + MARKET["steps"], crashes + MARKET["faults"]
+    run = chainsim.run(MARKET | {"steps": steps, "faults": faults})
+    short = brief_words(run.summary, run.scenario)
+    assert " late 6.00 million KES (1 settlement)" in short
+    assert " failed 2.36 million KES (3 settlements)" in short
+    assert " finality " not in short

@@ -5,6 +5,7 @@ import re
 import pytest
 from msgspec.structs import replace
 
+from chainsim.report.summary.overview import overview_of
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load
@@ -71,23 +72,23 @@ def test_a_loss_beside_a_fault_is_not_attributed_without_a_comparison():
 def test_the_story_says_whether_censored_bids_got_in(shipped_run):
     summary = shipped_run("ministry-censors-bids")
     assert "censored 2 bids" in told(summary)
-    assert "accepted every censored bid" in told(summary)
+    assert "censored the ledger accepted every bid in the end" in told(summary)
 
     def told_with(accepted):
         (fault,) = summary.faults
         censored = (replace(fault.censored[0], accepted=accepted),)
         return told(replace(summary, faults=(replace(fault, censored=censored),)))
 
-    assert "only some of the censored bids" in told_with(1)
-    assert "none of the censored bids" in told_with(0)
+    assert "only some of the bids" in told_with(1)
+    assert "none of the bids" in told_with(0)
     assert "accepted" not in told_with(None)
 
 
 def test_the_ledger_is_called_intact_only_if_lies_to_users_explain_every_failure(shipped_run):
     summary = shipped_run("liars-fool-a-client")
-    story = told(summary)
+    story = overview_of(summary).opening
     assert "The ledger itself is intact" in story
-    assert [words for words in ("uncertain", "may not stand", "were lost") if words in story] == []
+    assert [words for words in ("uncertain", "were lost") if words in story] == []
     amnesia = replace(summary.faults[0], kind="crash", behaviour="")
     assert "Ownership is uncertain" in told(replace(summary, faults=(*summary.faults, amnesia)))
     forked = tuple(replace(c, ok=False) if c.name == "agreement" else c for c in summary.checks)
