@@ -115,8 +115,9 @@ class AccountSpec(Table, frozen=True, kw_only=True):
     balance: tuple[Money, ...] | None = None
     """The opening balances, replacing those of an included account."""
     cash_account: AccountId | None = None
-    """The owner's account that receives this one's coupons and redemptions. Left out: under schema
-    3, the one that pays for its purchases, such as NAME/cash for NAME/bonds; otherwise itself."""
+    """The owner's account that receives this one's coupons and redemptions. Left out: the one
+    that pays for its purchases, or else NAME/cash for NAME/bonds, if it has the same custodian.
+    Failing both, and under schemas 1 and 2, the account itself."""
 
 
 class BalanceSpec(Table, frozen=True, kw_only=True):

@@ -97,7 +97,7 @@ def _explained(alike: list[CashGuess]) -> str:
     elif guess.choice.reserve:
         choice = f"{cash} {usual}, or from {named} if only that account can pay"
     else:
-        choice = f"{cash} {usual}, although other steps use {named} for cash"
+        choice = f"{cash} {usual}, although a coupon or another step may use {named} for cash"
     remedy = f'write {CASH_FIELDS[guess.side]} = "{named}" or "{usual}"'
     if len(alike) > 1:
         remedy += f" in all {len(alike):,} such deals"

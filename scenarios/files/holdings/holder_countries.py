@@ -16,7 +16,7 @@ from scenarios.errors import nearest, quoted
 from scenarios.files import names
 from scenarios.files.locales.country_names import country_code, english_names, possible_countries
 from scenarios.files.options import OPEN, OptionNeeded, Reading
-from scenarios.files.records import CellEntry, Column, Table, is_placeholder
+from scenarios.files.records import ERRORS, CellEntry, Column, Table, is_placeholder
 from scenarios.files.sheets import FileError, Remedy, same, words
 from scenarios.support.short_lists import listed
 
@@ -110,14 +110,14 @@ def _codes(table: Table, options: Reading) -> dict[str, str]:
     for cell in cells:
         if cell.text in codes or cell.text in unknown:
             continue
-        name = names.renamed(cell, options)
+        name = _country_text(cell, options)
         if name.upper() == _NAMIBIA:
             codes[cell.text] = _NAMIBIA
             if cell.line and cell.text not in options.names:
                 cause = f"{quoted(name)} is read as Namibia"
                 question = 'if it means "not available", write "unknown"; if it is Namibia'
                 options.warn(cause, question, cell.line, names={name: "Namibia"})
-        elif is_placeholder(name) or name == UNKNOWN_COUNTRY:
+        elif is_placeholder(name) or name in (UNKNOWN_COUNTRY, "#N/A"):
             codes[cell.text] = UNKNOWN_COUNTRY
         elif code := country_code(name):
             codes[cell.text] = code
@@ -128,10 +128,18 @@ def _codes(table: Table, options: Reading) -> dict[str, str]:
     return codes
 
 
+def _country_text(cell: CellEntry, options: Reading) -> str:
+    """A cell's text after ``names``, which may translate a spreadsheet's error too: the row's
+    holding is sound, so leaving it out is no remedy."""
+    if cell.text in ERRORS:
+        return options.names.get(cell.text, cell.text)
+    return names.renamed(cell, options)
+
+
 def _unknown_countries(cells: list[CellEntry], options: Reading) -> FileError:
     """The error for the first cell of each unknown country."""
     first, *others = cells
-    text = _problem_of(names.renamed(first, options))
+    text = _problem_of(_country_text(first, options))
     if not first.line:
         return FileError(f"defaults.country is the {text}", remedy=Remedy.OPTION)
     labels = dict.fromkeys((cell.text for cell in cells[:_MAX_COUNTRIES] if cell.line), OPEN)
@@ -180,7 +188,8 @@ def _advise_on_unread(table: Table, options: Reading) -> None:
     if not headers or "country" in options.defaults:
         return
     header = headers[0]
-    text = f"the column {quoted(header)} is not read, so no holder gets its country; to read it"
+    text = f"the column {quoted(header)} is not read, so all new holders count as domestic "
+    text += "if the genesis has a country; to read it"
     if _selects_rows(header, options):
         # The header's entry in `meanings` may be the one that selects the rows.
         setting = {"columns": {"country": header}}

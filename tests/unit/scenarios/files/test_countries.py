@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from chainsim.chain.browse.programme import programme_of
 from chainsim.chain.state import LedgerState
+from chainsim.cli import validate
 from nodes.ledger.execution import Ledger
 from scenarios.files.locales.country_names import country_code, english_names
 from scenarios.files.summary import FileSummary
@@ -214,7 +215,7 @@ def test_an_unread_column_changes_no_country_and_the_advice_reads_it(table, opti
     text = table.format("AE", "AE")
     assert countries(text, **options) == ["PK", "PK"]
     _, report = load(text, **options)
-    assert '"Country" is not read' in report
+    assert '"Country" is not read, so all new holders count as domestic' in report
     assert inline(advice)[2:-2] in report
     assert countries(text, **options | advice) == ["AE", "AE"]
 
@@ -239,3 +240,23 @@ def test_countries_that_are_the_only_names_of_a_list_stay_its_names():
 def test_a_city_state_beside_a_column_of_cities_is_a_country():
     text = "Bank,Role,City,Country\nOak,bank,Singapore,Singapore\nElm,bank,Dubai,UAE\n"
     assert countries(text, 'cities=["singapore", "dubai"]') == ["SG", "AE"]
+
+
+@pytest.mark.slow
+@BOTH_KINDS
+def test_a_spreadsheets_error_in_place_of_a_country_keeps_its_row(table):
+    assert countries(table.format("#N/A", "DE")) == ["ZZ", "DE"]
+    assert countries(table.format("#N/A", "DE"), names={"#N/A": "FR"}) == ["FR", "DE"]
+    broken = table.format("#REF!", "DE")
+    assert 'names = { "#REF!" = ' in refusal(broken)
+    assert countries(broken, names={"#REF!": "unknown"}) == ["ZZ", "DE"]
+
+
+def test_validate_prints_a_warning_on_a_file_once(tmp_path, capsys):
+    (tmp_path / "t.csv").write_text(REGISTER.format("NA", "ZA"))
+    path = tmp_path / "s.toml"
+    path.write_text(f'schema = 6{MARKET}balances = "t.csv"\n')
+    validate.command.main([str(path)], standalone_mode=False)
+    printed = capsys.readouterr().out
+    assert printed.count("is read as Namibia") == 1
+    assert printed.endswith("is a valid scenario; warning: t.csv: see above\n")
