@@ -204,7 +204,7 @@ SPENDING = logged("south/cash", "ida/safe", "90 USD", "00:00:20")
 
 def test_proceeds_that_a_log_spends_get_a_warning_with_the_field_that_repairs_the_file():
     (warning,) = warnings_of(SALE, workload=[SPENDING])
-    assert "into ida/cash, although" in warning
+    assert "into ida/cash, although a coupon or another step may use ida/safe" in warning
     assert 'write proceeds_to = "ida/safe"' in warning
     repaired = SALE | {"proceeds_to": "ida/safe"}
     assert warnings_of(repaired, workload=[SPENDING]) == []
