@@ -41,5 +41,6 @@ def test_the_state_machine_finds_the_fork_of_a_small_quorum():
 
 @pytest.mark.acceptance
 @pytest.mark.filterwarnings("ignore::chainsim.testing.NoVerdict")
+@pytest.mark.filterwarnings("ignore:the fault partition did nothing")  # an example may end on it
 def test_the_state_machine_passes_with_a_safe_quorum():
     run(EXAMPLE.replace(", quorum=2", ""))

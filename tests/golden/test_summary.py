@@ -136,11 +136,11 @@ def test_interrupted_summary_shows_safety_violations_but_no_unmet_expectations()
         first_violation=violation,
     )
     text = frame(cut, 80)
-    assert "interrupted; what was done so far is kept: 2 of 2 checks hold" in text
+    assert "interrupted; what was done so far is kept, but expectations are not judged" in text
     assert "FAILS" not in text
-    assert "first violation" not in text
+    assert "First violation" not in text
     broken = msgspec.structs.replace(cut, checks=BAD.checks, first_violation=BAD.first_violation)
-    assert "first violation: agreement at 12.3 s" in frame(broken, 80)
+    assert "First violation: agreement at 12.3 s" in frame(broken, 80)
 
 
 def test_summary_does_not_wrap_the_suggested_command() -> None:

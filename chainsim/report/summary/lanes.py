@@ -71,7 +71,7 @@ class Timeline(NamedTuple):
         """The state of each cell of a lane: one of the service, or "closed", "absent", "impaired"
         or "blank"."""
         if lane is self.service:
-            return list(summary.service.strip(cells))
+            return list(summary.service.strip(cells)) or ["unknown"] * cells
         return _strip(summary, lane.periods, cells)
 
 
@@ -82,7 +82,7 @@ def timeline_of(
     faults = fault_lanes(summary, scenario)
     if not faults and all(period.state == "serving" for period in summary.service.periods):
         return None
-    start, end = clock_time(summary, 0), clock_time(summary, summary.service.length_us)
+    start, end = clock_time(summary, 0), clock_time(summary, _end_us(summary))
     service = _service_lane(summary, recovery)
     return Timeline(start, end, service, faults, list(_standby_lane(summary)))
 
@@ -110,6 +110,11 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
         return first.hostile, is_absence and stopped_us > 0, stopped_us, is_absence, length_us
 
     return sorted(lanes, key=gravity, reverse=True)
+
+
+def _end_us(summary: RunSummary) -> int:
+    """The end of the axis. Releases up to 0.2.0 recorded no periods of service."""
+    return summary.service.length_us or summary.virtual_time_us
 
 
 def _moves(summary: RunSummary) -> Sequence[Move]:
@@ -167,14 +172,14 @@ def _standby_lane(summary: RunSummary) -> Iterator[Lane]:
 def _span(summary: RunSummary, fault: FaultLine) -> tuple[int, int]:
     if fault.kind in EVENTS:
         return fault.from_us, fault.from_us
-    return fault.from_us, summary.service.length_us if fault.until_us is None else fault.until_us
+    return fault.from_us, _end_us(summary) if fault.until_us is None else fault.until_us
 
 
 def clock_time(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
     """A time, with its day in a run of several real days, unless ``since_us`` is on that day."""
     clock = summary.clock
     local = clock.moment(at_us)
-    is_one_day = clock.date(0) == clock.date(max(at_us, summary.service.length_us))
+    is_one_day = clock.date(0) == clock.date(max(at_us, _end_us(summary)))
     is_same_day = since_us is not None and clock.date(since_us) == clock.date(at_us)
     if local is None or is_one_day or is_same_day:
         return clock.time(at_us)
@@ -201,7 +206,7 @@ def _when(summary: RunSummary, periods: Sequence[FaultLine]) -> str:
 
 def _strip(summary: RunSummary, periods: Sequence[FaultLine], cells: int) -> list[str]:
     """The state of each cell. However short a period is, it takes a cell; an absence is on top."""
-    length_us = max(summary.service.length_us, 1)
+    length_us = max(_end_us(summary), 1)
     states = ["serving" if periods else "blank"] * cells
     for period in sorted(periods, key=lambda period: period.kind in ABSENCES):
         from_us, until_us = _span(summary, period)

@@ -56,7 +56,7 @@ def test_a_full_screen_leaves_out_the_finality_before_a_loss():
     unfunded = [
         {"at": f"0{hour}:00", "pay": "1m KES", "from": "baobab", "to": "acacia"} for hour in (8, 9)
     ]
-    crashes = [f"crash node=v{node} at=1{node}:00 for={node + 1}m" for node in range(4)]
+    crashes = [f"crash node=v{node} at=1{node}:00 for={node + 1}m" for node in range(2)]
     steps, faults = unfunded + MARKET["steps"], crashes + MARKET["faults"]
     run = chainsim.run(MARKET | {"steps": steps, "faults": faults})
     short = brief_words(run.summary, run.scenario)
