@@ -18,24 +18,12 @@ def command(files: tuple[str, ...], overrides: tuple[str, ...] = ()) -> int:
     """Check scenario files or shipped scenarios, and list every error with its location."""
     wrong = 0
     for file in files:
-        summaries: list[str] = []
         try:
-            scenario = load(file, overrides, files=summaries.append, preview=True)
+            scenario = load(file, overrides, files=output.line, preview=True)
         except Refused as refused:
             wrong += 1
             output.note(str(refused))
         else:
-            for summary in summaries:
-                output.line(summary)
-            doubts = _doubts(scenario.warnings or (), "\n".join(summaries))
+            doubts = "".join(f"; warning: {printable(it)}" for it in scenario.warnings or ())
             output.write(f"{file}: {scenario.name} is a valid scenario{doubts}\n")
     return ExitCode.USAGE if wrong else ExitCode.OK
-
-
-def _doubts(warnings: tuple[str, ...], printed: str) -> str:
-    """The end of the last line. It only points to the warnings that are ``printed`` already."""
-    doubts = []
-    for warning in map(printable, warnings):
-        file, _, text = warning.partition(": ")
-        doubts.append(f"{file}: see above" if text and text in printed else warning)
-    return "".join(f"; warning: {doubt}" for doubt in dict.fromkeys(doubts))

@@ -127,7 +127,7 @@ def check_claims(run, words):
     said = re.search(r" settled ([\d,]+) of [\d,]+ on time \(by ", words)
     assert (int(said[1].replace(",", "")) if said else 0) == len(due)
     if len(due) < summary.money.count("on_time"):
-        assert re.search("no deadline, longest delay", words)
+        assert re.search("no deadline, (their )?longest delay", words)
         assert "were on time" not in words
     if untested_faults(summary):
         assert "met no request" in words or counted(words, "warning")

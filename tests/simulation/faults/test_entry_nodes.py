@@ -36,7 +36,7 @@ def test_a_client_exchanges_messages_only_with_its_entry_node():
 def test_the_short_summary_blames_an_entry_node_only_for_its_share():
     summary = run(via("v3"), faults=[fault("crash", "a", 1, 3), fault("crash", "v3")])
     assert "no service a: 22 s; entry node (v3) was down for 20 s" in brief_words(summary)
-    assert "a client down, 1 s to 3 s" in brief_words(summary)
+    assert "a client down, 1 s to 3 s |" in told(summary)
 
 
 def test_a_fault_that_touched_no_message_costs_no_time_in_the_short_summary():

@@ -11,7 +11,6 @@ from msgspec.structs import replace
 
 from chainsim.chain.browse.programme import programme_of
 from chainsim.chain.state import LedgerState
-from chainsim.cli import validate
 from nodes.ledger.execution import Ledger
 from scenarios.files.locales.country_names import country_code, english_names
 from scenarios.files.summary import FileSummary
@@ -250,13 +249,3 @@ def test_a_spreadsheets_error_in_place_of_a_country_keeps_its_row(table):
     broken = table.format("#REF!", "DE")
     assert 'names = { "#REF!" = ' in refusal(broken)
     assert countries(broken, names={"#REF!": "unknown"}) == ["ZZ", "DE"]
-
-
-def test_validate_prints_a_warning_on_a_file_once(tmp_path, capsys):
-    (tmp_path / "t.csv").write_text(REGISTER.format("NA", "ZA"))
-    path = tmp_path / "s.toml"
-    path.write_text(f'schema = 6{MARKET}balances = "t.csv"\n')
-    validate.command.main([str(path)], standalone_mode=False)
-    printed = capsys.readouterr().out
-    assert printed.count("is read as Namibia") == 1
-    assert printed.endswith("is a valid scenario; warning: t.csv: see above\n")
