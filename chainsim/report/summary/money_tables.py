@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from operator import attrgetter
+from textwrap import fill
 from typing import Final
 
 from chainsim.report.story.events import event_rows
@@ -28,6 +29,7 @@ STYLES: Final[dict[str, Style]] = {
     **dict.fromkeys(("unpaid", "failed", "unsold"), "bad"),
     "late": "warning",
 }
+HEADING_CELLS: Final = 9
 EXPORT: Final = "chainsim export --format csv lists all"
 _ANSWERS: Final = {True: Cell("✓ yes", "good"), False: Cell("✗ no", "bad"), None: Cell("○ unknown")}
 
@@ -60,7 +62,7 @@ def auction_table(summary: RunSummary) -> Table:
     """A row for each auction, if there are too many to list the bids of all."""
     headings, *rows = auction_overview(summary.settlement.auctions) or [[]]
     # A column of numbers never wraps, so long headings would squeeze the other columns.
-    numbers = [">" + name.replace(" ", "\n") for name in headings[3:]]
+    numbers = [">" + fill(name, HEADING_CELLS, break_on_hyphens=False) for name in headings[3:]]
     return Table("Auctions", (*headings[:3], *numbers), rows)
 
 
