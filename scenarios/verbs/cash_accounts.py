@@ -28,7 +28,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import OK
 from scenarios.verbs.names import Names
 from scenarios.verbs.register import PlannedChange, Register
-from scenarios.verbs.spec import ANY_CODE, Fallback, Verb
+from scenarios.verbs.spec import ANY_CODE, Fallback, NoUsualAccount, Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
 
 Side = Literal["from", "to"]
@@ -81,7 +81,12 @@ class CashAccounts:
             return CashChoice(stated)
         names, release = self._names, self._surroundings.as_release
         name = str(verb.from_ if side == "from" else verb.to)
-        usual = names.usual_cash_account(name, currency, side).id
+        try:
+            usual = names.usual_cash_account(name, currency, side).id
+        except NoUsualAccount:
+            # Naming another account in ``from`` or ``to`` would move the securities too.
+            problem = f'"{names.owner(name, side)}" has several accounts that could hold {currency}'
+            raise VerbError(side, f"{problem}; name one in {CASH_FIELDS[side]}") from None
         if name in names.roles or names.share_custodian(name, usual) or release == "0.13.0":
             return CashChoice(usual)
         if beside := names.cash_account_beside(name, currency):

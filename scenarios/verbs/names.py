@@ -22,7 +22,7 @@ from scenarios.values.derived_ids import account_id, opening_ids
 from scenarios.values.money import resolve_amount
 from scenarios.values.units import UnitError
 from scenarios.verbs.custody import Custody, Move
-from scenarios.verbs.spec import Verb, VerbError
+from scenarios.verbs.spec import NoUsualAccount, Verb, VerbError
 
 Payment = TypeVar("Payment", bound=OneLeg)
 _TIME: Final = attrgetter("at_us")
@@ -222,7 +222,8 @@ class Names:
             if id_ in owned:
                 return self._accounts[id_]
         if len(owned) > 1:
-            raise VerbError(field, f'"{name}" has several accounts; name one, like "{owned[0]}"')
+            message = f'"{name}" has several accounts; name one, like "{owned[0]}"'
+            raise NoUsualAccount(field, message)
         return self._accounts[owned[0]]
 
     def balance_account(self, name: str, asset: str, at_us: int) -> str:

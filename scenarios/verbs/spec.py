@@ -52,6 +52,10 @@ class VerbError(ValueError):
         self.field: Final = field
 
 
+class NoUsualAccount(VerbError):
+    """A party has several accounts, and none of them is the usual one for an asset."""
+
+
 class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "for", "as_": "as"}):
     """One piece of business. It has exactly one of the verbs."""
 

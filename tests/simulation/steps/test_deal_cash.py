@@ -222,3 +222,34 @@ def test_a_fallback_gets_the_warning_only_if_cash_can_reach_the_named_account():
     assert warnings_of(SALE, PURCHASE, workload=[logged("ida/till")]) == []
     (warning,) = warnings_of(PURCHASE, workload=[logged("ida/safe")])
     assert 'write pay_from = "ida/safe"' in warning
+
+
+@pytest.mark.parametrize(
+    ("sides", "field"),
+    [
+        ({"from": "north", "to": "ida/bonds"}, "pay_from"),
+        ({"from": "ida/bonds", "to": "north"}, "proceeds_to"),
+    ],
+)
+def test_a_deal_between_two_funded_accounts_is_refused_with_the_field_to_write(sides, field):
+    balances = {"ida/bonds": "1000 USD BOND", "ida/one": "5 USD", "ida/two": "5 USD"}
+    genesis = {
+        "include": "none",
+        "currencies": ["USD"],
+        "parties": [
+            {"id": "treasury", "role": "ministry"},
+            {"id": "north", "role": "bank", "balance": ["1000 USD", "1000 USD BOND"]},
+            {"id": "ida", "role": "investor", "custodian": "north"},
+        ],
+        "accounts": [
+            {"id": id_, "owner": "ida", "custodian": "north", "balance": [amount]}
+            for id_, amount in balances.items()
+        ],
+        "series": [
+            {"id": "BOND", "instrument": "bond", "coupon": "5%", "maturity_date": "2031-03-05"}
+        ],
+    }
+    step = {"sell": "1000 USD BOND", "for": "1 USD", **sides}
+    market = {"schema": 6, "name": "two", "duration": "9s", "validators": 4, "steps": [step]}
+    with pytest.raises(chainsim.Refused, match=f"could hold USD; name one in {field}"):
+        chainsim.load(market | {"genesis": genesis})
