@@ -24,7 +24,7 @@ ASSUMED: Final = {
     "processes": "The times are those of the machines and connections that were used, and another "
     "run may come out differently.",
 }
-"""What the times of a run rest on, by its kind of world."""
+"""The caveat on a report's timings, for a simulation and for a run of real processes."""
 
 IN_HOURS: Final = {
     "uptime_ppm": "of the opening hours, the network was in service",

@@ -73,7 +73,7 @@ def expectation_table(summary: RunSummary) -> Table:
 
 
 def _comparison(line: ExpectationLine) -> str:
-    """What an expectation wanted and, if that differs, what the run gave."""
+    """Describe an expectation's required value and, if it differs, the actual value."""
     is_refusal = line.subject == "verb" and line.got != line.wanted  # it adds the reason
     label = "wanted " if is_refusal or not line.is_met else ""
     text = f"{line.title}: {label}{line.shown.wanted}"

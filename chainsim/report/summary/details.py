@@ -102,7 +102,8 @@ def _held_up(summary: RunSummary) -> Iterator[Row]:
 
 
 def _attacks(summary: RunSummary) -> Iterator[Row]:
-    """What came of the attacks. The table of faults has the acts of each validator."""
+    """Yield rows on the effects of attacks: cheats without proof, waits, rejected forgeries, and
+    the requests of attacking clients. The table of faults lists each validator's acts."""
     highlights = summary.highlights or Highlights()
     acted = {node for fault in summary.effective_faults if fault.behaviour for node in fault.nodes}
     caught = {node for watcher in summary.watchers for node in watcher.liars}

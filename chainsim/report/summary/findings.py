@@ -59,7 +59,7 @@ def _explanation(summary: RunSummary, check: CheckLine) -> Iterator[Row]:
 
 
 def _others_waiting(check: CheckLine) -> Iterator[Row]:
-    """Who waited, besides any node that the first finding of a stall names."""
+    """Yield rows that name the stalled nodes, except the one in the check's first finding."""
     first, *later = check.findings
     stalls: dict[str, Stall] = {}
     for finding in later:

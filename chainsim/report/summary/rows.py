@@ -241,7 +241,7 @@ def _warnings(summary: RunSummary, told: Container[str]) -> Iterator[str]:
             yield f"observer {watcher.id} stopped: {watcher.stopped}"
 
 
-def figure_rows(summary: RunSummary) -> dict[str, str]:
+def figure_rows(summary: RunSummary, gap: str = GAP) -> dict[str, str]:
     """Groups the summary's figures by display row; returns each row's text by its label."""
     rows: dict[str, list[str]] = {}
     for figure in summary.shown("row"):
@@ -251,7 +251,7 @@ def figure_rows(summary: RunSummary) -> dict[str, str]:
         rows["service"] = [f"availability unknown for {seconds(summary.service.unknown_us)}"]
     if hours := summary.service.hours:
         rows["opening hours"] = [f"{hours.text}; rates, up and down count only these"]
-    return {row: GAP.join(words) for row, words in rows.items()}
+    return {row: gap.join(words) for row, words in rows.items()}
 
 
 def _finality(summary: RunSummary) -> str:

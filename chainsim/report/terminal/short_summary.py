@@ -119,7 +119,8 @@ def _spaced(parts: Sequence[RenderableType], gaps: int) -> Group:
 
 
 def _clues(summary: RunSummary) -> Iterator[RenderableType]:
-    """What was observed of a stall. Under an opaque protocol, its cause is often unknown."""
+    """Yield the recorded observations on a stall. Under a user's protocol, chainsim often can't
+    determine the cause, and these are the only clues."""
     violation = summary.first_violation
     if violation and violation.stall and violation.stall.observations:
         yield Padding(Text(violation.stall.activity), (0, 0, 0, 2))

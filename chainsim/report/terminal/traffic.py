@@ -10,7 +10,7 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.report.summary.queues import queue_rows
-from chainsim.report.summary.rows import GAP, figure_rows
+from chainsim.report.summary.rows import figure_rows
 from chainsim.report.terminal.layout import (
     Marks,
     grid,
@@ -54,8 +54,8 @@ def traffic_table(summary: RunSummary, marks: Marks) -> Table:
     if summary.settlement.queues:
         for row in queue_rows(summary.settlement.queues, gap, summary.obligations.decimals):
             table.add_row(*row)
-    for label, text in figure_rows(summary).items():
-        table.add_row(label, text.replace(GAP, gap))
+    for label, text in figure_rows(summary, gap).items():
+        table.add_row(label, text)
     waits = {
         it: wait for it, wait in summary.load.waits_us.items() if wait.max >= MIN_SHOWN_WAIT_US
     }

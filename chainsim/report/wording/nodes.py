@@ -54,8 +54,8 @@ def at_standbys(fault: FaultLine) -> str:
 
 
 def censorship(fault: FaultLine) -> str:
-    """What was censored, such as ``censored 3 requests: 2 BID of a, b; 1 TRANSFER of a``. It is
-    empty for other behaviours, and for a fault that had no effect."""
+    """Count the requests that a fault censored, by type and sender: ``censored 2 requests: 2 BID
+    of bank-a``. The text is empty if the fault is no censorship, or had no effect."""
     if fault.censored is msgspec.UNSET or fault.nothing:
         return ""
     by_type: dict[str, list[Censored]] = {}

@@ -63,7 +63,8 @@ Limit: TypeAlias = Literal["programme", "series", "minter", "queue"]
 """The limits on issuance and on the queue, which share the receipt code E_CAP."""
 
 Deadline: TypeAlias = Literal["close", "extension", "day", "stated"]
-"""What limits a row: the market's close, its extension, the end of the due day, or its own time."""
+"""The kind of a settlement's deadline: the market's close, the extended close, the end of the due
+day, or a time that the transaction states."""
 
 MINUTES_PER_DAY: Final = 24 * 60
 
