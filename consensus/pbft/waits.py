@@ -305,12 +305,15 @@ def _unwatched(core: Core) -> bool:
 
 
 def _votes(core: Core, more: int, name: str, lacking: list[NodeId]) -> str:
-    """Format missing votes for a stall report: ``2 more COMMITs, has none of v1, v2``.
+    """Format missing votes for a stall report: ``2 more COMMITs, with none yet from v1, v2``.
 
     Replicas that have only their own vote all give the same text.
     """
-    whose = "any other" if lacking == list(core.others) else _names(lacking) or "any further member"
-    return f"{more} more {name}{'s' if more > 1 else ''}, has none of {whose}"
+    needed = f"{more} more {name}{'s' if more > 1 else ''}"
+    if not lacking:
+        return f"{needed}, but every member has voted"
+    senders = "any peer" if lacking == list(core.others) else _names(lacking)
+    return f"{needed}, with none yet from {senders}"
 
 
 def _names(ids: Iterable[NodeId]) -> str:

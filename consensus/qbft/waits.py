@@ -40,13 +40,15 @@ def _height(core: Core) -> str:
     if current.proposal is None:
         if core.view and len(_requesters(core)) < quorum:
             names = ", ".join(id_ for id_ in core.committee.ids if id_ not in _requesters(core))
-            return f"{where}: ROUND-CHANGEs, has none of {names} (rule 9)"
+            return f"{where}: ROUND-CHANGEs, with none yet from {names} (rule 9)"
         if core.view or core.rounds.something_waits:
             return f"{where}: the proposal of {core.leader} (rule 4)"
         return ""
     if current.prepared is None or current.prepared.view != core.view:
-        return f"{where}: PREPAREs, has none of {_lacking(core, current.prepares)} (rule 5)"
-    return f"{where}: COMMITs, has none of {_lacking(core, current.commits[core.view])} (rule 6)"
+        names = _lacking(core, current.prepares)
+        return f"{where}: PREPAREs, with none yet from {names} (rule 5)"
+    names = _lacking(core, current.commits[core.view])
+    return f"{where}: COMMITs, with none yet from {names} (rule 6)"
 
 
 def _requesters(core: Core) -> list[NodeId]:

@@ -304,7 +304,7 @@ def test_a_halted_validator_is_not_called_idle() -> None:
 def test_a_finding_without_a_fault_groups_the_missing_messages_and_calls_the_cause_unknown() -> (
     None
 ):
-    vote = "slot 1 in view 3: 1 more COMMIT, has none of v2 (rule 5)"
+    vote = "slot 1 in view 3: 1 more COMMIT, with none yet from v2 (rule 5)"
     nodes = {name: status(0, waits=vote) for name in ("v0", "v1", "v3")}
     nodes["v2"] = replace(status(0, waits="nothing: no open request is known here"), idle=True)
     what = verdict(told(None), 60 * SECOND, **nodes).findings[0].what

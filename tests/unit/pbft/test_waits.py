@@ -68,10 +68,10 @@ def test_diagnosis_names_the_members_whose_votes_are_missing(bench: Bench) -> No
     bench.submit(1)
     bench.run_for(10)
     assert waits(bench, "r0", "r1") == {
-        "slot 1 in view 0: 1 more PREPARE, has none of r2, r3 (rule 4)"
+        "slot 1 in view 0: 1 more PREPARE, with none yet from r2, r3 (rule 4)"
     }
     assert waits(bench, "r2") == {
-        "slot 1 in view 0: 2 more COMMITs, has none of any other (rule 5)"
+        "slot 1 in view 0: 2 more COMMITs, with none yet from any peer (rule 5)"
     }
 
 
@@ -83,8 +83,12 @@ def test_diagnosis_names_members_that_voted_for_another_batch(bench: Bench) -> N
     bench["r1"].receive(other)
     (text,) = waits(bench, "r1")
     assert text == (
-        "slot 1 in view 0: 1 more PREPARE, has none of r3; r2 voted for another batch (rule 4)"
+        "slot 1 in view 0: 1 more PREPARE, with none yet from r3; "
+        "r2 voted for another batch (rule 4)"
     )
+    bench["r1"].receive(signed(Prepare(CHAIN, 0, "r3", 0, 1, b"x" * 32), bench.signers["r3"]))
+    (text,) = waits(bench, "r1")
+    assert "1 more PREPARE, but every member has voted; r2, r3 voted for another batch" in text
 
 
 def test_diagnosis_names_a_missing_proposal_that_peers_voted_for(bench: Bench) -> None:
@@ -125,7 +129,7 @@ def test_diagnosis_of_a_full_window_names_the_missing_checkpoint_votes(bench: Be
     assert waits(bench, "r0") == {
         (
             "the stable checkpoint 2, as its window is full: "
-            "1 more CHECKPOINT, has none of r1, r3 (rule 10)"
+            "1 more CHECKPOINT, with none yet from r1, r3 (rule 10)"
         )
     }
 
@@ -199,7 +203,7 @@ def test_diagnosis_names_the_members_whose_view_changes_are_missing(bench: Bench
     bench.crash("r1")
     bench.submit(1, to="all")
     bench.run_for(2_100_000)
-    assert waits(bench) == {"view 1: 1 more VIEW-CHANGE, has none of r0, r1 (rule 20)"}
+    assert waits(bench) == {"view 1: 1 more VIEW-CHANGE, with none yet from r0, r1 (rule 20)"}
 
 
 def test_diagnosis_names_the_primary_whose_new_view_is_missing() -> None:
@@ -253,9 +257,8 @@ def test_diagnosis_flags_a_view_change_that_should_have_been_joined(
     for name in ("r1", "r2"):
         bench.submit(1, to=name)
     bench.run_for(3 * SECOND)
-    assert waits(bench, "r1", "r2") == {
-        "view 1: 1 more VIEW-CHANGE, has none of r0, r3 (1 of them still in a lower view) (rule 20)"
-    }
+    text = "view 1: 1 more VIEW-CHANGE, with none yet from r0, r3"
+    assert waits(bench, "r1", "r2") == {f"{text} (1 of them still in a lower view) (rule 20)"}
     assert waits(bench, "r3") == {"a VIEW-CHANGE to follow r1, r2 to view 1 (rule 19)"}
 
 
@@ -266,7 +269,7 @@ def test_diagnosis_notes_peers_that_left_the_view_when_their_messages_are_lost(
     bench.submit(1, to="all")
     bench.rule = losing(ViewChange)
     bench.run_for(10 * SECOND)
-    text = "view 1: 2 more VIEW-CHANGEs, has none of any other "
+    text = "view 1: 2 more VIEW-CHANGEs, with none yet from any peer "
     why = "(2 of them left for it too: not sent again, or refused) (rule 20)"
     assert waits(bench) == {text + why}
 
@@ -284,7 +287,7 @@ def test_diagnosis_explains_why_view_changes_are_invalid(bench: Bench) -> None:
     why = "refused, as even its own has a C that doesn't prove its checkpoint"
     assert text == {
         (
-            "view 1: 2 more VIEW-CHANGEs, has none of any other "
+            "view 1: 2 more VIEW-CHANGEs, with none yet from any peer "
             f"(2 of them left for it too: {why}) (rule 20)"
         )
     }
@@ -298,7 +301,7 @@ def test_diagnosis_reports_a_missing_view_and_a_missing_block_together(bench: Be
     bench.rule = losing(CertifiedBatch, ViewChange)
     bench.run_for(4 * SECOND)
     view, block = waits(bench, "r3").pop().split(", and for ")
-    assert view.startswith("view 1: 2 more VIEW-CHANGEs, has none of any other")
+    assert view.startswith("view 1: 2 more VIEW-CHANGEs, with none yet from any peer")
     assert block.startswith("the certified batch 1, which r0, r1, r2 executed")
 
 
@@ -330,7 +333,7 @@ def test_diagnosis_names_the_missing_last_checkpoint_of_an_epoch(rekeyed: Bench)
     assert waits(rekeyed, "r0") == {
         (
             "the stable checkpoint 4, the end of epoch 0: "
-            "1 more CHECKPOINT, has none of r1, r3 (rule 10)"
+            "1 more CHECKPOINT, with none yet from r1, r3 (rule 10)"
         )
     }
 
