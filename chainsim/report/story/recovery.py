@@ -24,7 +24,7 @@ _HALF_MINUTE_US: Final = 30 * SECOND_US
 _RESTORED: Final = {
     "repair": "once the fault had ended",
     "restart": "after the restart",
-    "move": "after the move to the standby site",
+    "move": "after the switch to the standby site",
 }
 
 

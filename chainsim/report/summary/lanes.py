@@ -95,7 +95,7 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
         what = single_spaced(deed)  # The phrase has a gap in the place of its verb.
         when = _when(summary, periods)
         if any(_is_left_behind(summary, period) for period in periods):
-            when += " or until a move"
+            when += " or until a site switch"
         lanes.append(Lane(fit_names(nodes, NAME_CELLS), what, when, periods))
 
     def gravity(lane: Lane) -> tuple[bool, bool, int, bool, int]:
@@ -166,7 +166,7 @@ def _standby_lane(summary: RunSummary) -> Iterator[Lane]:
         together.setdefault(clock_time(summary, move.at_us), []).append(node)
     moves = (f"{fit_names(nodes, NAME_CELLS)} at {when}" for when, nodes in together.items())
     if together:
-        yield Lane("standby", f"moves: {'; '.join(first_few(moves))}", "")
+        yield Lane("standby", f"switches: {'; '.join(first_few(moves))}", "")
 
 
 def _span(summary: RunSummary, fault: FaultLine) -> tuple[int, int]:

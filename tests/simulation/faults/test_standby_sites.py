@@ -62,8 +62,8 @@ def test_a_cut_that_makes_an_idle_client_move_has_had_an_effect():
     assert moves(summary) == [(7, "b", "singapore")]
     assert [line.no_effect for line in summary.faults] == [""]
     words = brief_words(summary)
-    assert "client cut off, 5 s to 25 s or until a move" in words
-    assert "standby moves: client b at 7 s" in words
+    assert "client cut off, 5 s to 25 s or until a site switch" in words
+    assert "standby switches: client b at 7 s" in words
 
 
 def test_a_node_moves_only_once_the_city_of_its_standby_is_repaired():
@@ -119,7 +119,7 @@ def test_a_party_inherits_the_standby_of_its_validator_unless_it_declines(own, m
     party = f'genesis.parties[1]={{ id = "v0", role = "bank"{own} }}'
     summary = run(STANDBY, party, "genesis.accounts[1].owner=v0", faults=[POWER_CUT])
     assert [node for _, node, _ in moves(summary)] == moved
-    assert re.search(r"standby moves: v0[^|]* at 11 s \|", told(summary))
+    assert re.search(r"standby switches: v0[^|]* at 11 s \|", told(summary))
     assert {move.city for move in summary.highlights.moves} == {"london"}
 
 

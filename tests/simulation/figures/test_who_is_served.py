@@ -140,7 +140,7 @@ def test_a_delay_names_the_entry_node_whose_requests_are_lost():
 @pytest.mark.parametrize(
     ("setting", "remedy", "words"),
     [
-        (STANDBY, "", "after the move to the standby site, recovery took"),
+        (STANDBY, "", "after the switch to the standby site, recovery took"),
         ("seed=1", fault("restart", "v0", 11, None), "after the restart, recovery took"),
     ],
 )
