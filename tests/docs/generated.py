@@ -112,12 +112,6 @@ def unseen_bugs() -> str:
     return f"{table(heading, saved_figures.unseen_bugs())}\n{saved_figures.origin('unseen')}\n"
 
 
-def random_mutants() -> str:
-    """Tabulates the score on random mutants."""
-    rows = saved_figures.random_mutants()
-    return f"{table(('found by', 'mutants'), rows)}\n{saved_figures.origin('sampled')}\n"
-
-
 def bench_rows() -> str:
     """Tabulates the saved benchmark results."""
 
@@ -267,7 +261,6 @@ GENERATED: dict[str, Callable[[], str]] = {
     "disk-files": disk_files,
     "disk-example": disk_example,
     "unseen-bugs": unseen_bugs,
-    "random-mutants": random_mutants,
     "false-alarms": lambda: saved_table("false-alarms", ("runs", "seeds with an alarm")),
     "screening": lambda: saved_table("screening"),
     "bench-rows": bench_rows,

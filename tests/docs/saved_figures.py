@@ -26,21 +26,11 @@ def version(name: str) -> str:
 
 
 def origin(area: str) -> str:
-    """The sentence that names the measured code."""
+    """The sentence that names the measured code, which must be committed."""
     saved = _saved(area)
+    is_committed = saved["commit"] and not saved["commit"].endswith("+")
+    assert is_committed, f"{area}.json is from uncommitted code; commit it, and measure again"
     return f"These are the results of version {saved['version']}, at commit `{saved['commit']}`."
-
-
-def random_mutants() -> list[tuple[str, str]]:
-    """The table rows that count random mutants: found by sweeps, only by tests, or by neither."""
-    mutants = _saved("sampled")["mutants"]
-    by_sweeps = sum("found_by" in mutant for mutant in mutants)
-    by_tests = sum("failed_test" in mutant for mutant in mutants)
-    return [
-        ("sweeps", f"{by_sweeps} of {len(mutants)}"),
-        ("only tests", str(by_tests)),
-        ("neither", str(len(mutants) - by_sweeps - by_tests)),
-    ]
 
 
 def unseen_bugs() -> list[tuple[str, str, str]]:

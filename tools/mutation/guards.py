@@ -2,7 +2,13 @@
 
 Only executed blocks count, not the trials with which the search chooses its transactions. With
 ``--drop``, each guard is then switched off at one place at a time, in a few of the runs in which it
-refused there, to learn whether a check notices.
+refused there, to learn whether a check notices. If the transactions are still refused, that says
+nothing about the audit.
+
+The list of places comes from the source, so many can never refuse: an account doesn't vanish
+between two steps, and a matched trade repeats tests that it has just passed. Others are rarely or
+never reached: invalid sealed bids, invalid envelopes of a rules upgrade, and a seller who can't
+pass on a coupon. Refusals that end no ``if`` are not counted, and the time includes observing.
 """
 
 from __future__ import annotations

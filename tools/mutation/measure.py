@@ -1,4 +1,12 @@
-"""Explores each mutant as ``chainsim explore`` does, in a process with limits."""
+"""Explores each mutant as ``chainsim explore`` does, in a process with limits.
+
+Ledger mutants run on ``explore-money``, and those of a protocol on ``explore-base`` under that
+protocol. For other code, PBFT and QBFT take turns, and Raft runs what neither reaches.
+
+One instrumented pass over the unmodified code finds the seeds that each mutant changes. Only those
+run, but the time of the others counts. A mutant that exceeds 60 s of CPU in one seed, or 2 GiB,
+doesn't count as found. Mutants of code that runs only during an import always survive.
+"""
 
 from __future__ import annotations
 
