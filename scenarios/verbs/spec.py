@@ -120,9 +120,8 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     """The payer's and payee's details, which the travel rule requires for a large payment between
     exchanges. Only their SHA-256 hash goes on the ledger, so include a salt."""
     at_once: bool | None = None
-    """With ``true``, ``admit`` has the seat voted before its node has caught up,
-    and an earlier fault on a party of genesis hits its client. Left out: false, unless 0.13.0
-    saved the file as a regression or in a run folder."""
+    """With ``true``, the validators vote on the seat of an ``admit`` before its node has caught up.
+    If that party is in the genesis, a fault that began earlier hits its client, not its node."""
     expect_code: str | None = None
     """The code with which the verb must fail. ``any`` accepts every result, even success. Left
     out: it must succeed."""

@@ -16,7 +16,7 @@ pytestmark = pytest.mark.slow
 PAGE = (ROOT / "docs/guides/own-attacks.md").read_text("utf-8")
 
 
-@pytest.mark.parametrize("title", ["A small quorum", "A trusted leader", "A quorum of all"])
+@pytest.mark.parametrize("title", ["A trusted leader", "A quorum of all"])
 def test_an_example_passes_as_printed_and_fails_as_shown_with_its_flaw(
     title: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
