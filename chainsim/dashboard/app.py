@@ -87,8 +87,6 @@ class App(Controls):
             self._open_neighbour(BLOCK_STEPS[key])
         elif self._overlay == "menu":
             self._choose(key)
-        elif key == "tab" and self._unavailable(key):
-            self.say("only a simulation with assets has a market view")
         elif self._shows_market and key in MARKET_LACKS:
             self.say("this key belongs to the consensus view: press Tab first")
         elif self._unavailable(key):
@@ -101,8 +99,6 @@ class App(Controls):
             self._overlay = ""  # the block may not exist in the new execution
 
     def _unavailable(self, key: str) -> bool:
-        if key == "tab":
-            return not self.run.model.info.has_market
         return self.run.REAL and key in REAL_LACKS
 
     def _escape(self) -> None:
@@ -111,7 +107,7 @@ class App(Controls):
             self._overlay = ""
         elif not self.player.cancel_seek():
             self._filter, self._log_back, self._message = "", 0, ""
-            self._chosen = None
+            self._chosen = self._zoom_us = None
 
     def quit(self) -> None:
         """Closes the overlay, or quits if none is open."""
@@ -170,11 +166,13 @@ KEYS: Final[dict[str, Key]] = {
     "space": Key(lambda app: app.player.toggle_pause(), "pause or continue"),
     ":": Key(App.ask_command, "type one of the commands above"),
     "r": Key(App.open_receipt, "open the block with the receipt of your last payment or verb"),
-    "tab": Key(App.switch_view, "switch between the programme, the market and the consensus view"),
+    "tab": Key(App.switch_view, "switch to the next view"),
     ".": Key(lambda app: app.player.step_event(), "run one event"),
     ">": Key(lambda app: app.player.step_block(), "run to the next block"),
     "+": Key(lambda app: app.player.change_speed(1), "faster"),
     "-": Key(lambda app: app.player.change_speed(-1), "slower"),
+    "z": Key(lambda app: app.zoom(closer=True), "zoom into the lanes, down to one block"),
+    "x": Key(lambda app: app.zoom(closer=False), "zoom out (Escape: keep all faults in sight)"),
     "g": Key(App.ask_time, "go to a time; going back executes the run again"),
     "n": Key(
         lambda app: app.player.next_notable(),

@@ -26,6 +26,7 @@ from chainsim.dashboard.panels.headline import header, status
 from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.dashboard.playback.pacing import show_speed
 from chainsim.dashboard.playback.player import Player
+from chainsim.results.values.spans import NEVER_US
 from chainsim.support import wall_clock
 from chainsim.support.text.names import shown_node
 from chainsim.trace.quorums import groups
@@ -36,6 +37,9 @@ MESSAGE_NS: Final = 8_000_000_000
 MIN_PANEL_ROWS: Final = 3
 """A footer that would leave fewer rows covers the panels instead of shrinking them."""
 ROWS_PER_RECEIPT: Final = 15
+ZOOM_FACTOR: Final = 3
+MIN_ZOOM_US: Final = 50_000
+"""The shortest time that the lanes cover, which is about that of one block."""
 
 
 class Display:
@@ -56,6 +60,7 @@ class Display:
         self._party = min(run.simulation.context.clients, default="")
         self._selected = 0
         self._chosen: tuple[Sequence, View] | None = None
+        self._zoom_us: int | None = None
         self._opened: BlockRow | None = None
         """The block of the overlay, which stays while the run goes on."""
         self._overlay = ""
@@ -146,6 +151,16 @@ class Display:
         self.tab, self._overlay = self.run.model.info.tab_after(self.tab), ""
         self._history.forget(0)
 
+    def zoom(self, *, closer: bool) -> None:
+        """Makes the lanes cover a shorter or a longer time, up to the whole run."""
+        shown_us = self.scene().shown_us
+        if closer:
+            self._zoom_us = max(MIN_ZOOM_US, shown_us // ZOOM_FACTOR)
+        elif shown_us * ZOOM_FACTOR < self.run.now_us:
+            self._zoom_us = shown_us * ZOOM_FACTOR
+        else:
+            self._zoom_us = NEVER_US  # also as the run goes on
+
     def scroll(self, lines: int) -> None:
         """Scrolls the event log towards older events, or newer ones if ``lines`` is negative."""
         self._log_back = max(0, self._log_back + lines)
@@ -212,7 +227,7 @@ class Display:
         sides = groups(running, voting.links.dead_at(run.now_us), voting.committee)
         apart = cut_off(sides, voting.committee).difference(margin.taking_part)
         service, is_idle = run.service(), player.idle()
-        has_figures = run.over or self.tab == "consensus"
+        has_figures = run.over or self.tab in ("overview", "consensus")
         reading = self._collector.reading(run, is_idle=is_idle, is_shown=has_figures)
         verdict = statements(run.result) if run.result else []
         verdict += [self._replay(run)] if self._replay else []
@@ -221,6 +236,7 @@ class Display:
         return Scene(
             info=run.model.info,
             model=run.model,
+            lanes=run.lanes,
             probe=probe,
             unable={node.id: voting.inability(node.id) for node in probe.nodes},
             margin=margin,
@@ -241,6 +257,7 @@ class Display:
             party=self._party,
             selected=-1 if self._shows_market else self._selected_row,
             chosen=self._chosen,
+            zoom_us=self._zoom_us,
             fork=fork,
             kept_out=tuple(run.simulation.measurement.service.censors.kept_out()),
             filter=self._filter,

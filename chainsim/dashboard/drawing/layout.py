@@ -3,7 +3,8 @@
 There is one column up to 109 cells, two up to 169, and three beyond. The table of votes stands
 above the first two. Earlier panels in a column get their preferred height first; the panel marked
 ``GROWS`` takes the remaining rows. The programme view and the market view have one column, and from
-160 cells on the consensus panels beside it.
+160 cells on the consensus panels beside it. The view that a run opens with has the picture of the
+lanes on top, across all columns.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ import msgspec
 
 from chainsim.dashboard.drawing.rows import Row
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.panels.flow import fault_rows
+from chainsim.dashboard.panels.lanes import FRAME_ROWS, picture
 from chainsim.dashboard.panels.market import overdue_height
 from chainsim.dashboard.panels.programme import licences
 from chainsim.dashboard.panels.votes import table_rows, votes
@@ -28,8 +29,9 @@ MIN_TABLE_ROWS: Final = 14
 """The height that the table of votes may take even if that is over half of the screen."""
 TALL: Final = 30
 """From this many rows for panels on, the blocks stand in the wider of two columns."""
-MAX_LISTED: Final = 7
-"""A low programme view has rows for this many validators."""
+MIN_LANE_ROWS: Final = 6
+"""The rows that the picture wants for its lanes and the labels of faults on a low screen."""
+MIN_LOG_ROWS: Final = 3
 MIN_LIST_ROWS: Final = 12
 """The rows that the holdings, the due items and the deals need together."""
 GROWS: Final = 0
@@ -58,7 +60,10 @@ def arrange(width: int, lines: range, scene: Scene, overlay: str = "") -> list[P
     """
     if overlay:
         return [Place(overlay, 0, lines.start, width, len(lines))]
-    places = _panels(width, lines, scene)
+    places = []
+    if rows := _picture(scene, width, len(lines)):
+        places.append(Place("lanes", 0, lines.start, width, len(rows), tuple(rows)))
+    places += _panels(width, lines[len(rows) :], scene)
     if (scene.filter or scene.log_back) and all(place.panel != "log" for place in places):
         # The user asks for events, so they take the place of the activity or of the tallest list.
         activity = (place for place in places if place.panel in ("deals", "activity"))
@@ -67,13 +72,33 @@ def arrange(width: int, lines: range, scene: Scene, overlay: str = "") -> list[P
     return places
 
 
+def _picture(scene: Scene, width: int, rows: int) -> list[Row]:
+    """The picture of the lanes, if the view has it and there is room."""
+    if scene.tab != scene.info.tabs[0] or (scene.chosen and rows < TALL):
+        return []  # a selected block needs the rows for its votes
+    below = MIN_LOG_ROWS
+    if scene.fork:
+        below = _branches(scene)[0][2]
+    elif scene.tab == "programme":
+        below = 2 + len(scene.register.groups) + len(licences(scene, width))
+        if not scene.info.faults:
+            below += 2  # the latest deal, unless the labels of faults need its rows
+    height = rows - below if rows < TALL else rows // 2
+    # Lanes that are joined say little, so the panels below give way first.
+    wanted = FRAME_ROWS + min(MIN_LANE_ROWS, len(scene.info.nodes) + bool(scene.info.faults))
+    height = max(height, min(wanted, rows - 1))
+    return picture(scene, width, height) if height >= FRAME_ROWS + 2 else []
+
+
 def _panels(width: int, lines: range, scene: Scene) -> list[Place]:
     top, rows = lines.start, len(lines)
+    if scene.tab == "overview" and not _has_table(scene, rows, MIN_LOG_ROWS):
+        return _column([*_branches(scene), ("log", GROWS, 2)], 0, top, width, rows)
     if scene.shows_market and width < BOTH_VIEWS:
         return _column(_market(scene, width, rows), 0, top, width, rows)
-    if scene.tab == "programme" and width < BOTH_VIEWS:
+    if scene.tab == "programme" and (width < BOTH_VIEWS or not _has_table(scene, rows, 0)):
         return _narrow_programme(scene, width, lines)
-    if scene.tab != "consensus":
+    if scene.tab in ("programme", "market"):
         right = max(79, width * 45 // 100)
         left = width - right - 1
         sizes = _market(scene, left, rows) if scene.shows_market else _programme(scene, left, rows)
@@ -133,19 +158,24 @@ def _column(sizes: list[PanelSize], x: int, y: int, width: int, rows: int) -> li
     return places
 
 
+def _has_table(scene: Scene, rows: int, others: int) -> bool:
+    """Whether the votes are shown below the picture, where other panels need ``others`` rows."""
+    return bool(scene.chosen) or rows - others >= min(table_rows(scene), MIN_TABLE_ROWS)
+
+
 def _narrow_programme(scene: Scene, width: int, lines: range) -> list[Place]:
-    """Places the table of votes, and below it the panels of the programme view."""
+    """Places the panels of the programme view, and above them the votes if there is room."""
+    places = []
+    if _has_table(scene, len(lines), MIN_LIST_ROWS):
+        space = min(table_rows(scene), MIN_TABLE_ROWS, len(lines))
+        table = votes(scene, width, space)[: len(lines)]
+        table += [()] * (space - len(table))
+        places.append(Place("votes", 0, lines.start, width, len(table), tuple(table)))
+        lines = lines[len(table) :]
+    sizes = _programme(scene, width, len(lines))
     if scene.fork:
-        return _below_table(scene, 0, lines, [([*_branches(scene), ("deals", GROWS, 3)], width)])
-    is_brief = scene.is_calm and len(lines) < TALL and not scene.chosen
-    space = 2 + min(len(scene.info.nodes), MAX_LISTED) if is_brief else table_rows(scene)
-    space = min(space, MIN_TABLE_ROWS, len(lines) - 4)  # the cap and one entry stay in sight
-    table = votes(scene, width, space, with_totals=not is_brief)[: len(lines)]
-    table += [()] * (space - len(table))
-    rows = len(lines) - len(table)
-    sizes = _programme(scene, width, rows)
-    below = _column(sizes, 0, lines.start + len(table), width, rows)
-    return [Place("votes", 0, lines.start, width, len(table), tuple(table)), *below]
+        sizes = [*_branches(scene), ("deals", GROWS, 3)]
+    return places + _column(sizes, 0, lines.start, width, len(lines))
 
 
 def _programme(scene: Scene, width: int, rows: int) -> list[PanelSize]:
@@ -154,7 +184,7 @@ def _programme(scene: Scene, width: int, rows: int) -> list[PanelSize]:
     is_stuck = bool(held) and (held[0].is_overdue or not scene.is_calm)
     whole = 2 + len(scene.register.groups) + len(licences(scene, width))
     if rows - whole < MIN_LIST_ROWS:
-        height = min(whole, rows - 2)
+        height = min(whole, rows)
         if is_stuck or height < min(whole, 4):  # a cut table needs four rows to show a token
             height = 1
         return [("programme", height, height), ("due" if is_stuck else "deals", GROWS, 2)]
@@ -191,7 +221,7 @@ def _branches(scene: Scene) -> list[PanelSize]:
 
 
 def _chain(rows: int) -> PanelSize:
-    """The panel of blocks, which shares with the events what votes, faults and finality leave."""
+    """The panel of blocks, which shares with the events what the votes leave."""
     return "chain", max(4, (rows - 16) // 2), 4
 
 
@@ -200,7 +230,6 @@ def _consensus(scene: Scene, rows: int) -> list[PanelSize]:
     n = len(scene.info.nodes)
     return [
         *_branches(scene),
-        ("timeline", 2 + fault_rows(scene), 3),
         _folded_checks(scene),
         ("log", GROWS, 5),
         ("network", n + 5, n + 5),
@@ -221,16 +250,15 @@ def _single(scene: Scene, rows: int) -> list[PanelSize]:
     # One column has no room for both, so the blocks replace the events while one is selected.
     sizes = [*_branches(scene), ("chain" if scene.chosen else "log", GROWS, 2)]
     if rows > 24:
-        sizes[-1:-1] = [("timeline", 2 + fault_rows(scene), 3), ("money", 9, 4)]
+        sizes[-1:-1] = [("money", 9, 4)]
     if rows > 40:
-        sizes[-1:-1] = [("network", n + 5, n + 5), ("finality", 5, 5)]
+        sizes[-1:-1] = [("network", n + 5, n + 5)]
     return sizes
 
 
 def _left(scene: Scene, rows: int) -> list[PanelSize]:
-    faults = ("timeline", 2 + fault_rows(scene), 3)
     blocks = [_chain(rows)] if rows >= TALL else []
-    return [*_branches(scene), faults, ("log", GROWS, 4), *blocks, ("finality", 5, 5)]
+    return [*_branches(scene), ("log", GROWS, 4), *blocks]
 
 
 def _right(scene: Scene, rows: int) -> list[PanelSize]:
@@ -246,12 +274,7 @@ def _right(scene: Scene, rows: int) -> list[PanelSize]:
 def _middle(scene: Scene) -> list[PanelSize]:
     n = len(scene.info.nodes)
     lower = [("activity", GROWS, 4)] if scene.info.has_market else []
-    return [
-        ("network", n + 5, min(n + 5, 12)),
-        ("timeline", 3 + fault_rows(scene), 3),
-        ("finality", 6, 5),
-        *lower,
-    ]
+    return [("network", n + 5, min(n + 5, 12)), *lower]
 
 
 def _far_right(scene: Scene) -> list[PanelSize]:

@@ -28,7 +28,7 @@ from scenarios.schema import LONG_RUN_US, Validator
 MAX_NAME_CELLS: Final = 24
 """A validator with a longer name is shown by its id, because the table has no room for it."""
 
-Tab = Literal["programme", "market", "consensus"]
+Tab = Literal["overview", "programme", "market", "consensus"]
 """The views through which the Tab key cycles."""
 
 
@@ -75,10 +75,8 @@ class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
     def tabs(self) -> tuple[Tab, ...]:
         """The run's views, beginning with the one that it opens with."""
         if not self.has_market:
-            return ("consensus",)
-        if self.has_series:
-            return "programme", "market", "consensus"
-        return ("market", "consensus") if self.clock.is_real else ("consensus", "market")
+            return "overview", "consensus"
+        return "programme" if self.has_series else "overview", "market", "consensus"
 
     def tab_after(self, tab: Tab) -> Tab:
         return self.tabs[(self.tabs.index(tab) + 1) % len(self.tabs)]

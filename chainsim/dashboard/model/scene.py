@@ -13,6 +13,7 @@ from chainsim.checks.base import NotApplicable
 from chainsim.dashboard.actions.prompt import Prompt
 from chainsim.dashboard.model.ballots import Ballot
 from chainsim.dashboard.model.facts import RunInfo, Tab
+from chainsim.dashboard.model.lanes import LaneLog
 from chainsim.dashboard.model.margin import Margin
 from chainsim.dashboard.model.market.reader import Market
 from chainsim.dashboard.model.money import LedgerStatus
@@ -35,8 +36,10 @@ from chainsim.results.wording.branches import Name
 from chainsim.trace.inability import Inability
 from consensus.lazy import lazy
 from consensus.types import Committee, NodeId, Sequence, View
+from scenarios.schema import LONG_RUN_US
 
 MIN_AXIS_US: Final = 30_000_000
+MIN_LANES_US: Final = 20_000_000
 
 
 class Property(msgspec.Struct, frozen=True):
@@ -68,6 +71,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     info: RunInfo
     model: ViewModel
+    lanes: LaneLog
     probe: Probe
     unable: dict[NodeId, Inability | None]
     """For each node, the reason why it couldn't vote even if all its links worked."""
@@ -96,6 +100,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     selected: int = 0
     chosen: tuple[Sequence, View] | None = None
     """The block and view that the user has selected; None follows the run."""
+    zoom_us: int | None = None
+    """The time that the user wants the lanes to cover; None lets the run decide."""
     fork: Fork | None = None
     kept_out: tuple[KeptOut, ...] = ()
     filter: str = ""
@@ -135,12 +141,31 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return self.tab == "market"
 
     @lazy
-    def is_calm(self) -> bool:
-        """Whether all validators take part, and the network serves under an undisputed leader."""
+    def is_serving(self) -> bool:
+        """Whether the network serves under an undisputed leader."""
         if self.fork or self.callers or not self.primary:
             return False
-        is_serving = all(period.state == "serving" for period in self.service.periods[-1:])
-        return is_serving and len(self.margin.taking_part) == self.margin.n
+        return all(period.state == "serving" for period in self.service.periods[-1:])
+
+    @property
+    def is_calm(self) -> bool:
+        """Whether the network serves, and all validators take part."""
+        return self.is_serving and len(self.margin.taking_part) == self.margin.n
+
+    @lazy
+    def shown_us(self) -> int:
+        """The time up to the present that the lanes cover. Unless the user has zoomed, it reaches
+        back to before the first trouble."""
+        if self.zoom_us is not None:
+            return min(self.zoom_us, self.now_us + 1)
+        starts_us = [line.from_us for line in self.model.history.faults[:1]]
+        starts_us += [each.from_us for each in self.service.periods[:2] if each.state != "serving"]
+        since_us = self.now_us - min(starts_us, default=self.now_us)
+        # A run of days is played too fast for a window of seconds.
+        if self.mode == "OVER" or self.now_us > LONG_RUN_US:
+            since_us = self.now_us
+        troubled_us = min(self.now_us, since_us * 5 // 4)
+        return max(troubled_us, min(MIN_LANES_US, self.info.duration_us))
 
     @lazy
     def axis_us(self) -> int:

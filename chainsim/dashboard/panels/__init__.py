@@ -16,7 +16,6 @@ from chainsim.dashboard.panels import (
     day,
     deals,
     events,
-    flow,
     market,
     money,
     network,
@@ -72,19 +71,11 @@ def _money_key(scene: Scene) -> object:
     return scene.model.height, scene.ledger, _reading_key(scene), market, scene.register
 
 
-def _faults_key(scene: Scene) -> object:
-    acted = tuple(scene.model.history.faults)
-    place = scene.now_us * 1_000 // scene.axis_us
-    return acted, scene.info.faults, scene.probe.deeds, place, scene.axis_us
-
-
 PANELS: Final[dict[str, Panel]] = {
     "branches": Panel("Branches", agreement.branches, lambda scene: scene.fork),
     "chain": Panel("Chain (o opens a block)", chain.chain, _chain_key),
     "network": Panel("Network", network.network, _network_key),
     "money": Panel("Money", money.money, _money_key),
-    "finality": Panel("Finality and throughput", flow.finality, _reading_key),
-    "timeline": Panel("Faults", flow.timeline, _faults_key),
     "log": Panel("Events", events.log, _log_key),
     "properties": Panel("Checks", events.properties, lambda scene: scene.properties),
     "programme": Panel("", programme.programme, _programme_key),
@@ -143,7 +134,7 @@ def _title(title: str, scene: Scene, name: str, width: int) -> Row:
         note = f" with {scene.filter!r}"
     if name == "log" and scene.log_back:
         note += f" ({scene.log_back} lines back)"
-    if name in ("finality", "money") and scene.has_old_figures:
+    if name == "money" and scene.has_old_figures:
         note = f": totals at {scene.info.clock.time(scene.reading.requests.end_us)}"
     if name == "parties":
         note = f": {len(scene.market.parties):,}, troubled ones first"

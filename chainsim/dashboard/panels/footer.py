@@ -8,6 +8,7 @@ from chainsim.dashboard.actions.live_faults import LiveFault
 from chainsim.dashboard.actions.prompt import Prompt
 from chainsim.dashboard.drawing.rows import Row, heading, row, span, wrapped
 from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.panels.lanes import legend
 from consensus.declaration import Declaration
 from scenarios.errors import printable
 
@@ -17,6 +18,7 @@ HINTS = (
     ("space", "pause"),
     ("↑↓", "select"),
     ("[]", "blocks"),
+    ("z/x", "zoom"),
     ("c", "crash"),
     ("i", "isolate"),
     ("b", "Byzantine"),
@@ -33,7 +35,7 @@ HINTS = (
     ("u", "undo"),
     ("/", "filter"),
 )
-MARKET_LACKS = ("b", "enter", "[]", "[", "]")
+MARKET_LACKS = ("b", "enter", "z/x", "[]", "[", "]")
 REPLAY_LACKS = (":", "c", "i", "b", "f", "u")
 REAL_LACKS = ("space", "+-", "n/p", *".>+-gnpkubr")
 """Keys and hints unavailable with real processes, because they pause or rewind the run."""
@@ -52,7 +54,7 @@ def _hints(scene: Scene) -> list[tuple[str, str]]:
         return list((first | dict(HINTS)).items())
     if scene.shows_market:
         return [hint for hint in (first | dict(HINTS)).items() if hint[0] not in MARKET_LACKS]
-    return [HINTS[0], ("tab", tab), *HINTS[1:]] if scene.info.has_market else list(HINTS)
+    return [HINTS[0], ("tab", tab), *HINTS[1:]]
 
 
 def footer(scene: Scene, width: int) -> list[Row]:
@@ -106,8 +108,8 @@ def help_rows(
             named.setdefault(what, []).append(key)
     say = protocol.say
     parts = [item_rows(f"{' '.join(same):>11} ", what, width) for what, same in named.items()]
-    legend = [item_rows("  ", say(text), width) for text in (*MARKS, _votes(protocol), *LEGEND)]
-    parts += [[heading("Legend", width), *legend[0]], *legend[1:]]
+    entries = [item_rows("  ", say(text), width) for text in (*MARKS, _votes(protocol), *LEGEND)]
+    parts += [[heading("Legend", width), *entries[0]], *entries[1:]]
     return paged("Keys (? or Escape goes back)", parts, width, height, page)
 
 
@@ -125,7 +127,7 @@ def _votes(protocol: Declaration) -> str:
 MARKS = (
     "★ primary   ▸ selected   ✓ enough votes were signed   - nothing signed",
     "A, B: conflicting versions of one block",
-    "SERVICE: ▁ serving  ░ saturated  ▒ stalled  ▓ changing leader  █ no quorum",
+    "Lanes: " + "  ".join(f"{glyph} {meaning}" for glyph, _, meaning in legend()),
 )
 LEGEND = (
     "OUT lists faulty nodes, and ATTACK what Byzantine ones have done.",

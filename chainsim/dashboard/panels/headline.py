@@ -42,15 +42,6 @@ TONES: Final = {"good": ("✓", "calm"), "warning": ("!", "warn"), "bad": ("✗"
 """(symbol, style) of each tone of a verdict."""
 TAB: Final = 40
 """Rows of figures begin at multiples of this column, and so stay in place as values change."""
-SERVICE_MARKS: Final = {
-    "closed": ("·", "dim"),
-    "serving": ("▁", "ok"),
-    "saturated": ("░", "warn"),
-    "stalled": ("▒", "warn"),
-    "changing-leader": ("▓", "warn"),
-    "no-quorum": ("█", "bad"),
-}
-"""(symbol, style) of each state of the service timeline."""
 MARKS: Final = {"running": "▶", "PAUSED": "‖", "OVER": "■", "ahead": "▶▶", "again": "◀◀"}
 
 
@@ -64,7 +55,7 @@ def header(scene: Scene, width: int) -> list[Row]:
     what = "replay of " if scene.recorded else ""
     clock, end_us, day = scene.info.clock, scene.info.duration_us, scene.ledger.day
     time = stamp(clock, scene.now_us, 6 if mode == "PAUSED" else 3)
-    is_business = scene.tab != "consensus"
+    is_business = scene.tab in ("programme", "market")
     if clock.is_real:
         time = f"{scene.today:%a %F} {time}" if is_business else f"{scene.today} {time}"
     else:
@@ -113,8 +104,8 @@ def status(scene: Scene, width: int, height: int) -> list[Row]:
         "outages": _paragraph("OUT", "warn", situation.outages(scene), width),
         "rejected": _paragraph("FORGED", "warn", forgeries, width),
     }
-    if is_brief and scene.is_calm:  # the table of votes says as much
-        del by_importance["leader"], by_importance["progress"]
+    if is_brief and scene.is_serving:  # the lanes say as much
+        del by_importance["leader"], by_importance["progress"], by_importance["outages"]
     panel_rows = FORK_PANEL_ROWS if scene.fork else PANEL_ROWS
     space = max(height - 2 - panel_rows, min(height - 6, MIN_ROWS))
     shown: dict[str, list[Row]] = {}
@@ -126,8 +117,10 @@ def status(scene: Scene, width: int, height: int) -> list[Row]:
     spare = min(space, height // 10)
     if height < LARGE_SCREEN_ROWS:
         spare = min(spare, height // 3 - sum(map(len, shown.values())))
-    if scene.tab != "consensus":
-        shown["figures"] = [_service(scene, width)] if spare and height >= LARGE_SCREEN_ROWS else []
+    if scene.tab != "consensus" and height < LARGE_SCREEN_ROWS:
+        spare = 0
+    if scene.tab in ("programme", "market"):
+        shown["figures"] = [_service(scene, width)][:spare]
     elif spare > 0:
         shown["figures"] = [_service(scene, width), *_figures(scene, width)][:spare]
     return [one for name in ORDER for one in shown.get(name, ())]
@@ -246,13 +239,12 @@ def _final_harm(scene: Scene, width: int) -> str:
 
 
 def _service(scene: Scene, width: int) -> Row:
-    """The status line on availability: a strip of past states, any impairment and the figures."""
+    """The status line on availability: any impairment, and the figures."""
     service = scene.service
     if not service.periods:
         return _answer("SERVICE", "calm", "starting")
-    marks = [span(*SERVICE_MARKS[it]) for it in service.strip(max(10, (width - LABEL) // 5))]
     now, figures = service.periods[-1], scene.figures[SERVICE]
-    space = width - LABEL - 3 - len(marks)
+    space = width - LABEL - 2
     state = "" if now.state == "serving" else f"{seconds(now.length_us)} {now}; "
     if state and len(state + _listed(scene, figures, width)) > space:
         state = f"{LABELS[now.state]}; "
@@ -260,6 +252,6 @@ def _service(scene: Scene, width: int) -> Row:
         is_extended = scene.info.has_assets and scene.market.extended_until_us
         hours = "day extended" if is_extended else "market closed"
         state = f"{hours}; {LABELS[now.state]}; " if state else f"{hours}; "
-    words = f" {state}{_listed(scene, figures, space - len(state))}"
+    words = f"{state}{_listed(scene, figures, space - len(state))}"
     style = "alarm" if now.state in OUTAGE_STATES else "calm" if now.state == "serving" else "warn"
-    return _answer("SERVICE", style, *marks, words)
+    return _answer("SERVICE", style, words)

@@ -57,7 +57,7 @@ def programme(scene: Scene, width: int, height: int) -> list[Row]:
         *map(row, lines),
         *licences(scene, width),
     ]
-    if 1 < height < len(rows):
+    if 1 < height < 2 + len(lines):  # the tokens matter more than the exchanges
         hidden = len(rows) - height + 1
         rows[height - 1] = row(span(f" {hidden} more rows need a taller window", "dim"))
     return rows[:height]

@@ -14,6 +14,7 @@ from typing import ClassVar, Final
 import msgspec
 
 from chainsim.dashboard.model.facts import BlockRow, planned, run_info
+from chainsim.dashboard.model.lanes import LaneLog
 from chainsim.dashboard.model.view_model import ViewModel
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.values.service.periods import Service
@@ -106,6 +107,7 @@ class LiveRun:
         self.executions = 0
         self.simulation: Simulation
         self.model: ViewModel
+        self.lanes: LaneLog
         self._build()
 
     # State
@@ -392,6 +394,7 @@ class LiveRun:
     def _follow(self) -> None:
         info = run_info(self.simulation, len(self.given))
         self.model = ViewModel(info, self.simulation.measurement.log, self.simulation.context)
+        self.lanes = LaneLog(self.simulation)
         if votes := self.model.ballots.signed_steps[1:]:
             self.simulation.recorder.subscribe(Sent, self.model.ballots.on_sent, votes)
         for kind, read in self.model.readers.items():

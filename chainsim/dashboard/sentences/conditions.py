@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from typing import Final
 
+from chainsim.dashboard.model.lanes import MAX_LAG
 from chainsim.dashboard.model.probe import NodeProbe
 from chainsim.dashboard.model.scene import Scene
 from chainsim.trace.inability import Inability
 from nodes.touched import Deeds
 
-MAX_LAG: Final = 2
-"""The number of blocks by which a validator can trail in normal operation."""
 LABELS: Final = {
     Inability.HALTED: "halted",
     Inability.MUTED: "no longer voting",

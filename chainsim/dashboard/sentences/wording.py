@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any, Final
 
 from chainsim.dashboard.model.facts import RunInfo
@@ -156,16 +156,6 @@ def short_number(minor: int, asset: str, units: Units) -> str:
 def short_amount(minor: int, asset: str, units: Units) -> str:
     """A quantity with its unit: ``1.50m USD`` or ``60,000 oz``."""
     return f"{short_number(minor, asset, units)} {short_unit(asset, units)}"
-
-
-def sparkline(values: Sequence[int | None]) -> str:
-    """One bar character per value, scaled to the maximum; a space for None."""
-    top = max((value for value in values if value is not None), default=0)
-    bars = "▁▂▃▄▅▆▇█"
-    return "".join(
-        " " if value is None else bars[0] if not top else bars[min(7, value * 8 // (top + 1))]
-        for value in values
-    )
 
 
 def bar(part: int, whole: int, width: int) -> str:

@@ -1,0 +1,247 @@
+"""Records what each validator did over time, and how long requests waited.
+
+The handlers are on the simulation's hot path, so they only append times. A cell is then found by
+bisection, and a frame costs the same however long the run is.
+"""
+
+from __future__ import annotations
+
+from array import array
+from bisect import bisect_left
+from collections import defaultdict, deque
+from collections.abc import Iterator, Sequence
+from enum import IntEnum, auto
+from functools import lru_cache, partial
+from itertools import pairwise
+from typing import Final
+
+from chainsim.report.story.faults import EVENTS
+from chainsim.report.summary.lanes import ABSENCES
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.values.spans import NEVER_US
+from chainsim.runs.build import Simulation
+from chainsim.trace import records
+from chainsim.trace.quorums import groups
+from consensus.declaration import LEADER_ELECTED
+from consensus.types import NodeId
+from scenarios.values.units import HOUR_US
+
+MAX_LAG: Final = 2
+"""The number of blocks by which a validator can trail in normal operation."""
+MIN_IDLE_US: Final = 4 * HOUR_US
+"""A time of this length without a request or a change of a fault counts as idle."""
+
+
+class LaneState(IntEnum):
+    """What a cell of a lane shows. Of several states in one cell, the last one here wins."""
+
+    IDLE = auto()
+    EXECUTES = auto()
+    VOTES = auto()
+    LEADS = auto()
+    IMPAIRED = auto()
+    CATCHES_UP = auto()
+    WANTS_LEADER = auto()
+    SIDE = auto()
+    CUT_OFF = auto()
+    BRANCH = auto()
+    CHEATS = auto()
+    FROZEN = auto()
+    DOWN = auto()
+
+
+Mark = tuple[LaneState, str]
+"""A state, and the name of the side or the branch if it is about one."""
+NO_MARK: Final[Mark] = (LaneState.IDLE, "")
+Stretch = tuple[int, int, Mark]
+"""A mark that lasts from one time until just before another."""
+
+_times = partial(array, "q")
+
+
+class LaneLog:
+    """A trace subscriber with the history of the lanes and charts. Subscribe it after the run's
+    measurement, which it reads."""
+
+    def __init__(self, simulation: Simulation) -> None:
+        self._world: Final = simulation.world
+        self._requests: Final = simulation.measurement.log
+        self._history: Final = self._requests.history
+        self._voting: Final = simulation.measurement.service.voting
+        self._acts: Final[dict[tuple[NodeId, LaneState], array[int]]] = defaultdict(_times)
+        """The times at which each node did something that takes only an instant."""
+        self._conditions: Final[dict[NodeId, list[tuple[int, Mark]]]] = defaultdict(list)
+        self._reached_us: Final[dict[NodeId, array[int]]] = defaultdict(_times)
+        """When each node first reached each height, from 1."""
+        self._height = 0
+        self._open: Final[deque[RequestRow]] = deque()
+        """The requests from the oldest open one on."""
+        self._oldest_changed_us: Final = _times([-1])
+        self._oldest_us: Final = _times([NEVER_US])
+        """After each of those changes: when the oldest open request was offered."""
+        self._final_us: Final = _times()
+        self._waits_us: Final = _times()
+        self._longest_us: Final = lru_cache(1024)(self._longest_between)
+        self._busy_us = 0
+        self._idle: Final[list[tuple[int, int]]] = []
+
+        subscribe, protocol = simulation.recorder.subscribe, self._history.protocol
+        if protocol.shows_votes:
+            proposal, *votes = protocol.agreement
+            subscribe(records.Signed, partial(self._act, LaneState.LEADS), [proposal])
+            subscribe(records.Signed, partial(self._act, LaneState.VOTES), votes)
+        subscribe(records.Reached, partial(self._act, LaneState.LEADS), [LEADER_ELECTED])
+        # Not the signed message: a validator signs an old one again for a peer that reboots.
+        wants_leader = partial(self._act, LaneState.WANTS_LEADER)
+        subscribe(records.Reached, wants_leader, ["view-change-started"])
+        subscribe(records.Executed, self._on_height)
+        subscribe(records.Installed, self._on_height)
+        for kind in (records.NodeChanged, records.FaultChanged, records.Hindered, records.Moved):
+            subscribe(kind, self._on_change)
+        subscribe(records.Offered, self._on_offered)
+        subscribe(records.Final, self._on_final)
+        subscribe(records.Refused, self._note_oldest)
+
+    # Queries. A column lasts from one of the ``edges_us`` until just before the next.
+
+    def lane(
+        self, node: NodeId, edges_us: Sequence[int], further: Sequence[Stretch] = ()
+    ) -> list[Mark]:
+        """The mark of each column, given ``further`` stretches that only the caller knows."""
+        marks = [NO_MARK] * (len(edges_us) - 1)
+        for state in LaneState:
+            if times_us := self._acts.get((node, state)):
+                places = [bisect_left(times_us, edge_us) for edge_us in edges_us]
+                for column, (first, last) in enumerate(pairwise(places)):
+                    if first < last:
+                        marks[column] = state, ""
+        for from_us, until_us, mark in (*self._stretches(node), *further):
+            first = max(0, bisect_left(edges_us, from_us + 1) - 1)
+            for column in range(first, min(len(marks), bisect_left(edges_us, until_us))):
+                marks[column] = max(marks[column], mark)
+        return marks
+
+    def _stretches(self, node: NodeId) -> Iterator[Stretch]:
+        changes = [*self._conditions[node], (NEVER_US, NO_MARK)]
+        for (from_us, mark), (until_us, _) in pairwise(changes):
+            if from_us < until_us and mark != NO_MARK:
+                yield from_us, until_us, mark
+
+    def reached_us(self, node: NodeId, height: int) -> int:
+        """When a node first had a block of this height; ``NEVER_US`` if it has had none."""
+        times_us = self._reached_us[node]
+        return times_us[height - 1] if height <= len(times_us) else NEVER_US
+
+    def finals(self, edges_us: Sequence[int]) -> list[int]:
+        """The number of requests that became final in each column."""
+        places = [bisect_left(self._final_us, edge_us) for edge_us in edges_us]
+        return [last - first for first, last in pairwise(places)]
+
+    def waits_us(self, edges_us: Sequence[int]) -> list[int]:
+        """The longest wait of the requests that became final in each column, or outlasted it."""
+        places = [bisect_left(self._final_us, edge_us) for edge_us in edges_us]
+        waits_us = []
+        for (first, last), end_us in zip(pairwise(places), edges_us[1:], strict=True):
+            oldest_us = self._oldest_us[bisect_left(self._oldest_changed_us, end_us) - 1]
+            waits_us.append(max(self._longest_us(first, last), end_us - oldest_us))
+        return waits_us
+
+    def _longest_between(self, first: int, last: int) -> int:
+        return max(self._waits_us[first:last], default=0)
+
+    def idle(self, now_us: int) -> list[tuple[int, int]]:
+        """The long times in which no request waited, and no fault began or ended."""
+        if self._is_idle(now_us):
+            return [*self._idle, (self._busy_us, now_us)]
+        return self._idle
+
+    def _is_idle(self, now_us: int) -> bool:
+        return now_us - self._busy_us >= MIN_IDLE_US and self._oldest_us[-1] == NEVER_US
+
+    # Validators
+
+    def _act(self, state: LaneState, record: records.Record) -> None:
+        self._acts[record.node, state].append(record.at_us)
+
+    def _on_height(self, record: records.Executed | records.Installed) -> None:
+        if record.replayed:
+            return
+        reached_us = self._reached_us[record.node]
+        reached_us.extend([record.at_us] * (record.sequence - len(reached_us)))
+        self._height = max(self._height, record.sequence)
+        if isinstance(record, records.Installed) or self._height - record.sequence > MAX_LAG:
+            self._act(LaneState.CATCHES_UP, record)
+        elif self._history.protocol.opaque and record.node == self._history.elected:
+            self._act(LaneState.LEADS, record)
+        elif self._history.protocol.opaque or record.node not in self._history.committee:
+            self._act(LaneState.EXECUTES, record)
+
+    def _on_change(self, record: records.Record) -> None:
+        self._note_busy(record.at_us)
+        apart, impaired = self._apart(), self._impaired()
+        for node in (host.id for host in self._world.validators):
+            mark = apart.get(node, NO_MARK)
+            if node in impaired:
+                mark = max(mark, (LaneState.IMPAIRED, ""))
+            # A process that has yet to boot for the first time has not failed.
+            if node in self._history.stops and (stop := self._history.stopped(node)):
+                mark = (LaneState.DOWN if stop == "down" else LaneState.FROZEN), ""
+            changes = self._conditions[node]
+            if not changes or changes[-1][1] != mark:
+                changes.append((record.at_us, mark))
+
+    def _apart(self) -> dict[NodeId, Mark]:
+        """The marks of the nodes that dead links separate from the main part of the network."""
+        committee, dead = self._voting.committee, self._voting.links.dead()
+        marks: dict[NodeId, Mark] = {}
+        if not dead:
+            return marks
+        sides = groups(committee.ids, dead, committee)
+        is_split = sum(len(side) > 1 for side in sides) > 1
+        for number, side in enumerate(sides, start=1):
+            if is_split and 1 < len(side) < committee.quorum:
+                marks |= dict.fromkeys(side, (LaneState.SIDE, str(number % 10)))
+        for node in (host.id for host in self._world.validators):
+            peers = set(committee.ids) - {node}
+            if peers and all((node, peer) in dead or (peer, node) in dead for peer in peers):
+                marks[node] = LaneState.CUT_OFF, ""
+        return marks
+
+    def _impaired(self) -> set[NodeId]:
+        """The nodes under a lasting fault that has no state of its own. A fault of all validators
+        sets none apart, and would hide all that they do."""
+        impaired: set[NodeId] = set()
+        kinds = {line.index: line.kind for line in self._history.faults}
+        for index, nodes in self._voting.hit.items():
+            hits_all = set(nodes).issuperset(self._voting.committee.ids)
+            if kinds[index] not in (*ABSENCES, *EVENTS) and not hits_all:
+                impaired.update(nodes)
+        return impaired
+
+    # Requests. The central bank's probes are not among the log's rows, and don't count.
+
+    def _on_offered(self, record: records.Offered) -> None:
+        if request := self._requests.rows.get((record.node, record.ticket)):
+            self._open.append(request)
+            self._note_oldest(record)
+
+    def _on_final(self, record: records.Final) -> None:
+        request = self._requests.sent(record.node, record.number)
+        if request and (request.client, request.ticket) in self._requests.rows:
+            self._final_us.append(record.at_us)
+            self._waits_us.append(record.at_us - (request.offered_us or 0))
+            self._note_oldest(record)
+
+    def _note_oldest(self, record: records.Record) -> None:
+        self._note_busy(record.at_us)
+        while self._open and not self._open[0].open:
+            self._open.popleft()
+        oldest_us = (self._open[0].offered_us or 0) if self._open else NEVER_US
+        if oldest_us != self._oldest_us[-1]:
+            self._oldest_changed_us.append(record.at_us)
+            self._oldest_us.append(oldest_us)
+
+    def _note_busy(self, at_us: int) -> None:
+        if self._is_idle(at_us):
+            self._idle.append((self._busy_us, at_us))
+        self._busy_us = at_us
