@@ -19,7 +19,6 @@ from pathlib import Path
 import chainsim
 from chainsim.api.loading import load
 from chainsim.dashboard.app import App
-from chainsim.dashboard.model.market.wording import LABELS
 from chainsim.report.observed import observe
 from chainsim.report.outages import days_with_outages
 from chainsim.report.story.recovery import interruptions, recovery_of
@@ -167,7 +166,7 @@ def report_agrees(trial: Trial) -> Iterator[str]:
 
 
 def dashboard_agrees(trial: Trial) -> Iterator[str]:
-    """Just before each fault ends, the dashboard calls no more "held up" than the summary's peak,
+    """Just before each fault ends, the dashboard has no more waiting than the summary's peak,
     and marks the parties that the summary has as absent. At the end, it has the same figures."""
     app = App(live(trial.scenario), 1_000)
     peak = trial.summary.measured["value_held_up"].value
@@ -178,9 +177,9 @@ def dashboard_agrees(trial: Trial) -> Iterator[str]:
         market = app.scene().market
         if market.table.until_us != at_us:
             continue  # a market with many rows is not read for each frame
-        for state, sums in market.standing.items():
-            value = sums["EUR"].value if LABELS[state] == "held up" and "EUR" in sums else 0
-            yield _unless(value <= peak, f"the dashboard has {value} held up, the summary {peak}")
+        if waiting := market.standing["held"].get("EUR"):
+            value = waiting.value
+            yield _unless(value <= peak, f"the dashboard has {value} waiting, the summary {peak}")
         for client, party in market.parties.items():
             if party.absence:
                 is_unserved = at_us in trial.absent(client) | trial.outages

@@ -74,16 +74,18 @@ def arrange(width: int, lines: range, scene: Scene, overlay: str = "") -> list[P
 
 def _picture(scene: Scene, width: int, rows: int) -> list[Row]:
     """The picture of the lanes, if the view has it and there is room."""
-    if scene.tab != scene.info.tabs[0] or (scene.chosen and rows < TALL):
-        return []  # a selected block needs the rows for its votes
+    # On a low screen, a selected block or a search of the events needs the rows.
+    is_displaced = rows < TALL and (scene.chosen or scene.filter or scene.log_back)
+    if scene.tab != scene.info.tabs[0] or is_displaced:
+        return []
     below = MIN_LOG_ROWS
     if scene.fork:
         below = _branches(scene)[0][2]
     elif scene.tab == "programme":
-        below = 2 + len(scene.register.groups) + len(licences(scene, width))
+        below = _tokens_height(scene, width)
         if not scene.info.faults:
             below += 2  # the latest deal, unless the labels of faults need its rows
-    height = rows - below if rows < TALL else rows // 2
+    height = rows - below if rows < TALL else rows * 2 // 5
     # Lanes that are joined say little, so the panels below give way first.
     wanted = FRAME_ROWS + min(MIN_LANE_ROWS, len(scene.info.nodes) + bool(scene.info.faults))
     height = max(height, min(wanted, rows - 1))
@@ -166,7 +168,7 @@ def _has_table(scene: Scene, rows: int, others: int) -> bool:
 def _narrow_programme(scene: Scene, width: int, lines: range) -> list[Place]:
     """Places the panels of the programme view, and above them the votes if there is room."""
     places = []
-    if _has_table(scene, len(lines), MIN_LIST_ROWS):
+    if _has_table(scene, len(lines), _tokens_height(scene, width) + MIN_LIST_ROWS):
         space = min(table_rows(scene), MIN_TABLE_ROWS, len(lines))
         table = votes(scene, width, space)[: len(lines)]
         table += [()] * (space - len(table))
@@ -178,11 +180,15 @@ def _narrow_programme(scene: Scene, width: int, lines: range) -> list[Place]:
     return places + _column(sizes, 0, lines.start, width, len(lines))
 
 
+def _tokens_height(scene: Scene, width: int) -> int:
+    return 2 + len(scene.register.groups) + len(licences(scene, width))
+
+
 def _programme(scene: Scene, width: int, rows: int) -> list[PanelSize]:
     """The panels of the programme view. The programme gives way to what is overdue."""
     held = scene.market.held
     is_stuck = bool(held) and (held[0].is_overdue or not scene.is_calm)
-    whole = 2 + len(scene.register.groups) + len(licences(scene, width))
+    whole = _tokens_height(scene, width)
     if rows - whole < MIN_LIST_ROWS:
         height = min(whole, rows)
         if is_stuck or height < min(whole, 4):  # a cut table needs four rows to show a token

@@ -165,7 +165,7 @@ def label(text: str, name: str) -> str:
 
 def table_row(text: str, name: str) -> list[str]:
     """The cells that follow a validator's name or a total's label in the table of votes."""
-    table = text.partition("\n─ ")[2]
+    table = re.split("─ (?:Block |Validators)", text, maxsplit=1)[-1]
     found = re.search(rf"^[ ▸][ ★] +{name}  +(.*)$", table, re.MULTILINE)
     return re.split("  +", found[1]) if found else []
 

@@ -85,7 +85,7 @@ def test_status_lines_match_the_simulation_state(name: str) -> None:
 
 @pytest.mark.slow
 def test_money_line_reports_a_safety_violation() -> None:
-    app = App(live(load("amnesia-beyond-f", FAST)), 1_000)
+    app = in_view(App(live(load("amnesia-beyond-f", FAST)), 1_000), "consensus")
     until(app.run, 12_000_000)
     text = screen(app, 120, 40)
     assert label(text, "MONEY").startswith("✗ NOT SAFE: ")

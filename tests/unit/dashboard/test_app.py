@@ -13,7 +13,7 @@ from chainsim.dashboard.app import KEYS, App
 from chainsim.dashboard.panels.footer import LEGEND
 from chainsim.dashboard.playback.breakpoints import EVENTS, BadBreakpoint, parse
 from chainsim.dashboard.sentences.view_causes import why
-from chainsim.dashboard.sentences.wording import bar, sparkline, stamp
+from chainsim.dashboard.sentences.wording import bar, stamp
 from chainsim.support.text.moments import Clock
 from chainsim.trace.records import Executed, FaultChanged, Reached
 from scenarios.loader import load
@@ -202,7 +202,6 @@ def test_view_change_records_its_first_requester_and_the_primarys_fault() -> Non
 
 def test_times_and_bars_are_formatted_compactly() -> None:
     assert [stamp(Clock(), 1_234_567, digits) for digits in (3, 6)] == ["1.234", "1.234567"]
-    assert sparkline([0, 1, None, 7]) == "▁▂ █"
     assert [bar(part, 4, 4) for part in (0, 1, 4, 9)] == ["□□□□", "■□□□", "■■■■", "■■■■"]
 
 

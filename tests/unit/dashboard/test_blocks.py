@@ -8,13 +8,22 @@ import pytest
 
 from chainsim.dashboard.app import App
 from scenarios.loader import load_text
-from tests.unit.dashboard.support import EVENING, HOUR_US, PAYMENT, arrive, live, screen, until
+from tests.unit.dashboard.support import (
+    EVENING,
+    HOUR_US,
+    PAYMENT,
+    arrive,
+    in_view,
+    live,
+    screen,
+    until,
+)
 
 pytestmark = pytest.mark.slow
 
 
 def after(at_us: int, *keys: str) -> App:
-    app = App(live(), 1_000)
+    app = in_view(App(live(), 1_000), "consensus")
     until(app.run, at_us)
     for key in keys:
         app.press(key)
@@ -56,7 +65,7 @@ def test_a_rewind_closes_the_opened_block() -> None:
 
 def test_a_block_opened_from_the_market_view_explains_its_refusal() -> None:
     step = PAYMENT.format("10:00", 901).replace("PAYMENT_QUEUE", "TRANSFER")
-    app = App(live(load_text(EVENING + step)), 1_000)
+    app = in_view(App(live(load_text(EVENING + step)), 1_000), "market")
     until(app.run, 11 * HOUR_US)
     app.press("o")
     text = screen(app, 100, 24)

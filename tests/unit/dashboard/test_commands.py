@@ -256,7 +256,7 @@ def test_stranger_replaces_a_validator_at_the_prompt() -> None:
 def test_the_screen_follows_a_candidate_until_it_fails_and_is_expelled() -> None:
     app = App(live(load("sandbox", ["workload[0].stop=3s", "consensus.signatures=fast"])), 1_000)
     text = command(app, "admit zed; isolate zed", 5_000_000)
-    wide = screen(app, 100, 40)
+    wide = screen(app, 100, 60)
     assert f"candidate, {app.run.model.height} behind, cut off" in wide
     assert "waits for zed to catch up" in wide
     assert "zed must catch up before its seat is voted" in text
@@ -322,11 +322,8 @@ def test_crash_key_crashes_a_restarted_validator_again() -> None:
     assert not app.run.simulation.world.network.hosts["exchange-b"].up
 
 
-def test_faults_panel_plans_no_more_of_a_crash_that_a_restart_has_ended() -> None:
-    shown = screen(in_view(revived(), "consensus"), 200, 60)
-    [bar] = re.findall(r"your crash .* (\S+) inactive", shown)
-    assert "█" in bar
-    assert "░" not in bar
+def test_label_of_a_crash_ends_with_the_restart_that_has_ended_it() -> None:
+    assert re.search(r"┌crash .*, \S+ to \S+", screen(revived(), 200, 60))
 
 
 def test_help_command_lists_all_commands_on_its_first_page() -> None:

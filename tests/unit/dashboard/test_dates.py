@@ -90,9 +90,9 @@ def test_run_with_real_days_shows_dates_clock_times_and_party_names() -> None:
     assert "PAUSED  2021-03-05 00:10:00.000000  height" in text
     assert " 00:04:00.000 ! mof's client process is down" in text
     assert "crash begins: mof, v3, mof's client" in text
-    assert "2021-03-05 00:04:00 to 00:14:00" in text
     assert "mof boots at 2021-03-05 00:10:00.000001" in text
     assert ".desk" not in text
+    assert "since 00:04:00" in screen(in_view(app, "programme"), 200, 60)
 
 
 @pytest.mark.slow

@@ -66,13 +66,15 @@ def test_final_frame_shows_the_figures_of_the_summary(scenario: Scenario, tmp_pa
 
 
 def test_open_requests_count_with_their_wait_so_far_during_an_outage() -> None:
-    app = App(live(outage()), 1_000)
+    app = in_view(App(live(outage()), 1_000), "consensus")
     until(app.run, 11_000_000)
     text = screen(app, 80, 24)
     assert "p99 at least 10 s" in label(text, "FINALITY")
     assert "no quorum; uptime " in label(text, "SERVICE")
     assert ", time down at least 10" in label(text, "SERVICE")
-    assert re.search(r" p99   .█\S+ peak 10 s", screen(app, 200, 60))
+    assert re.search(
+        r" waiting time .*\n +max 10 s +.*█\n", screen(in_view(app, "overview"), 80, 30)
+    )
 
 
 def test_newly_declared_figure_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -85,7 +87,7 @@ def test_figures_of_a_large_run_refresh_rarely_but_are_exact_when_paused(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(readings, "ROWS_PER_FRAME", baseline().transactions.offered // 4)
-    app = App(live(), 1_000)
+    app = in_view(App(live(), 1_000), "consensus")
     read_us = []
     for at_us in range(500_000, 1_300_000, 100_000):
         until(app.run, at_us)

@@ -10,6 +10,7 @@ from scenarios.loader import load
 from tests.unit.dashboard.support import (
     arrive,
     finish,
+    in_view,
     label,
     live,
     screen,
@@ -47,7 +48,7 @@ for = "1s"
 
 def reconfiguring_app(at_us: int) -> App:
     """An app in which exchange-b joins the committee at 3 s and v0 leaves at 14 s."""
-    app = App(live(load("add-and-remove-validator")), 1_000)
+    app = in_view(App(live(load("add-and-remove-validator")), 1_000), "consensus")
     until(app.run, at_us)
     return app
 
@@ -81,7 +82,7 @@ def test_dashboard_lists_validators_and_full_observers(more: str) -> None:
 
 
 def test_observer_does_not_affect_the_quorum_margin() -> None:
-    app = App(live(small(OBSERVERS)), 1_000)
+    app = in_view(App(live(small(OBSERVERS)), 1_000), "consensus")
     until(app.run, 900_000)
     text = screen(app, 80, 24)
     assert label(text, "QUORUM").startswith("4 of 4 validators take part; 3 needed. 2 more")
@@ -96,7 +97,7 @@ def test_observer_does_not_affect_the_quorum_margin() -> None:
 
 
 def test_observer_adds_no_vote_to_its_side_of_a_partition() -> None:
-    app = App(live(small(OBSERVERS, SPLIT)), 1_000)
+    app = in_view(App(live(small(OBSERVERS, SPLIT)), 1_000), "consensus")
     until(app.run, 3_500_000)
     text = screen(app, 120, 40)
     assert "needs 3 validators, but the network is split 2 | 2" in text

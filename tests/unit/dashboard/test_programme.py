@@ -86,7 +86,7 @@ def test_figures_equal_those_that_show_reads_from_the_saved_run(tmp_path) -> Non
 
 
 def test_each_deal_and_refusal_takes_one_line() -> None:
-    panel = screen(market(), 80, 50).partition("─ Activity")[2].partition("─ The day")[0]
+    panel = screen(market(), 80, 66).partition("─ Activity")[2].partition("─ The day")[0]
     assert sorted(" ".join(line.split()[1:]) for line in panel.strip().splitlines()[1:]) == [
         "ash buys 100 USD B0 at 98.00 from the finance ministry",
         "ash buys 300 USD B1 at 98.00 from the finance ministry",
@@ -155,5 +155,5 @@ def test_tokens_that_do_not_fit_are_counted_and_a_second_issue_shows_no_refusal(
     for line in ("issue 100 oz GOLD to asia-fund", "crash exchange-b"):
         press(app, ":", *line, "enter")
     until(app.run, 12_000_000)
-    assert "more rows need a taller window" in screen(app, 80, 26)
+    assert "more rows need a taller window" in screen(app, 80, 22)
     assert "is fixed" not in screen(app, 200, 60)

@@ -10,6 +10,7 @@ from tests.unit.dashboard.support import (
     HOUR_US,
     PAYMENT,
     finish,
+    in_view,
     label,
     live,
     screen,
@@ -23,7 +24,7 @@ TOO_SHORT = EXTENDED.replace('"3h"', '"30m"')
 
 
 def at(text: str, hour: float) -> App:
-    app = App(live(load_text(text)), 1_000)
+    app = in_view(App(live(load_text(text)), 1_000), "market")
     until(app.run, int(hour * HOUR_US))
     return app
 

@@ -6,7 +6,16 @@ import pytest
 
 from chainsim.dashboard.app import App
 from scenarios.loader import load_text
-from tests.unit.dashboard.support import EVENING, HOUR_US, PAYMENT, TEXT, live, screen, until
+from tests.unit.dashboard.support import (
+    EVENING,
+    HOUR_US,
+    PAYMENT,
+    TEXT,
+    in_view,
+    live,
+    screen,
+    until,
+)
 
 pytestmark = [pytest.mark.slow, pytest.mark.parametrize("protocol", ["raft", "qbft"])]
 
@@ -14,7 +23,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.parametrize("protocol", ["raft", "qb
 def test_names_that_contain_terms_of_pbft_are_not_translated(protocol: str) -> None:
     validators = '[{ id = "view" }, { id = "backup" }, { id = "sequence" }, { id = "v3" }]'
     text = EVENING.replace("= 4", f'= {validators}\nconsensus.protocol = "{protocol}"')
-    app = App(live(load_text(text + PAYMENT.format("16:30", 100))), 1_000)
+    app = in_view(App(live(load_text(text + PAYMENT.format("16:30", 100))), 1_000), "market")
     until(app.run, 17 * HOUR_US)
     assert "Primary Dealer One to Sea View Bank" in screen(app, 80, 24)
     app.press("tab")
@@ -25,7 +34,7 @@ def test_names_that_contain_terms_of_pbft_are_not_translated(protocol: str) -> N
         assert phrase in shown
     assert "view" in app.scene().footer
     app.press("?")
-    assert "the market and the consensus view" in screen(app, 200, 60)
+    assert "switch to the next view" in screen(app, 200, 60)
 
 
 def test_no_panel_uses_terms_of_pbft_during_a_change_of_leader(protocol: str) -> None:

@@ -27,7 +27,7 @@ FAST = "consensus.signatures=fast"
 
 
 def paused(name: str, at_us: int, *settings: str) -> App:
-    app = App(live(load(name, [FAST, *settings])), 1_000)
+    app = in_view(App(live(load(name, [FAST, *settings])), 1_000), "consensus")
     until(app.run, at_us)
     return app
 
@@ -77,7 +77,9 @@ def test_view_change_shows_who_wants_which_view_and_who_would_lead(
     protocol: str, view: str
 ) -> None:
     text = TEXT.replace("[consensus]", f'[consensus]\nprotocol = "{protocol}"')
-    app = App(live(load_text(text.replace('for = "1s"', 'for = "9s"'))), 1_000)
+    app = in_view(
+        App(live(load_text(text.replace('for = "1s"', 'for = "9s"'))), 1_000), "consensus"
+    )
     until(app.run, 1_000_000)
     while not app.run.over and len(app.scene().callers) < 2:
         app.run.step()
@@ -112,7 +114,10 @@ def test_keys_select_blocks_and_escape_follows_the_run_again() -> None:
 
 def test_joined_rows_keep_the_leader_and_each_state() -> None:
     text = TEXT.replace("validators = 4", "validators = 25").replace('at = "1s"', 'at = "0s"')
-    app = App(live(load_text(text.replace('node = "v0"', 'nodes = ["v7", "v20"]'))), 1_000)
+    app = in_view(
+        App(live(load_text(text.replace('node = "v0"', 'nodes = ["v7", "v20"]'))), 1_000),
+        "consensus",
+    )
     until(app.run, 320_000)
     app.press("up")
     shown = screen(app, 80, 24)

@@ -23,6 +23,7 @@ def frames(hour: int) -> Work:
 
     run = LiveRun(load("national-day"), Recorder)
     app, cpu_ns, wall_ns = App(run, None), [], 0
+    app.tab = "market"
     with gc_disabled():
         for at_us in range(hour * HOUR_US, (hour + 1) * HOUR_US + 1, FRAME_US):
             run.advance(at_us, NEVER_NS)

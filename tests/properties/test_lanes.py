@@ -1,0 +1,224 @@
+"""Every cell of the dashboard's lanes and charts follows from the trace of a generated run.
+
+The oracle reads the trace file as JSON, and asks of each cell what happened in it. Three facts are
+not in that file: dead links come from their records, and deeds and branches from the run's result.
+"""
+
+from __future__ import annotations
+
+import gzip
+import json
+from collections import defaultdict
+from collections.abc import Iterator
+from fractions import Fraction
+from itertools import pairwise
+from math import ceil, inf
+from pathlib import Path
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from chainsim.dashboard.app import App
+from chainsim.dashboard.panels.lanes import picture
+from chainsim.dashboard.panels.time_axis import time_axis
+from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.testing.generator import generate
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Hindered
+from tests.cases import sized
+from tests.unit.dashboard.support import until
+
+pytestmark = pytest.mark.slow
+
+Event = dict[str, Any]
+RANKS = "·▪━█~»?0123456789░ABCDEFGH‼‖╳"  # noqa: RUF001
+"""The glyphs in ascending order of precedence."""
+STOPS = {"down": RANKS[-1], "paused": "‖"}
+NOT_IMPAIRING = {
+    "crash", "pause", "isolate", "partition", "late-start", "power-loss", "restart", "change-view",
+    "diverge", "bit-rot", "revoke-licence", "add-validator", "remove-validator", "rotate-key",
+}  # fmt: skip
+MAX_EVENTS = 60_000
+WIDTH, HEIGHT = 120, 200
+
+
+class Oracle:
+    """The periods in which each node deserves each glyph, and the life of each request."""
+
+    def __init__(self, run: LiveRun, events: list[Event]) -> None:
+        self._run = run
+        self.periods = defaultdict[str, list[tuple[float, float, str]]](list)
+        self.requests: list[dict[str, float]] = []
+        self._acts(events)
+        self._conditions(events)
+        self._requests(events)
+
+    def _acts(self, events: list[Event]) -> None:
+        protocol, history = self._run.model.info.protocol, self._run.model.history
+        proposal, *votes = protocol.agreement if protocol.shows_votes else ("",)
+        top, elected, term = 0, "", -1
+        for event in events:
+            node, glyph = event["node"], ""
+            if event["record"] == "signed":
+                glyph = {proposal: "█", **dict.fromkeys(votes, "━")}.get(event["type"], "")
+            elif event.get("event") == "view-change-started":
+                glyph = "?"
+            elif event.get("event") == "leader-elected":
+                glyph = "█"
+                if event["view"] >= term:
+                    elected, term = node, event["view"]
+            elif event["record"] in ("executed", "installed") and not event["replayed"]:
+                top = max(top, event["sequence"])
+                if event["record"] == "installed" or event["sequence"] < top - 2:
+                    glyph = "»"
+                elif protocol.opaque:
+                    glyph = "█" if node == elected else "▪"
+                elif node not in history.epochs.at(event["sequence"]):
+                    glyph = "▪"
+            if glyph:
+                self.periods[node].append((event["at_us"], event["at_us"] + 1, glyph))
+
+    def _conditions(self, events: list[Event]) -> None:
+        states: dict[str, str] = {}
+        faults: dict[int, Event] = {}
+        dead: frozenset[tuple[str, str]] = frozenset()
+        height, changes = 0, []
+        for event in events:
+            if event["record"] == "executed":
+                height = max(height, event["sequence"])
+            elif event["record"] in ("node", "fault", "links"):
+                changes.append((event, self._run.model.history.epochs.at(height + 1)))
+        for (event, committee), (after, _) in pairwise([*changes, ({"at_us": inf}, None)]):
+            if event["record"] == "node":
+                states[event["node"]] = event["state"]
+            elif event["record"] == "fault":
+                faults[event["index"]] = event
+            else:
+                dead = event["dead"]
+            marks = [(node, STOPS[state]) for node, state in states.items() if state in STOPS]
+            for fault in faults.values():
+                spares_some = set(committee.ids) - set(fault["nodes"])
+                if fault["active"] and fault["kind"] not in NOT_IMPAIRING and spares_some:
+                    marks += [(node, "~") for node in fault["nodes"]]
+            marks += self._separated(committee.ids, committee.quorum, dead)
+            for node, glyph in marks:
+                if node in states and event["at_us"] < after["at_us"]:
+                    self.periods[node].append((event["at_us"], after["at_us"], glyph))
+
+    def _separated(self, members, quorum, dead) -> Iterator[tuple[str, str]]:
+        def peers(node: str) -> set[str]:
+            return {other for other in members if dead.isdisjoint({(node, other), (other, node)})}
+
+        sides = []
+        for node in members:
+            side = {node}
+            for _ in members:
+                side = side.union(*map(peers, side))
+            if len(side) > 1 and side not in sides:
+                sides.append(side)
+        for number, side in enumerate(sorted(sides, key=len, reverse=True), start=1):
+            if len(sides) > 1 and len(side) < quorum:
+                yield from ((node, str(number)) for node in side)
+        for node in self._run.model.info.ids:
+            if set(members) != {node} and peers(node) <= {node}:
+                yield node, "░"
+
+    def _requests(self, events: list[Event]) -> None:
+        unsent = defaultdict[str, dict[int, dict[str, float]]](dict)
+        sent = {}
+        for event in events:
+            client, kind = event["node"], event["record"]
+            if kind == "offered":
+                request = unsent[client][event["ticket"]] = {"from": event["at_us"], "until": inf}
+                if not event.get("is_probe"):
+                    self.requests.append(request)
+            elif kind == "submitted" and unsent[client]:
+                sent[client, event["number"]] = unsent[client].pop(min(unsent[client]))
+            elif kind in ("final", "refused"):
+                request = unsent[client].pop(event.get("ticket"), None)
+                if request := request or sent.get((client, event["number"])):
+                    request["until"] = min(request["until"], event["at_us"])
+                    request[kind] = event["at_us"]
+
+    def lane(self, node: str, edges_us: list[int]) -> str:
+        periods, cells = self.periods[node], ""
+        for from_us, until_us in pairwise(edges_us):
+            glyphs = [glyph for start, end, glyph in periods if start < until_us and from_us < end]
+            cells += max(glyphs, key=RANKS.index, default="·")
+        return cells
+
+    def charts(self, edges_us: list[int]) -> tuple[list[int], list[float]]:
+        finals, waits_us = [], []
+        for from_us, until_us in pairwise(edges_us):
+            ended = [one for one in self.requests if from_us <= one.get("final", -1) < until_us]
+            waiting = [one for one in self.requests if one["from"] < until_us <= one["until"]]
+            ages_us = [one["final"] - one["from"] for one in ended]
+            ages_us += [until_us - one["from"] for one in waiting]
+            finals.append(len(ended))
+            waits_us.append(max(ages_us, default=0))
+        return finals, waits_us
+
+
+def assert_bars(rows: list[str], values: list[Any], outages: list[bool]) -> None:
+    for column, (value, is_outage) in enumerate(zip(values, outages, strict=True)):
+        *upper, lowest = (row[column] for row in rows)
+        eighths = ceil(Fraction(value * 8 * len(rows), max(1, *values)))
+        assert (lowest == "✗") == is_outage
+        assert is_outage or " ▁▂▃▄▅▆▇█".index(lowest) == min(8, eighths)
+        assert sum(map(" ▁▂▃▄▅▆▇█".index, upper)) == max(0, eighths - 8)
+
+
+@pytest.mark.parametrize("number", sized([0, 1, 2], list(range(50))))
+def test_cells_of_a_generated_run_with_faults_match_its_stored_trace(
+    number: int, tmp_path: Path
+) -> None:
+    protocol = ("pbft", "qbft", "raft")[number % 3]
+    scenarios = map(generate, range(100 * number, 10_000))
+    scenario = next(one for one in scenarios if one.faults and one.consensus.protocol == protocol)
+    path, links = tmp_path / "trace.jsonl.gz", list[Hindered]()
+
+    def recorder() -> Recorder:
+        made = Recorder("milestones", path)
+        made.subscribe(Hindered, links.append)
+        return made
+
+    app = App(LiveRun(scenario, recorder), 1_000)
+    run = app.run
+    end_us = max(fault.begins_us() or 0 for fault in scenario.faults) + 5_000_000
+    while run.now_us < end_us and run.simulation.world.events < MAX_EVENTS and not run.over:
+        until(run, run.now_us + 250_000)
+    frames = []
+    for zoom_us in (None, 3_000_000, 50_000):
+        scene = replace(app.scene(), zoom_us=zoom_us)
+        rows = picture(scene, WIDTH, HEIGHT)
+        label = len(rows[-2][0][0])
+        texts = ["".join(words for words, _ in row)[label:] for row in rows]
+        frames.append((time_axis(scene, WIDTH - label).edges_us, texts[:-2]))
+    result = run.leave()
+    run.simulation.recorder.close()
+    with gzip.open(path) as file:
+        events = [json.loads(line) for line in file]
+    events += [{"record": "links", "at_us": r.at_us, "node": "", "dead": r.dead()} for r in links]
+    events.sort(key=lambda event: event["at_us"])
+
+    oracle = Oracle(run, events)
+    for deeds in (deeds for line in run.model.history.faults for deeds in line.deeds or ()):
+        if deeds.counts:
+            oracle.periods[deeds.node].append((deeds.first_us, deeds.last_us + 1, "‼"))
+    for branch in result.fork.branches if result.fork else ():
+        for node in branch.validators:
+            own = (one for one in events if one["node"] == node and "header_hash" in one)
+            since_us = next(one["at_us"] for one in own if one["sequence"] >= result.fork.height)
+            oracle.periods[node].append((since_us, inf, branch.name))
+    ids, outages = scene.info.ids, scene.service.outages()
+    for edges_us, texts in frames:
+        expected = {node: oracle.lane(node, edges_us) for node in ids}
+        assert dict(zip(ids, texts[-6 - len(ids) : -6], strict=True)) == expected
+        finals, waits_us = oracle.charts(edges_us)
+        is_out = [
+            any(outage.from_us < until_us and from_us < outage.until_us for outage in outages)
+            for from_us, until_us in pairwise(edges_us)
+        ]
+        assert_bars(texts[-6:-3], finals, is_out)
+        assert_bars(texts[-3:], waits_us, [False] * len(is_out))
