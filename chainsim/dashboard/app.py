@@ -16,8 +16,10 @@ from chainsim.dashboard.actions import command_help, command_syntax, commands
 from chainsim.dashboard.actions.controls import Controls
 from chainsim.dashboard.actions.live_faults import CRASH, ISOLATE
 from chainsim.dashboard.actions.prompt import PASTE, Prompt
+from chainsim.dashboard.drawing.display import MIN_ZOOM_US
 from chainsim.dashboard.model.scene import Statement
 from chainsim.dashboard.panels.footer import MARKET_LACKS, REAL_LACKS
+from chainsim.dashboard.playback import breakpoints
 from chainsim.dashboard.playback.live_run import LiveRun
 
 IMMEDIATE_KEYS: Final = ("q", "space", "escape")
@@ -44,7 +46,7 @@ class App(Controls):
         accepts no faults. The ``w`` key saves scenarios in ``folder``."""
         super().__init__(run, speed, replay, folder)
         self._keys = [(name, key.help) for name, key in KEYS.items() if not self._unavailable(name)]
-        self._keys[:0] = [(":", line) for line in command_syntax.COMMAND_LIST]
+        self._keys += [(":", line) for line in command_syntax.COMMAND_LIST]
         self.leaving = False
         self.gone = False
         """Whether the terminal was closed, so that no more output is possible."""
@@ -116,6 +118,20 @@ class App(Controls):
         else:
             self.leaving = True
 
+    def step(self) -> None:
+        """Runs to the next visible change. Bars and clocks that merely grow are no change."""
+        shows_votes = self._shows_block or self._zoom_us == MIN_ZOOM_US
+        self.player.step_change(self._progress if shows_votes else lambda: None)
+
+    def _progress(self) -> object:
+        """A value that changes when the shown block does, or one of its votes or bars."""
+        model = self.run.model
+        ballot = model.ballots.shown(model.height, self._chosen)
+        if ballot is None:
+            return None
+        bars = [model.ballots.bar(ballot, node, None) for node in model.info.ids]
+        return ballot.block.sequence, ballot.view, bars, model.ballots.lack(ballot)
+
     def ask_time(self) -> None:
         day = self.run.model.info.clock.date(self.run.now_us)
         dated = f", {day}T10:15" if day else ""
@@ -128,7 +144,7 @@ class App(Controls):
         self._filter, self._log_back = text, 0
 
     def ask_breakpoint(self) -> None:
-        words = "stop when (prepared at sbp, height 40, refused)"
+        words = f"stop when ({breakpoints.examples(self.run.model.info.ids)})"
         self._prompt = Prompt(words, self.player.stop_when, self.player.breakpoint)
 
     def ask_command(self) -> None:
@@ -164,10 +180,11 @@ class Key(NamedTuple):
 
 KEYS: Final[dict[str, Key]] = {
     "space": Key(lambda app: app.player.toggle_pause(), "pause or continue"),
-    ":": Key(App.ask_command, "type one of the commands above"),
+    ":": Key(App.ask_command, "type one of the commands below"),
     "r": Key(App.open_receipt, "open the block with the receipt of your last payment or verb"),
     "tab": Key(App.switch_view, "switch to the next view"),
-    ".": Key(lambda app: app.player.step_event(), "run one event"),
+    ".": Key(App.step, "run to the next visible change"),
+    ",": Key(lambda app: app.player.step_event(), "run one event of the simulation"),
     ">": Key(lambda app: app.player.step_block(), "run to the next block"),
     "+": Key(lambda app: app.player.change_speed(1), "faster"),
     "-": Key(lambda app: app.player.change_speed(-1), "slower"),
@@ -186,6 +203,7 @@ KEYS: Final[dict[str, Key]] = {
     "right": Key(lambda app: app.select(1), "select the next validator or party"),
     "[": Key(lambda app: app.select_block(-1), "show the votes on the previous block"),
     "]": Key(lambda app: app.select_block(1), "show the next block (Escape: follow the run)"),
+    "v": Key(App.toggle_votes, "switch between the block's waterfall and its table of votes"),
     "o": Key(App.open_block, "open the selected or newest block with its transactions"),
     "enter": Key(
         lambda app: app.toggle("detail"),

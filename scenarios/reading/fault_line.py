@@ -152,7 +152,8 @@ def add_default_targets(table: dict[str, Any], validators: list[str]) -> None:
 
 
 def _fields(text: str, words: list[str], types: dict[str, Any]) -> dict[str, str]:
-    """The text of each field. Nodes, groups and a behaviour may be given without their key."""
+    """The text of each field. Nodes, groups and a behaviour may be given without their key.
+    A further word without a key adds nodes, or a group."""
     fields: dict[str, str] = {}
     remaining = iter(words)
     for word in remaining:
@@ -169,6 +170,8 @@ def _fields(text: str, words: list[str], types: dict[str, Any]) -> dict[str, str
         key = _KEYS.get(key, key)
         if key == "node" and key in fields:
             value = f"{fields[key]},{value}"
+        elif key == "groups" and key in fields and value == word:  # as in "a,b c,d"
+            value = f"{fields[key]}/{value}"
         elif key in fields or key == "kind":
             raise _mistake(text, f"the field `{key}` is given twice")
         fields[key] = value

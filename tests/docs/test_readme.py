@@ -34,7 +34,7 @@ def run(command: str, session: Session) -> tuple[int, str]:
         with Person(session.folder, "-m", *words) as terminal:
             terminal.sees("QUORUM")
             terminal.press(f"++{cheat}\r")
-            terminal.sees("who voted for which version", "A B")
+            terminal.sees("Block", "A B")
             terminal.press(f"{expel}\r")
             screen = terminal.sees("exchange-b no longer votes", "4 of 4 validators take part")
             terminal.press("q")

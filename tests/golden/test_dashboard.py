@@ -137,6 +137,7 @@ def test_selected_validator_leaves_its_joined_row() -> None:
     scenario = load_text(f"validators = 40\n{text}")
     app = App(live(scenario), 1_000)
     until(app.run, 400_000)
+    app.press("v")
     assert not table_row(screen(app, 80, 24), "v39")
     app.press("up")  # from the first to the last
     assert "\n▸  v39  " in screen(app, 80, 24)

@@ -103,7 +103,8 @@ def examples(run: LiveRun, text: str) -> list[str]:
     examples of the most useful commands."""
     ids = run.model.committee.ids
     samples = {} if run.REAL else _verb_examples(run.simulation)
-    samples["partition"] = f"groups={','.join(ids[: max(1, len(ids) // 2)])}"
+    half = max(1, len(ids) // 2)
+    samples["partition"] = f"{','.join(ids[:half])} {','.join(ids[half:])}"
     samples["crash"] = f"node={ids[-1]} for=10s"
     kind, *_ = _last_command(text) or [""]
     if not (form := _form(kind)):
@@ -138,7 +139,9 @@ def _form(kind: str) -> str:
         for info in msgspec.structs.fields(FAULTS[kind]):
             key = info.encode_name
             if key == "groups":
-                parts.append("[groups=NODE,NODE/NODE]")
+                parts.append(
+                    "[NODE,NODE NODE,NODE]" if kind == "partition" else "[groups=NODE/NODE]"
+                )
             elif info.required:
                 parts.append(f"{key}={key.upper()}")
             elif key in ("node", "from", "to"):

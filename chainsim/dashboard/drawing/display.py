@@ -61,6 +61,9 @@ class Display:
         self._selected = 0
         self._chosen: tuple[Sequence, View] | None = None
         self._zoom_us: int | None = None
+        self._shows_votes = False
+        self._shows_block = True
+        """Whether the latest frame had a block's waterfall or votes."""
         self._opened: BlockRow | None = None
         """The block of the overlay, which stays while the run goes on."""
         self._overlay = ""
@@ -116,6 +119,12 @@ class Display:
             return
         index = max(0, places.index((ballot.block.sequence, ballot.view)) + step)
         self._chosen = places[index] if index < len(places) else None
+
+    def toggle_votes(self) -> None:
+        """Switches between a block's waterfall and its table of votes."""
+        self._shows_votes = not self._shows_votes
+        if not self._shows_block:  # every screen makes room for a selected block
+            self.select_block(0)
 
     def open_block(self) -> None:
         """Opens the selected block, or else the newest final one; closes an opened block."""
@@ -188,7 +197,9 @@ class Display:
         # A prompt covers the panels, so that they keep their place when it opens.
         closed = footer(replace(scene, prompt=None), width) if scene.prompt else bottom
         end = min(height - 1, max(height - len(closed), len(top) + MIN_PANEL_ROWS))
-        for place in layout.arrange(width, range(len(top), end), scene, self._overlay):
+        places = layout.arrange(width, range(len(top), end), scene, self._overlay)
+        self._shows_block = any(place.panel == "votes" for place in places)
+        for place in places:
             rows = place.rows or self._rows(place.panel, scene, place.width, place.height)
             found += [(place.x, y, place.width, one) for y, one in enumerate(rows, place.y)]
         if not self._overlay and goal is None:
@@ -215,7 +226,7 @@ class Display:
         elif panel == "menu":
             rows = menu_rows(self._menu, shown_node(self._node()), width, height, self._page)
         else:
-            rows = help_rows(self._keys, width, height, self._page, scene.info.protocol)
+            rows = help_rows(scene, self._keys, width, height, self._page)
         return rows[:height] + [()] * (height - len(rows))
 
     def scene(self, receipts: int = 1) -> Scene:
@@ -258,6 +269,7 @@ class Display:
             selected=-1 if self._shows_market else self._selected_row,
             chosen=self._chosen,
             zoom_us=self._zoom_us,
+            shows_votes=self._shows_votes,
             fork=fork,
             kept_out=tuple(run.simulation.measurement.service.censors.kept_out()),
             filter=self._filter,

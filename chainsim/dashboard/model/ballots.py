@@ -6,21 +6,24 @@ The handlers are on the simulation's hot path, so they only store.
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 
 from chainsim.checks.context import CheckContext
 from chainsim.results.history.run_history import History
-from chainsim.trace.records import Executed, Reached, Sent, Signed
+from chainsim.trace.records import Executed, Installed, Reached, Sent, Signed
 from consensus.messages import Vote
 from consensus.types import Committee, Digest, NodeId, Sequence, View
 
 BLOCKS_KEPT: Final = 64
 ACCEPTED: Final = "pre-prepare-accepted"
 """The milestone of a validator that has accepted a proposal, which it doesn't sign."""
+PREPARED: Final = "prepared"
 COMMITTED: Final = "committed"
 """The milestone of a validator that has received a quorum of the last vote."""
+MILESTONES: Final = (ACCEPTED, PREPARED, COMMITTED)
+"""The ``Reached`` events of normal voting, in order."""
 
 
 class BlockVotes(msgspec.Struct):
@@ -31,6 +34,8 @@ class BlockVotes(msgspec.Struct):
     versions: dict[Digest, None] = {}
     """The versions, in the order in which they were first seen."""
     executed: dict[NodeId, Digest] = {}
+    executed_us: dict[NodeId, int] = {}
+    """When each validator first executed the block, or installed a later state."""
     decided_in: View | None = None
     """The view of the certificate with which an honest validator first executed the block."""
 
@@ -44,6 +49,42 @@ class Ballot(msgspec.Struct):
     steps: dict[str, dict[Digest, set[NodeId]]] = {}
     """The validators that took each step for each version. A step is a message type or
     a milestone."""
+    times_us: dict[tuple[NodeId, str], int] = {}
+    """When each validator first proposed, and first reached each milestone."""
+
+    @property
+    def start_us(self) -> int:
+        """When the block was proposed; if the protocol hides that, when it was first seen."""
+        return min(self.times_us.values(), default=self.block.first_us)
+
+
+class Wait(NamedTuple):
+    """A part of a validator's bar: it waited for a milestone until this long after the proposal."""
+
+    milestone: str
+    until_us: int
+
+
+class Bar(NamedTuple):
+    """A validator's progress in one ballot."""
+
+    waits: tuple[Wait, ...] = ()
+    is_done: bool = False
+    is_waiting: bool = False
+    """Whether the last wait goes on. A validator that is down doesn't wait."""
+
+    @property
+    def length_us(self) -> int:
+        return self.waits[-1].until_us if self.waits else 0
+
+
+class Lack(NamedTuple):
+    """The first type of vote of which no version has enough, and the members that signed none."""
+
+    step: str
+    votes: int
+    needed: int
+    missing: set[NodeId]
 
 
 class Ballots:
@@ -57,6 +98,8 @@ class Ballots:
         self.signed_steps: Final = () if context.protocol.opaque else context.protocol.agreement
         """The types of the proposal and the votes; none if the protocol doesn't show them."""
         self._oldest: Sequence = 1
+        self._revealed: Final = set(MILESTONES if context.protocol.speaks_pbft_or_qbft else ())
+        """The milestones that the protocol is known to report."""
 
     def on_signed(self, record: Signed) -> None:
         if record.type in self.signed_steps:
@@ -64,6 +107,7 @@ class Ballots:
 
     def on_milestone(self, record: Reached) -> None:
         if self.signed_steps:
+            self._revealed.add(record.event)
             self._add(record.at_us, record, record.event, record.node)
 
     def on_sent(self, record: Sent) -> None:
@@ -86,6 +130,7 @@ class Ballots:
         block = ballot.block
         block.versions[record.batch_digest] = None
         block.executed[record.node] = record.batch_digest
+        block.executed_us.setdefault(record.node, record.at_us)
         if ballot.steps and self._history.is_honest(record.node):
             # A validator counts its own vote at once, but sends it only after an fsync.
             last_votes = ballot.steps.setdefault(self.signed_steps[-1], {})
@@ -97,11 +142,19 @@ class Ballots:
                 self.by_block.pop(self._oldest, None)
                 self._oldest += 1
 
+    def on_installed(self, record: Installed) -> None:
+        """A snapshot ends a validator's wait for the blocks that it covers."""
+        for sequence, views in self.by_block.items():
+            if sequence <= record.sequence:
+                next(iter(views.values())).block.executed_us.setdefault(record.node, record.at_us)
+
     def _add(self, at_us: int, about: Signed | Reached | Vote, step: str, node: NodeId) -> None:
         if about.sequence >= self._oldest:
             ballot = self._ballot(at_us, about.sequence, about.view)
             ballot.block.versions[about.digest] = None
             ballot.steps.setdefault(step, {}).setdefault(about.digest, set()).add(node)
+            if step in MILESTONES or step == self.signed_steps[0]:
+                ballot.times_us.setdefault((node, step), at_us)
 
     def _ballot(self, at_us: int, sequence: Sequence, view: View) -> Ballot:
         views = self.by_block.setdefault(sequence, {})
@@ -128,6 +181,50 @@ class Ballots:
         # A Byzantine validator can sign for any view, so its votes alone don't make a view current.
         joined = [view for view, ballot in views.items() if self._has_honest_step(ballot)]
         return views[max(joined, default=min(views))]
+
+    def shown(self, height: Sequence, chosen: tuple[Sequence, View] | None = None) -> Ballot | None:
+        """The ``chosen`` ballot, unless a rewind has removed it. Otherwise that of the oldest block
+        that is not final, or else of the newest block."""
+        ballot = self.by_block.get(chosen[0], {}).get(chosen[1]) if chosen else None
+        return ballot or self.of_block(height + 1) or self.of_block(height)
+
+    def milestones(self, ballot: Ballot | None) -> list[str]:
+        """The milestones for which validators wait. Every protocol reveals its decisions."""
+        earlier = MILESTONES[:-1] if ballot is None or ballot.steps else ()
+        return [*(name for name in earlier if name in self._revealed), COMMITTED]
+
+    def bar(self, ballot: Ballot, node: NodeId, now_us: int | None) -> Bar:
+        """The waits of a validator; ``now_us`` is None if it is down. One that skips milestones, as
+        when it catches up, has waited for the first of them."""
+        milestones, start_us = self.milestones(ballot), ballot.start_us
+        reached = [(ballot.block.executed_us.get(node, -1), len(milestones) - 1)]
+        for index, milestone in enumerate(milestones):
+            reached.append((ballot.times_us.get((node, milestone), -1), index))
+        waits, passed = [], 0
+        for at_us, index in sorted(reached):
+            if at_us >= start_us and index >= passed:
+                waits.append(Wait(milestones[passed], at_us - start_us))
+                passed = index + 1
+        is_done = passed == len(milestones) or node in ballot.block.executed_us
+        if is_done or now_us is None:
+            return Bar(tuple(waits), is_done)
+        # The clock of a real process may be ahead of the dashboard's.
+        until_us = max(now_us - start_us, Bar(tuple(waits)).length_us)
+        return Bar((*waits, Wait(milestones[passed], until_us)), is_waiting=True)
+
+    def lack(self, ballot: Ballot) -> Lack | None:
+        """The votes that a ballot lacks; None if it has decided its block, or has enough."""
+        block = ballot.block
+        for step in self.signed_steps[1:]:
+            votes = max(self.count(ballot, step, version) for version in block.versions)
+            needed = self.needed(block.sequence, step)
+            if votes < needed and block.decided_in != ballot.view:
+                missing = set(self.committee(block.sequence).ids)
+                missing.difference_update(*ballot.steps.get(step, {}).values())
+                if self.is_implied(step):
+                    missing.discard(ballot.leader)
+                return Lack(step, votes, needed, missing)
+        return None
 
     def _has_honest_step(self, ballot: Ballot) -> bool:
         groups = (nodes for versions in ballot.steps.values() for nodes in versions.values())

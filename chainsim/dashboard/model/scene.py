@@ -11,7 +11,7 @@ import msgspec
 
 from chainsim.checks.base import NotApplicable
 from chainsim.dashboard.actions.prompt import Prompt
-from chainsim.dashboard.model.ballots import Ballot
+from chainsim.dashboard.model.ballots import Ballot, Bar
 from chainsim.dashboard.model.facts import RunInfo, Tab
 from chainsim.dashboard.model.lanes import LaneLog
 from chainsim.dashboard.model.margin import Margin
@@ -102,6 +102,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The block and view that the user has selected; None follows the run."""
     zoom_us: int | None = None
     """The time that the user wants the lanes to cover; None lets the run decide."""
+    shows_votes: bool = False
+    """Whether the table of votes takes the place of the waterfall."""
     fork: Fork | None = None
     kept_out: tuple[KeptOut, ...] = ()
     filter: str = ""
@@ -185,16 +187,21 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @lazy
     def current_ballot(self) -> Ballot | None:
         """The ballot of the oldest block that is not final, or else of the newest block."""
-        ballots, height = self.model.ballots, self.model.height
-        return ballots.of_block(height + 1) or ballots.of_block(height)
+        return self.model.ballots.shown(self.model.height)
 
     @property
     def ballot(self) -> Ballot | None:
-        """The ballot that the table shows. A selected one may be gone after a rewind."""
-        if self.chosen is None:
-            return self.current_ballot
-        sequence, view = self.chosen
-        return self.model.ballots.by_block.get(sequence, {}).get(view, self.current_ballot)
+        """The ballot that the waterfall or the table shows."""
+        return self.model.ballots.shown(self.model.height, self.chosen)
+
+    def bars(self, ballot: Ballot) -> dict[NodeId, Bar]:
+        """The waits of each node for a block. Those that don't vote on it have an empty bar."""
+        ballots, bars = self.model.ballots, dict.fromkeys(self.info.ids, Bar())
+        now_us = min(self.now_us, self.service.length_us)  # a finished run gives its checks time
+        for node in self.probe.nodes:
+            if node.id in ballots.committee(ballot.block.sequence):
+                bars[node.id] = ballots.bar(ballot, node.id, now_us if node.up else None)
+        return bars
 
     @lazy
     def committee(self) -> Committee:

@@ -13,7 +13,7 @@ from typing import Any, Final
 from chainsim.checks.context import CheckContext
 from chainsim.checks.results import all_receipts
 from chainsim.dashboard.model import highlights, notices
-from chainsim.dashboard.model.ballots import ACCEPTED, BLOCKS_KEPT, COMMITTED, Ballots
+from chainsim.dashboard.model.ballots import BLOCKS_KEPT, MILESTONES, Ballots
 from chainsim.dashboard.model.facts import BlockRow, RunInfo
 from chainsim.dashboard.model.money import Money
 from chainsim.results.figures.highlights.permissions import (
@@ -42,8 +42,6 @@ from nodes.block import Block
 from nodes.ledger.values.codes import E_DUP, OK
 from scenarios.plan.probe import PROBE
 
-MILESTONES: Final = (ACCEPTED, "prepared", COMMITTED)
-"""The ``Reached`` events of normal voting."""
 LOG_KEPT: Final = 4_000
 """Number of recent records that the event filter can search."""
 NEWS_KEPT: Final = 1_000

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from rich.cells import cell_len
 
 from chainsim.dashboard.actions.live_faults import LiveFault
 from chainsim.dashboard.actions.prompt import Prompt
 from chainsim.dashboard.drawing.rows import Row, heading, row, span, wrapped
 from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.panels import waterfall
 from chainsim.dashboard.panels.lanes import legend
 from consensus.declaration import Declaration
 from scenarios.errors import printable
@@ -26,7 +29,7 @@ HINTS = (
     ("enter", "detail"),
     ("o", "open block"),
     ("+-", "speed"),
-    (".", "event"),
+    (".", "step"),
     (">", "next block"),
     ("f", "faults"),
     ("g", "go to"),
@@ -35,9 +38,9 @@ HINTS = (
     ("u", "undo"),
     ("/", "filter"),
 )
-MARKET_LACKS = ("b", "enter", "z/x", "[]", "[", "]")
+MARKET_LACKS = ("b", "enter", "z/x", "[]", "[", "]", "v")
 REPLAY_LACKS = (":", "c", "i", "b", "f", "u")
-REAL_LACKS = ("space", "+-", "n/p", *".>+-gnpkubr")
+REAL_LACKS = ("space", "+-", "n/p", *".,>+-gnpkubr")
 """Keys and hints unavailable with real processes, because they pause or rewind the run."""
 
 
@@ -55,6 +58,13 @@ def _hints(scene: Scene) -> list[tuple[str, str]]:
     if scene.shows_market:
         return [hint for hint in (first | dict(HINTS)).items() if hint[0] not in MARKET_LACKS]
     return [HINTS[0], ("tab", tab), *HINTS[1:]]
+
+
+def _usable_hints(scene: Scene) -> Iterator[tuple[str, str]]:
+    for key, what in _hints(scene):
+        is_lacking = (scene.recorded and key in REPLAY_LACKS) or (scene.real and key in REAL_LACKS)
+        if not is_lacking and _applies(key, scene.info.protocol):
+            yield key, what
 
 
 def footer(scene: Scene, width: int) -> list[Row]:
@@ -86,11 +96,7 @@ def _key_row(scene: Scene, width: int) -> Row:
     """As many key hints as fit."""
     spans = [span(" q", "key"), span(" quit", "dim")]
     space = width - len(" q quit")
-    for key, what in _hints(scene):
-        if (scene.recorded and key in REPLAY_LACKS) or (scene.real and key in REAL_LACKS):
-            continue
-        if not _applies(key, scene.info.protocol):
-            continue
+    for key, what in _usable_hints(scene):
         space -= len(key) + len(what) + 3
         if space < 0:
             break
@@ -99,18 +105,40 @@ def _key_row(scene: Scene, width: int) -> Row:
 
 
 def help_rows(
-    keys: list[tuple[str, str]], width: int, height: int, page: int, protocol: Declaration
+    scene: Scene, keys: list[tuple[str, str]], width: int, height: int, page: int
 ) -> list[Row]:
-    """Draws a page of the help: key bindings grouped by action, then the legend."""
+    """Draws a page of the help: the main keys and the legend, and then each key and command."""
+    protocol = scene.info.protocol
+    hints = [(key, "key", what) for key, what in _usable_hints(scene)]
+    parts = [_flowed(hints, width), [heading("Legend", width), *_flowed(legend(), width)]]
+    waits = [
+        (glyph, style, f"wait for {what}") for glyph, style, what in waterfall.legend(scene, None)
+    ]
+    parts.append(_flowed([*waits, *MARKS], width))
+    parts += [item_rows(" ", protocol.say(text), width) for text in (_votes(protocol), *LEGEND)]
     named: dict[str, list[str]] = {}
     for key, what in keys:
         if _applies(key, protocol):
             named.setdefault(what, []).append(key)
-    say = protocol.say
-    parts = [item_rows(f"{' '.join(same):>11} ", what, width) for what, same in named.items()]
-    entries = [item_rows("  ", say(text), width) for text in (*MARKS, _votes(protocol), *LEGEND)]
-    parts += [[heading("Legend", width), *entries[0]], *entries[1:]]
+    first, *rest = (
+        item_rows(f"{' '.join(same):>11} ", what, width) for what, same in named.items()
+    )
+    parts += [[heading("All keys and commands", width), *first], *rest]
     return paged("Keys (? or Escape goes back)", parts, width, height, page)
+
+
+def _flowed(entries: list[tuple[str, str, str]], width: int) -> list[Row]:
+    """Fills rows with entries of a symbol, its style and its meaning."""
+    rows: list[Row] = []
+    used = width
+    for symbol, style, meaning in entries:
+        length = len(symbol) + len(meaning) + 3
+        if used + length > width:
+            rows.append(())
+            used = 0
+        rows[-1] += row(span(f" {symbol}", style), f" {meaning} ")
+        used += length
+    return rows
 
 
 def _votes(protocol: Declaration) -> str:
@@ -125,9 +153,9 @@ def _votes(protocol: Declaration) -> str:
 
 
 MARKS = (
-    "★ primary   ▸ selected   ✓ enough votes were signed   - nothing signed",
-    "A, B: conflicting versions of one block",
-    "Lanes: " + "  ".join(f"{glyph} {meaning}" for glyph, _, meaning in legend()),
+    ("★", "primary", "leader"),
+    ("▸", "strong", "selected"),
+    ("A B", "", "versions of a block"),
 )
 LEGEND = (
     "OUT lists faulty nodes, and ATTACK what Byzantine ones have done.",

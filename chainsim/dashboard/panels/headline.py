@@ -21,6 +21,7 @@ from chainsim.results.values.window import labelled
 from chainsim.support.text.prose import first_few, listed, sentences
 from chainsim.support.text.quantities import plural, seconds
 from chainsim.support.text.rejections import rejected
+from scenarios.tables.metrics import METRICS
 
 LABEL: Final = 8
 """Width of the label of a status line."""
@@ -37,6 +38,7 @@ FORK_PANEL_ROWS: Final = 14
 """The same after a fork, when the branches are drawn too."""
 LARGE_SCREEN_ROWS: Final = 30
 """The height from which the availability is always shown."""
+MAIN_LOAD: Final = "main load"
 SAFE: Final = "; balances are safe"
 TONES: Final = {"good": ("✓", "calm"), "warning": ("!", "warn"), "bad": ("✗", "alarm")}
 """(symbol, style) of each tone of a verdict."""
@@ -140,11 +142,13 @@ def _figures(scene: Scene, width: int) -> list[Row]:
     """Lays out the header's groups of figures, except availability, side by side where they fit."""
     read_us, space = scene.reading.requests.end_us, width - LABEL - 2
     lead = f"at {scene.info.clock.time(read_us)}: " if scene.has_old_figures else ""
-    groups = {
-        name.upper(): lead + _listed(scene, own, space - len(lead) - max(0, len(name) - LABEL))
-        for name, own in scene.figures.items()
-        if name != SERVICE
-    }
+    groups = {}
+    for name, own in scene.figures.items():
+        if name != SERVICE:
+            label = "WORKLOAD" if name == MAIN_LOAD else name.upper()
+            groups[label] = lead + _listed(
+                scene, own, space - len(lead) - max(0, len(label) - LABEL)
+            )
     rows: list[Row] = []
     used = width
     for label, text in groups.items():
@@ -161,6 +165,9 @@ def _figures(scene: Scene, width: int) -> list[Row]:
 def _listed(scene: Scene, figures: list[Measured], width: int) -> str:
     """Joins as many figures as fit into ``width``, and at least the first."""
     words = [labelled(figure, scene.service, scene.now_us) for figure in figures]
+    if figures and figures[0].metric.row == MAIN_LOAD:  # the rates of LOAD, for one workload
+        words = [f"{METRICS[figure.metric.repeats].label} {figure}" for figure in figures]
+        words[0] = f"the largest has {words[0]}"
     while words[1:] and len(", ".join(words)) > width:
         words.pop()
     return ", ".join(words) or "-"

@@ -17,7 +17,7 @@ from chainsim.support.text.columns import column_widths
 from chainsim.support.text.prose import first_few
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
 
-LICENCES: Final = {"NONE": "no licence", "NOC_GRANTED": "NOC only"}
+LICENCES: Final = {"NONE": "no licence", "NOC_GRANTED": "preliminary approval"}
 """The states of a licence whose names don't say what they mean."""
 MIN_LABEL_CELLS: Final = 10
 

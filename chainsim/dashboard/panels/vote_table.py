@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from itertools import count
 from string import ascii_uppercase
 from typing import Final, NamedTuple
 
+from chainsim.dashboard.drawing.rows import Row, row, span
 from chainsim.dashboard.model.ballots import ACCEPTED, Ballot
 from chainsim.dashboard.model.scene import Scene
+from chainsim.support.text.names import fit_names
 from consensus.types import Digest, NodeId
 
 NOTHING: Final = "-"
+EXECUTED: Final = "yes"
 NEEDED: Final = "needed"
 MAX_TOTALS: Final = 3
 """The number of versions, and of wanted views, that get a row of totals."""
@@ -25,6 +28,39 @@ class Column(NamedTuple):
     cells: Mapping[NodeId, str]
     totals: Mapping[str, str] = {}
     """The cells below the validators, by the label of their row."""
+
+
+def block_title(scene: Scene, ballot: Ballot) -> str:
+    """Names a block and its view, and says whether it is final."""
+    block = ballot.block
+    text = scene.info.say("Block {} in view {}", block.sequence, ballot.view)
+    if scene.chosen == (block.sequence, ballot.view):
+        text += " (selected)"
+    if block.decided_in is None:
+        text += ", not final"
+    elif block.decided_in == ballot.view:
+        text += ", final"
+    else:
+        text += scene.info.say(", final in view {}", block.decided_in)
+    return text
+
+
+def group_name(scene: Scene, group: list[NodeId], width: int) -> str:
+    """The name of a row that stands for these validators."""
+    if len(group) == 1:
+        return scene.info.name(group[0])
+    names = ", ".join(map(scene.info.name, group))
+    return names if len(names) <= width else fit_names(group, width)
+
+
+def row_head(scene: Scene, group: list[NodeId], name: str) -> Row:
+    """A row's name, after the marks of the selected validator and of the leader."""
+    is_selected = scene.selected >= 0 and group == [scene.info.ids[scene.selected]]
+    return row(
+        span("▸" if is_selected else " ", "strong"),
+        span("★ " if group == [scene.primary] else "  ", "primary"),
+        span(name, "selected" if is_selected else ""),
+    )
 
 
 def letters_of(scene: Scene, ballot: Ballot) -> dict[Digest, str]:
@@ -51,11 +87,25 @@ def _signed(ballot: Ballot, step: str, letters: dict[Digest, str], word: str) ->
     for version, nodes in ballot.steps.get(step, {}).items():
         for node in nodes:
             signed.setdefault(node, []).append(letters[version])
-    for own in signed.values():
-        own.sort()
-        if len(own) > MAX_TOTALS + 1:  # an attacker can sign a version for each receiver
-            own[MAX_TOTALS:] = [f"+{len(own) - MAX_TOTALS}"]
-    return {node: " ".join([word, *own]).strip() for node, own in signed.items()}
+    return {node: f"{word} {_few(own)}".strip() for node, own in signed.items()}
+
+
+def _few(letters: Iterable[str]) -> str:
+    ordered = sorted(letters)
+    if len(ordered) > MAX_TOTALS + 1:  # an attacker can sign a version for each receiver
+        ordered[MAX_TOTALS:] = [f"+{len(ordered) - MAX_TOTALS}"]
+    return " ".join(ordered)
+
+
+def held_letters(scene: Scene, ballot: Ballot) -> dict[NodeId, str]:
+    """The letters of the versions that each validator has signed, accepted or executed."""
+    letters = letters_of(scene, ballot)
+    held = {node: {cell} for node, cell in executed(scene, ballot).cells.items()}
+    for versions in ballot.steps.values():
+        for version, nodes in versions.items():
+            for node in nodes & held.keys():
+                held[node].add(letters[version])
+    return {node: _few(own - {"", NOTHING, EXECUTED}) for node, own in held.items()}
 
 
 def phases(scene: Scene, ballot: Ballot) -> Iterator[Column]:
@@ -102,7 +152,7 @@ def wishes(scene: Scene) -> Column:
 def executed(scene: Scene, ballot: Ballot) -> Column:
     """The column of the version that each node has executed."""
     letters = letters_of(scene, ballot)
-    cells = {node: letters[version] or "yes" for node, version in ballot.block.executed.items()}
+    cells = {node: letters[version] or EXECUTED for node, version in ballot.block.executed.items()}
     if (
         scene.fork
         and scene.fork.inquiry == "diverged"

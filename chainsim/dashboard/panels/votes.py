@@ -10,9 +10,9 @@ from rich.cells import cell_len
 from chainsim.dashboard.drawing.rows import Row, cells, heading, row, span, wrapped
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels import vote_table
-from chainsim.dashboard.panels.vote_table import Column
+from chainsim.dashboard.panels.vote_table import Column, group_name
+from chainsim.dashboard.panels.waterfall import waterfall
 from chainsim.dashboard.sentences.conditions import state_of
-from chainsim.support.text.names import fit_names
 from consensus.types import NodeId
 
 GAP: Final = 2
@@ -35,13 +35,13 @@ def table_rows(scene: Scene) -> int:
     return len(scene.info.nodes) + (2 if scene.info.protocol.opaque else 5)
 
 
-def votes(scene: Scene, width: int, height: int, *, with_totals: bool = True) -> list[Row]:
-    """Draws the table, and joins ever more rows of validators until it fits into ``height``.
+def votes(scene: Scene, width: int, height: int) -> list[Row]:
+    """Draws the waterfall or the table, and joins ever more rows until they fit into ``height``.
     If even the shortest table is higher, that is returned."""
+    if scene.ballot is not None and not scene.shows_votes:
+        return waterfall(scene, scene.ballot, width, height)
     states = {node.id: state_of(scene, node) for node in scene.probe.nodes}
     columns = _main_columns(scene)
-    if not with_totals:
-        columns = [column._replace(totals={}) for column in columns]
     # Rows are joined if they agree in the columns that are compared: at first in all of them, then
     # regardless of the height, which is the last column, and at last in their state alone.
     groupings = [_groups(scene, states, it) for it in (None, columns, columns[:-1], [])]
@@ -85,16 +85,7 @@ def _title(scene: Scene) -> str:
     ballot = scene.ballot
     if ballot is None:
         return "Validators"
-    block = ballot.block
-    text = scene.info.say("Block {} in view {}", block.sequence, ballot.view)
-    if scene.chosen == (block.sequence, ballot.view):
-        text += " (selected)"
-    if block.decided_in is None:
-        text += ", not final"
-    elif block.decided_in == ballot.view:
-        text += ", final"
-    else:
-        text += scene.info.say(", final in view {}", block.decided_in)
+    text = vote_table.block_title(scene, ballot)
     if ballot.steps:
         has_letters = any(vote_table.letters_of(scene, ballot).values())
         return f"{text}: who voted for {'which version' if has_letters else 'it'}"
@@ -113,13 +104,6 @@ def _groups(scene: Scene, states: States, compared: list[Column] | None) -> list
             key = (states[id_], *(column.cells.get(id_) for column in compared))
             groups.setdefault(key, []).append(id_)
     return list(groups.values())
-
-
-def _name(scene: Scene, group: list[NodeId], width: int) -> str:
-    if len(group) == 1:
-        return scene.info.name(group[0])
-    names = ", ".join(map(scene.info.name, group))
-    return names if len(names) <= width else fit_names(group, width)
 
 
 def _cell(column: Column, group: list[NodeId]) -> str:
@@ -146,7 +130,9 @@ def _table(
     space = width - 3 - sum(wide for _, wide in sized)
     # States wrap before names are shortened, and the totals' labels stand below both.
     max_name_cells = max(MIN_NAME_CELLS, space - MIN_STATE_CELLS)
-    names = [_name(scene, group, min(MAX_GROUP_CELLS, max_name_cells - GAP)) for group in groups]
+    names = [
+        group_name(scene, group, min(MAX_GROUP_CELLS, max_name_cells - GAP)) for group in groups
+    ]
     name_cells = min(max(map(cell_len, names)) + GAP, max_name_cells)
     longest = max(len(words) for words, _ in states.values())
     state_cells = max(MIN_STATE_CELLS, min(longest, space - name_cells))
@@ -160,14 +146,10 @@ def _table(
     headings = "".join(column.heading.ljust(wide) for column, wide in sized)
     yield row(span(" " * (3 + lead + GAP) + headings.rstrip(), "head"))
     for group, name in zip(groups, names, strict=True):
-        is_selected = scene.selected >= 0 and group == [scene.info.ids[scene.selected]]
-        leads = group == [scene.primary]
         words, style = states[group[0]]
         first, *rest = wrapped(words, state_cells, len(words)) or [""]
         yield row(
-            span("▸" if is_selected else " ", "strong"),
-            span("★ " if leads else "  ", "primary"),
-            span(cells(name, name_cells - 1), "selected" if is_selected else ""),
+            *vote_table.row_head(scene, group, cells(name, name_cells - 1)),
             span(f" {first:<{lead - name_cells + GAP}}", style),
             "".join(_cell(column, group).ljust(wide) for column, wide in sized).rstrip(),
         )

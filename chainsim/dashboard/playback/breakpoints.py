@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from difflib import get_close_matches
 from typing import Final
 
@@ -39,14 +39,17 @@ EVENTS: Final[dict[str, Condition]] = {
     "view-change": _reached("view-change-started"),
 }
 
-EXAMPLE: Final = "prepared at sbp, height 40, view-change, new-view-entered view 2, refused"
-
 
 class BadBreakpoint(Exception):
     """A breakpoint can't be parsed; the message gives the expected form."""
 
 
-def parse(text: str, nodes: Collection[str], terms: Mapping[str, str] | None = None) -> Condition:
+def examples(nodes: Sequence[str]) -> str:
+    """Breakpoints that are valid in a run of these nodes, under any protocol."""
+    return f"committed at {nodes[0]}, height 40, refused"
+
+
+def parse(text: str, nodes: Sequence[str], terms: Mapping[str, str] | None = None) -> Condition:
     """Parses ``EVENT [at NODE] [view N] [sequence N]``; ``height N`` matches N or higher.
 
     ``terms`` maps PBFT's terms to the protocol's own; both are accepted. Raises ``BadBreakpoint``.
@@ -58,8 +61,9 @@ def parse(text: str, nodes: Collection[str], terms: Mapping[str, str] | None = N
         raise BadBreakpoint(_unknown("event", event, EVENTS))
     if event == "height" and len(rest) == 1:
         rest = ["sequence", *rest]
+    example = f"{examples(nodes)}, new-view-entered view 2"
     if len(rest) % 2:
-        raise BadBreakpoint(f"expected EVENT [at NODE] [view N] [sequence N], like: {EXAMPLE}")
+        raise BadBreakpoint(f"expected EVENT [at NODE] [view N] [sequence N], like: {example}")
     node = ""
     numbers: dict[str, int] = {}
     for key, value in zip(rest[::2], rest[1::2], strict=True):
@@ -70,7 +74,7 @@ def parse(text: str, nodes: Collection[str], terms: Mapping[str, str] | None = N
         elif key in ("view", "sequence", "height") and value.isdecimal():
             numbers["view" if key == "view" else "sequence"] = int(value)
         else:
-            raise BadBreakpoint(f'can\'t read "{key} {value}"; write a breakpoint like: {EXAMPLE}')
+            raise BadBreakpoint(f'can\'t read "{key} {value}"; write a breakpoint like: {example}')
     return _condition(event, node, numbers)
 
 

@@ -25,7 +25,7 @@ from chainsim.runs.recording import Recording
 from chainsim.simulation.scheduler import Entry
 from chainsim.support import wall_clock
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Record, Sent
+from chainsim.trace.records import Installed, Record, Sent
 from chainsim.trace.voting import Voting
 from consensus.types import NodeId
 from nodes.ledger.execution import Ledger
@@ -397,6 +397,7 @@ class LiveRun:
         self.lanes = LaneLog(self.simulation)
         if votes := self.model.ballots.signed_steps[1:]:
             self.simulation.recorder.subscribe(Sent, self.model.ballots.on_sent, votes)
+        self.simulation.recorder.subscribe(Installed, self.model.ballots.on_installed)
         for kind, read in self.model.readers.items():
             self.simulation.recorder.subscribe(kind, read)
             self.simulation.recorder.subscribe(kind, self._watch)

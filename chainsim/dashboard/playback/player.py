@@ -150,6 +150,21 @@ class Player:
             logged = [sentence(model.log[-1], model.info)] if model.log_entries > entries else []
             self._say("; ".join((step_words(event), *logged)))
 
+    def step_change(self, shown: Callable[[], object]) -> None:
+        """Runs until the next block or important event, or until ``shown`` gives another value."""
+        model = self.run.model
+
+        def visible() -> object:
+            return (
+                model.height,
+                model.news[-1] if model.news else None,
+                self._violation_count(),
+                shown(),
+            )
+
+        before = visible()
+        self._run_until(lambda _: visible() != before)
+
     def step_block(self) -> None:
         """Runs until the first validator executes the next block."""
         height = self.run.model.height

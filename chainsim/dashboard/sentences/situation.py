@@ -154,11 +154,8 @@ def _lack(scene: Scene, ballot: Ballot) -> str:
         return "to be executed"
     if scene.view_change or ballot.view < scene.view:
         return scene.info.say("to be proposed in a new view")
-    for step in votes:
-        counts = [ballots.count(ballot, step, version) for version in ballot.block.versions]
-        needed = ballots.needed(ballot.block.sequence, step)
-        if max(counts) < needed:
-            return f"for {plural(needed - max(counts), f'more {step} vote')}"
+    if lack := ballots.lack(ballot):
+        return f"for {plural(lack.needed - lack.votes, f'more {lack.step} vote')}"
     # A signed vote may be lost or on its way, and a Byzantine validator chooses who gets it.
     return f"for an honest validator to receive enough equal {votes[-1]} votes"
 
@@ -183,7 +180,7 @@ def quorum(scene: Scene, *, with_roles: bool = True) -> str:
     informative = [c for c in margin.coalitions if not margin.anyone or len(c.groups) < c.members]
     text += f"{margin.more} more failures {'halt' if margin.anyone else 'can halt'} it"
     if with_roles and informative and len(present) > 1:
-        return f"{text} (by role: {summarise_roles(informative, present)})."
+        return f"{text}. Losing {summarise_roles(informative, present)} halts it too."
     return f"{text}."
 
 
@@ -231,15 +228,18 @@ def summarise_roles(coalitions: Sequence[Coalition], present: Collection[str]) -
     """Lists the validator roles whose outage, alone or in pairs, halts the network."""
     alone = [c.groups[0] for c in coalitions if len(c.groups) == 1]
     pairs = [c.groups for c in coalitions if len(c.groups) == 2]
-    found = [f"{role} alone" for role in alone]
+    losses = [f"every {role} validator" for role in alone]
     while pairs:
         counts = Counter(role for pair in pairs for role in pair)
         role = max(counts, key=lambda one: (counts[one], one))
         others = [a if b == role else b for a, b in pairs if role in (a, b)]
         with_all = set(others) == set(present) - {role} and len(others) > 1
-        found.append(f"{role} + {'any other role' if with_all else '/'.join(others)}")
+        second = "those of any other role" if with_all else f"every {' or '.join(others)} validator"
+        losses.append(f"every {role} validator with {second}")
         pairs = [pair for pair in pairs if role not in pair]
-    return ", ".join(found) or " + ".join(coalitions[0].groups if coalitions else ())
+    if coalitions and not losses:
+        return f"every {listed(list(coalitions[0].groups))} validator"
+    return ", or ".join(losses)
 
 
 def outages(scene: Scene) -> str:

@@ -64,6 +64,7 @@ _FORMATS: Final[dict[type[Record], tuple[str, str, Callable[[Any], str]]]] = {
         "dim",
         lambda r: f"block {r.sequence}: {plural(r.transactions, 'transaction')}",
     ),
+    records.Signed: ("•", "dim", lambda r: f"sends a {r.type} for block {r.sequence}"),
     TimerExpired: ("◷", "dim", lambda r: f"timer {with_names(r.key)} expired"),
     records.Final: ("$", "", lambda r: f"gets the result of request {r.number}"),
     FaultChanged: ("!", "fault", lambda r: f"{r.kind} {'begins' if r.active else 'is over'}"),

@@ -37,6 +37,7 @@ class Audit:
         self._app = App(live(scenario), 1_000)
         run = self._app.run
         in_view(self._app, "consensus")
+        self._app.press("v")
         self._listen(run.simulation)
         for at_us in moments_us:
             until(run, at_us)

@@ -33,6 +33,7 @@ def named(sentences: str, predicate: str) -> set[str]:
 @pytest.mark.parametrize("name", MOMENTS)
 def test_status_lines_match_the_simulation_state(name: str) -> None:
     app = App(live(load(name, FAST)), 1_000)
+    app.press("v")
     seen: set[str] = set()
     for at_us in MOMENTS[name]:
         until(app.run, at_us)
@@ -100,8 +101,8 @@ def test_money_line_reports_a_safety_violation() -> None:
 @pytest.mark.parametrize(
     ("at_us", "wanted"),
     [
-        (1_000_000, "3 more failures halt it (by role: exchange + any other role)."),
-        (7_000_000, "2 more failures halt it (by role: exchange alone)."),
+        (1_000_000, "Losing every exchange validator with those of any other role halts it too."),
+        (7_000_000, "2 more failures halt it. Losing every exchange validator halts it too."),
     ],
 )
 def test_quorum_line_names_the_halting_roles_at_80_columns(at_us: int, wanted: str) -> None:
@@ -113,9 +114,21 @@ def test_quorum_line_names_the_halting_roles_at_80_columns(at_us: int, wanted: s
 @pytest.mark.parametrize(
     ("roles", "needed", "words"),
     [
-        ("exchange exchange bank ministry", 2, "exchange alone, ministry + bank"),
-        ("exchange exchange bank ministry other", 3, "exchange + any other role"),
-        ("exchange exchange bank bank ministry", 4, "exchange + bank"),
+        (
+            "exchange exchange bank ministry",
+            2,
+            "every exchange validator, or every ministry validator with every bank validator",
+        ),
+        (
+            "exchange exchange bank ministry other",
+            3,
+            "every exchange validator with those of any other role",
+        ),
+        (
+            "exchange exchange bank bank ministry",
+            4,
+            "every exchange validator with every bank validator",
+        ),
     ],
 )
 def test_halting_roles_are_summarised_as_singles_and_pairs(

@@ -78,7 +78,7 @@ def test_each_single_step_names_its_event() -> None:
     until(app.run, 200_000)
     footers = []
     for _ in range(80):
-        press(app, "escape", ".")
+        press(app, "escape", ",")
         footers.append(app.scene().footer)
     assert all(footers)
     assert "pre-prepare reaches v2" in footers

@@ -84,6 +84,7 @@ def test_dashboard_lists_validators_and_full_observers(more: str) -> None:
 def test_observer_does_not_affect_the_quorum_margin() -> None:
     app = in_view(App(live(small(OBSERVERS)), 1_000), "consensus")
     until(app.run, 900_000)
+    press(app, "v")
     text = screen(app, 80, 24)
     assert label(text, "QUORUM").startswith("4 of 4 validators take part; 3 needed. 2 more")
     assert table_row(text, "needed") == ["2", "3"]
@@ -99,6 +100,7 @@ def test_observer_does_not_affect_the_quorum_margin() -> None:
 def test_observer_adds_no_vote_to_its_side_of_a_partition() -> None:
     app = in_view(App(live(small(OBSERVERS, SPLIT)), 1_000), "consensus")
     until(app.run, 3_500_000)
+    press(app, "v")
     text = screen(app, 120, 40)
     assert "needs 3 validators, but the network is split 2 | 2" in text
     assert [table_row(text, id_)[0] for id_ in ("v0", "v3")] == ["cut off", "cut off"]
@@ -106,7 +108,7 @@ def test_observer_adds_no_vote_to_its_side_of_a_partition() -> None:
 
 def test_crash_of_a_removed_validator_does_not_lower_the_margin() -> None:
     app = reconfiguring_app(16_000_000)
-    press(app, "c", "down", "down", "down", "c")  # v0, which has left, and v3
+    press(app, "v", "c", "down", "down", "down", "c")  # v0, which has left, and v3
     until(app.run, 19_000_000)
     text = screen(app, 80, 24)
     assert label(text, "NOW").startswith("v1 leads view 0. Block 115 became final")

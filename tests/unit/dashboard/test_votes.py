@@ -29,6 +29,7 @@ FAST = "consensus.signatures=fast"
 def paused(name: str, at_us: int, *settings: str) -> App:
     app = in_view(App(live(load(name, [FAST, *settings])), 1_000), "consensus")
     until(app.run, at_us)
+    app.press("v")
     return app
 
 
@@ -80,6 +81,7 @@ def test_view_change_shows_who_wants_which_view_and_who_would_lead(
     app = in_view(
         App(live(load_text(text.replace('for = "1s"', 'for = "9s"'))), 1_000), "consensus"
     )
+    app.press("v")
     until(app.run, 1_000_000)
     while not app.run.over and len(app.scene().callers) < 2:
         app.run.step()
@@ -119,6 +121,7 @@ def test_joined_rows_keep_the_leader_and_each_state() -> None:
         "consensus",
     )
     until(app.run, 320_000)
+    app.press("v")
     app.press("up")
     shown = screen(app, 80, 24)
     assert table_row(shown, "v7, v20")[0] == "down"

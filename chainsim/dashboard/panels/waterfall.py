@@ -1,0 +1,140 @@
+"""A block as a waterfall: how long each validator waited for the proposal and for each quorum."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from rich.cells import cell_len
+
+from chainsim.dashboard.drawing.rows import Row, cells, heading, row, span
+from chainsim.dashboard.model.ballots import ACCEPTED, COMMITTED, PREPARED, Ballot, Bar
+from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.panels import vote_table
+from chainsim.dashboard.panels.lanes import NAMED_STYLES
+from chainsim.dashboard.sentences.conditions import state_of
+from chainsim.support.text.quantities import seconds
+from consensus.types import NodeId
+
+GLYPHS: Final = {ACCEPTED: ("─", "blue"), PREPARED: ("▒", "cyan"), COMMITTED: ("▓", "green")}
+"""The symbol and the style of the wait for each milestone. The lanes use none of them."""
+VERSION_STYLES: Final = dict(zip("ABC", NAMED_STYLES, strict=False))
+"""A version has the colour that its branch has in the lanes."""
+NOTE_CELLS: Final = 18
+"""The width of the notes, which is fixed so that the bars keep their place."""
+
+
+class Labels(NamedTuple):
+    """The words beside a bar. Validators with equal labels can share a row."""
+
+    state: tuple[str, str]
+    letters: str
+    note: str
+    """What the validator wants or lacks; empty if it has the block."""
+
+
+def waterfall(scene: Scene, ballot: Ballot, width: int, height: int) -> list[Row]:
+    """Draws a bar for each validator, or for groups of them if ``height`` requires it."""
+    bars = scene.bars(ballot)
+    tally, labels = _labels(scene, ballot, bars)
+    groups = _groups(scene, bars, labels, height - 2)
+    # A validator that never gets a final block must not squeeze the bars of the others.
+    finished = [bar for bar in bars.values() if bar.is_done and ballot.block.decided_in is not None]
+    axis_us = max(bar.length_us for bar in finished or bars.values())
+    names = [vote_table.group_name(scene, group, width // 4) for group in groups]
+    name_cells = min(max(map(cell_len, names)), width // 3) + 1
+    state_cells = max(len(each.state[0]) for each in labels.values()) + 1
+    letter_cells = max(len(each.letters) for each in labels.values()) + 1
+    left = 3 + name_cells + state_cells + letter_cells
+    bar_cells = max(len(GLYPHS), width - left - NOTE_CELLS)
+    title = f"{vote_table.block_title(scene, ballot)}: {tally or 'who waited how long'}"
+    rows = [heading(title, width), _legend_row(scene, ballot)]
+    for group, name in zip(groups, names, strict=True):
+        bar = max((bars[node] for node in group), key=lambda each: each.length_us)
+        (state, state_style), letters, note = labels[group[0]]
+        took = f"✓ {'up to ' if group[1:] else ''}{seconds(bar.length_us)}" if bar.is_done else ""
+        rows.append(
+            row(
+                *vote_table.row_head(scene, group, cells(name, name_cells - 1)),
+                span(f" {state:<{state_cells}}", state_style),
+                *(span(char, VERSION_STYLES.get(char, "")) for char in letters.ljust(letter_cells)),
+                *_bar(
+                    bar, axis_us, bar_cells, VERSION_STYLES.get(letters, "dim") if letters else ""
+                ),
+                span(f" {note or took}", "warn" if note else ""),
+            )
+        )
+    return rows
+
+
+def _labels(
+    scene: Scene, ballot: Ballot, bars: dict[NodeId, Bar]
+) -> tuple[str, dict[NodeId, Labels]]:
+    """The count of the votes that the block lacks, if any, and the labels of each validator."""
+    tally, notes = "", {}
+    if ballot is scene.current_ballot:
+        notes = {node.id: scene.info.say("wants view {}", node.view) for node in scene.callers}
+    if lack := scene.model.ballots.lack(ballot):
+        tally = f"{lack.votes} of {lack.needed} {lack.step} votes"
+        notes |= dict.fromkeys(lack.missing, f"✗ no {lack.step} vote")
+    letters = vote_table.held_letters(scene, ballot)
+    labels = {}
+    for node in scene.probe.nodes:
+        bar = bars[node.id]
+        waiting = f"waits {seconds(bar.length_us)}" if bar.is_waiting else ""
+        note = notes.get(node.id, waiting)
+        labels[node.id] = Labels(state_of(scene, node), letters.get(node.id, ""), note)
+    return tally, labels
+
+
+def _groups(
+    scene: Scene, bars: dict[NodeId, Bar], labels: dict[NodeId, Labels], rows: int
+) -> list[list[NodeId]]:
+    """The validators of each row. If there are too many, the slowest come first, and neighbours
+    with equal labels share a row. The leader and the selected one keep rows of their own."""
+    if len(labels) <= rows:
+        return [[node] for node in labels]
+    alike: dict[object, list[NodeId]] = {}
+    for node in sorted(labels, key=lambda node: (bars[node].is_done, -bars[node].length_us)):
+        is_apart = node == scene.primary or scene.info.ids.index(node) == scene.selected
+        alike.setdefault(node if is_apart else (labels[node], len(bars[node].waits)), []).append(
+            node
+        )
+    for size in range(1, len(labels) + 1):
+        groups = [ids[at : at + size] for ids in alike.values() for at in range(0, len(ids), size)]
+        if len(groups) <= rows:
+            break
+    return [sorted(group, key=scene.info.ids.index) for group in groups]
+
+
+def legend(scene: Scene, ballot: Ballot | None) -> list[tuple[str, str, str]]:
+    """The glyph, the style and the meaning of each wait that the protocol reveals."""
+    ballots = scene.model.ballots
+    words = {COMMITTED: "the block, once any validator has it"}
+    votes = ballots.signed_steps[1:]
+    if votes and (ballot is None or ballot.steps):  # skipped empty blocks have no votes
+        words[ACCEPTED], words[PREPARED] = "proposal", f"{votes[0]} quorum"
+        words[COMMITTED] = f"{votes[-1]} quorum"
+    return [(*GLYPHS[milestone], words[milestone]) for milestone in ballots.milestones(ballot)]
+
+
+def _legend_row(scene: Scene, ballot: Ballot) -> Row:
+    spans = [span("   waits for", "head")]
+    for glyph, style, meaning in legend(scene, ballot):
+        spans += [span(f"  {glyph} ", style), span(meaning, "head")]
+    return row(*spans, span("   (v: votes)", "head"))
+
+
+def _bar(bar: Bar, axis_us: int, width: int, version_style: str) -> Row:
+    """Draws a bar in ``width`` cells. A part that is long enough contains its duration."""
+    spans, column, since_us = [], 0, 0
+    for index, (milestone, until_us) in enumerate(bar.waits):
+        glyph, style = GLYPHS[milestone]
+        end = until_us * width // max(1, axis_us)
+        if index or until_us * 100 > axis_us:  # all but the leader's wait for its own proposal
+            end = max(end, column + 1)
+        end = min(end, width - len(bar.waits[index + 1 :]))
+        duration = f" {seconds(until_us - since_us)} "
+        text = duration if end - column >= 2 * len(duration) else ""
+        spans.append(span(text.center(end - column, glyph), version_style or style))
+        column, since_us = end, until_us
+    return row(*spans, " " * (width - column))
