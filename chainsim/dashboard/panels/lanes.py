@@ -58,6 +58,11 @@ def legend() -> list[tuple[str, str, str]]:
     return [OUTAGE, FOLD, *LOOKS.values()]
 
 
+def named_style(name: str) -> str:
+    """The style of a side, a branch or a version, from its digit or letter."""
+    return NAMED_STYLES[ord(name) % len(NAMED_STYLES)]
+
+
 def picture(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the picture in at most ``height`` rows, which must exceed ``FRAME_ROWS`` by two. Spare
     rows go to the lanes first, then to the labels of faults, and then to the charts."""
@@ -159,7 +164,7 @@ def _name(scene: Scene, group: list[NodeId], width: int) -> Row:
 def _glyphs(marks: Iterable[Mark], axis: TimeAxis) -> Iterator[Span]:
     for column, (state, name) in enumerate(marks):
         if name:
-            yield name, NAMED_STYLES[ord(name) % len(NAMED_STYLES)]
+            yield name, named_style(name)
         elif state <= LaneState.LEADS and axis.is_folded(column):
             yield FOLD[:2]
         else:

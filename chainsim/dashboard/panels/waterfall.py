@@ -10,15 +10,13 @@ from chainsim.dashboard.drawing.rows import Row, cells, heading, row, span
 from chainsim.dashboard.model.ballots import ACCEPTED, COMMITTED, PREPARED, Ballot, Bar
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels import vote_table
-from chainsim.dashboard.panels.lanes import NAMED_STYLES
+from chainsim.dashboard.panels.lanes import named_style
 from chainsim.dashboard.sentences.conditions import state_of
 from chainsim.support.text.quantities import seconds
 from consensus.types import NodeId
 
 GLYPHS: Final = {ACCEPTED: ("─", "blue"), PREPARED: ("▒", "cyan"), COMMITTED: ("▓", "green")}
 """The symbol and the style of the wait for each milestone. The lanes use none of them."""
-VERSION_STYLES: Final = dict(zip("ABC", NAMED_STYLES, strict=False))
-"""A version has the colour that its branch has in the lanes."""
 NOTE_CELLS: Final = 18
 """The width of the notes, which is fixed so that the bars keep their place."""
 
@@ -52,14 +50,14 @@ def waterfall(scene: Scene, ballot: Ballot, width: int, height: int) -> list[Row
         bar = max((bars[node] for node in group), key=lambda each: each.length_us)
         (state, state_style), letters, note = labels[group[0]]
         took = f"✓ {'up to ' if group[1:] else ''}{seconds(bar.length_us)}" if bar.is_done else ""
+        # A validator with several versions has no colour, and an undisputed block those of GLYPHS.
+        version_style = named_style(letters) if len(letters) == 1 else "dim" if letters else ""
         rows.append(
             row(
                 *vote_table.row_head(scene, group, cells(name, name_cells - 1)),
                 span(f" {state:<{state_cells}}", state_style),
-                *(span(char, VERSION_STYLES.get(char, "")) for char in letters.ljust(letter_cells)),
-                *_bar(
-                    bar, axis_us, bar_cells, VERSION_STYLES.get(letters, "dim") if letters else ""
-                ),
+                *(span(char, named_style(char)) for char in letters.ljust(letter_cells)),
+                *_bar(bar, axis_us, bar_cells, version_style),
                 span(f" {note or took}", "warn" if note else ""),
             )
         )

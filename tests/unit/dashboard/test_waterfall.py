@@ -141,7 +141,7 @@ def test_first_page_of_the_help_has_the_keys_and_the_legend() -> None:
     press(app, "?")
     text = screen(app, 80, 24)
     assert text.index("─ Keys") < text.index(". step") < text.index("─ Legend")
-    for entry in ("░ cut off", "? wants new leader", "▒ prepare quorum", "page 1 of"):
+    for entry in ("░ cut off", "? wants new leader", "▒ wait for prepare quorum", "page 1 of"):
         assert entry in text
 
 
