@@ -60,9 +60,9 @@ MOVED: Final = {
     **moved_into("simulation.devices", "clock cpu disk key_ring"),
     **moved_into("simulation.faults", "idle interpreter orders selectors windows"),
     **moved_into("simulation.network", "flight transmission"),
-    **moved_into("studies.planning", "bottleneck capacity costs disk_use", source="runs"),
+    **moved_into("studies.planning", "capacity costs disk_use", source="runs"),
     **moved_into("studies.planning", "setting_labels steady_load trades usage", source="runs"),
-    **moved_into("studies.planning", "utilisation variation", source="runs"),
+    **moved_into("studies.planning", "variation", source="runs"),
     **moved_into("studies.planning.charts", "liquidity_chart variation_chart", source="report"),
     **moved_into("support", "cores event_loop exit_codes guard output_files standard_streams"),
     **moved_into("support", "stopping system text wall_clock"),
@@ -183,7 +183,9 @@ MOVED: Final = {
     "simulation.witness": "simulation.trace_emitter",
     "specification": "checks.pbft_specification",
     "stress_testing": "studies.stress",
+    "studies.planning.bottleneck": "runs.bottleneck",
     "studies.planning.failover": "runs.failover",
+    "studies.planning.utilisation": "runs.utilisation",
     "terminal": "report.terminal",
 }
 

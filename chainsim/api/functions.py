@@ -53,6 +53,7 @@ from chainsim.trace.recorder import Level
 from consensus.protocol import without_users_code
 from scenarios.errors import did_you_mean
 from scenarios.files.summary import FileSummary
+from scenarios.reading.by_hand import DURATION, RATE, SANDBOX
 from scenarios.schema import Scenario
 from scenarios.support import shell
 
@@ -75,21 +76,30 @@ def load(
 
 
 def run(
-    scenario: Source,
+    scenario: Source | None = None,
     settings: Settings = (),
     *,
     seed: int | None = None,
     out: str | os.PathLike[str] | None = None,
     trace: Level = "milestones",
     command: str | None = None,
+    rate: float | str | None = None,
+    duration: str | timedelta | None = None,
 ) -> Run:
     """Runs a scenario like ``chainsim run``; the first arguments are those of ``load``.
 
     With ``out``, the run folder is saved in that directory, with a trace of the detail ``trace``.
+    ``rate`` and ``duration`` set the steady load, like ``--rate`` and ``--duration``. With them,
+    the scenario may be left out, and is then ``sandbox``.
     """
     if trace not in get_args(Level):
         raise Refused(f'unknown trace level "{trace}"{did_you_mean(trace, get_args(Level))}')
-    changes = overrides(settings)
+    given = {RATE: rate, DURATION: duration}
+    options = [f"{it}={as_text(value, it[2:])}" for it, value in given.items() if value is not None]
+    if scenario is None and not options:
+        raise Refused('name a scenario, as in run("quick"), or a load, as in run(rate="200/s")')
+    scenario = SANDBOX if scenario is None else scenario
+    changes = (*options, *overrides(settings))
     with commands.temporary_permissions():
         loaded, inputs = load_with_warnings(scenario, changes, seed, command)
         if out is not None:

@@ -29,17 +29,24 @@ _SIGNED: Final = re.compile(rf"[-+]({_NUMBER}( ?%)?|({_NUMBER} ?(us|ms|s|min|m|h
 def as_csv(rows: Sequence[RunRow], answer: Capacity | None, further: Further = ()) -> str:
     """Formats the results of ``run --vary`` as CSV, one row per run."""
     lines = csv_lines(rows)
-    for line, cells in zip(lines, further, strict=False):
+    for line, cells in zip(
+        lines, further if answer is None else search_cells(answer), strict=False
+    ):
         line.update(cells)
-    if answer is not None:
-        capacities = {seed.seed: _capacity(seed)["holds_up_to"] for seed in answer.seeds}
-        for line, trial in zip(lines, answer.trials, strict=True):
-            line.update(failure=trial.failure, holds_up_to=capacities[trial.row.seed])
     written = io.StringIO()
     writer = csv.DictWriter(written, list(lines[0]), lineterminator="\n")
     writer.writerow({heading: as_cell(heading) for heading in lines[0]})
     writer.writerows({heading: _cell(value) for heading, value in line.items()} for line in lines)
     return written.getvalue()
+
+
+def search_cells(answer: Capacity) -> Further:
+    """The cells that a capacity search adds to each of its runs."""
+    capacities = {seed.seed: _capacity(seed)["holds_up_to"] for seed in answer.seeds}
+    return [
+        {"failure": trial.failure, "holds_up_to": capacities[trial.row.seed]}
+        for trial in answer.trials
+    ]
 
 
 def _cell(value: object) -> object:

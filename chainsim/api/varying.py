@@ -115,3 +115,4 @@ def cells(row: RunRow) -> Iterator[tuple[str, object]]:
     for name, metric in METRICS.items():
         if metric.is_listed and not metric.per_asset and name not in FIGURES:
             yield name, row.metrics.get(name)
+    yield "keeps_up", row.load and row.load.keeps_up

@@ -78,7 +78,7 @@ def command(
         codes.append(ExitCode(summary.exit_code))
         suites.append(junit.of_run(name, summary, scenario.expect))
         if not request.as_json:
-            _print(name, summary, scenario)
+            _print(name, summary, scenario, shows_load=request.tests_load)
     code = decisive(codes)
     if request.as_json:
         output.write_json({"runs": summaries, "errors": errors, "exit_code": int(code)})
@@ -108,15 +108,20 @@ def _loaded(sources: Sequence[str], load: Callable[[str], Scenario]) -> list[tup
     return loaded
 
 
-def _print(name: str, summary: RunSummary, scenario: Scenario) -> None:
+def _print(name: str, summary: RunSummary, scenario: Scenario, *, shows_load: bool) -> None:
     if options.is_verbose():
         show(summary, scenario, as_json=False)
         return
+    from chainsim.report.summary.rows import load_rows
+    from chainsim.report.terminal.tables import row_grid
+
     console = output.console()
     marks = ASCII if console.options.ascii_only else UNICODE
     tone = outcome_of(summary).tone
     mark = Text(marks.of(tone), COLOURS[tone])
     console.print(Text.assemble(mark, f" {name}: {verdict(summary)}"), soft_wrap=True)
+    if shows_load:
+        console.print(row_grid(list(load_rows(summary)), console))
     for note in notes(summary):
         console.print(Text(f"    {note}", "dim"), soft_wrap=True)
     if not summary.ok and summary.ended != "interrupted":

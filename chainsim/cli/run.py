@@ -21,11 +21,13 @@ if TYPE_CHECKING:
     from chainsim.results.figures.run_result import RunResult
     from chainsim.results.values.summary import RunSummary
     from chainsim.runs.build import Simulation
+    from chainsim.simulation.status import Progress
     from scenarios.schema import Scenario
 
 LEVELS = ("off", "milestones", "messages")
 
 OPTION_GROUPS = {
+    "Test throughput and latency": ["--rate", "--duration"],
     "Change the scenario": [
         "--validators",
         "--fault",
@@ -44,6 +46,7 @@ OPTION_GROUPS = {
 
 NO_SCENARIO = """Error: name a scenario, or say what to try on a small market:
   {chainsim} run --validators 10 --fault "crash node=primary at=5s for=10s"
+  {chainsim} run --rate 200/s --duration 20s
   {chainsim} run --live
   {chainsim} run programme --live    (a state's tokenised debt, gold and wheat)
   {chainsim} run quick    (`list` shows all shipped scenarios)"""
@@ -55,6 +58,17 @@ _PANELS = [{"name": purpose, "options": names} for purpose, names in OPTION_GROU
 @click.command("run")
 @click.rich_config({"option_groups": {"*": _PANELS}})
 @click.argument("scenario", metavar="[NAME|FILE]...", nargs=-1, shell_complete=complete)
+@click.option(
+    "--rate",
+    metavar="200/s",
+    help="Offer this steady load, and print the rate served and the latency. 200,1000,3000 "
+    'compares rates. 500..5000 with --limit "p99 < 1s" finds the highest that is sustained.',
+)
+@click.option(
+    "--duration",
+    metavar="20s",
+    help="Length of the steady load, at least 2s.  [default: with --rate, 10s]",
+)
 @click.option("--validators", metavar="N", help="Add or remove validators. 4,7,10 compares sizes.")
 @click.option(
     "--fault",
@@ -138,15 +152,20 @@ def command(
     validators: str | None,
     faults: tuple[str, ...],
     protocol: str | None,
+    rate: str | None,
+    duration: str | None,
     **given: Any,
 ) -> int:
     """Run a scenario and print a summary.
 
     NAME is a shipped scenario; an argument with a / or ending in .toml is a file. A folder
     stands for its .toml files. Several scenarios or seeds print one line per run.
-    Without a scenario, --validators, --fault, --protocol and --live use the market "sandbox":
+    Without a scenario, options such as these use the market "sandbox":
 
     \b
+    chainsim run --rate 200/s --duration 20s
+    chainsim run --rate 200,1000,3000 --validators 4,16 --duration 2s
+    chainsim run --rate 500..5000 --limit "p99 < 1s"
     chainsim run --validators 10 --fault "crash node=primary at=5s for=10s"
     chainsim run --validators 10 --fault "crash nodes=v8,v9"
     chainsim run --fault "partition groups=ministry,exchange-a for=10s"
@@ -159,7 +178,7 @@ def command(
     chainsim run programme --live
     """
     from chainsim.api.junit import of_run
-    from chainsim.cli import batch, by_hand
+    from chainsim.cli import batch, by_hand, load_options
     from chainsim.cli.junit_file import collecting
     from scenarios.reading.by_hand import LIMIT, OPEN_ENDED, SANDBOX
 
@@ -167,7 +186,8 @@ def command(
     sources, overrides, vary = request.sources, request.overrides, request.vary
     with collecting(request.junit, " ".join(scenario) or SANDBOX) as suites:
         sizes = [] if validators is None else by_hand.sizes_of(validators)
-        if not (scenario or sizes or faults or protocol or request.live):
+        sets_load = rate is not None or duration is not None
+        if not (scenario or sizes or faults or protocol or request.live or sets_load):
             raise Refused(NO_SCENARIO.format(chainsim=output.invocation()))
         by_hand.refuse_unquoted(sources, faults)
         if {"help", "list"}.intersection(faults):
@@ -179,24 +199,25 @@ def command(
             overrides = (f"consensus.protocol={protocol}", *overrides)
         if len(sizes) > 1:
             vary = (f"validators={validators}", *vary)
-        if request.live and sources[0] in OPEN_ENDED and not request.as_json:
+        if request.live and sources[0] in OPEN_ENDED and not (request.as_json or sets_load):
             stated, overrides = overrides, by_hand.for_dashboard(overrides)
             request = replace(request, is_lengthened=overrides != stated)
         elif request.real and sources == (SANDBOX,):  # real processes can't skip its idle end
             overrides = ("stop_early=true", *overrides)
         overrides = by_hand.with_options(overrides, sizes, faults)
+        request = replace(request, overrides=overrides, vary=vary, resizes=len(sizes) > 1)
+        request = load_options.applied(request, rate, duration)
         several = len(sources) > 1 or batch.is_folder(sources[0])
-        if (request.burst or request.time is not None) and not (request.limits and vary):
+        if (request.burst or request.time is not None) and not (request.limits and request.vary):
             raise Refused(f"{'--burst' if request.burst else '--time'} requires --limit and --vary")
-        if vary:
+        if request.vary:
             from chainsim.cli import vary as varying
 
             _check_varied(request, several=several)
-            request = replace(request, overrides=overrides, vary=vary, resizes=len(sizes) > 1)
             return varying.command(request, suites)
         _check_single(request)
         limits = (f"{LIMIT}={text}" for text in request.limits)
-        request = replace(request, overrides=(*overrides, *limits))
+        request = replace(request, overrides=(*request.overrides, *limits))
         if several or request.seeds > 1:
             if request.live:
                 raise Refused("--live shows one run: name one scenario, and leave out --seeds")
@@ -216,7 +237,7 @@ def _check_varied(request: Request, *, several: bool) -> None:
     if request.live or request.spec or request.real:
         raise Refused(
             "--vary can't be combined with --live, --spec or --real, and nor can "
-            "several values of --validators or --protocol"
+            "several values of --rate, --validators or --protocol"
         )
     if request.as_json and request.as_csv:
         raise Refused("--json and --csv exclude each other")
@@ -224,7 +245,7 @@ def _check_varied(request: Request, *, several: bool) -> None:
 
 def _check_single(request: Request) -> None:
     if request.as_csv or request.chart is not None:
-        raise Refused("--csv and --chart require --vary")
+        raise Refused("--csv and --chart require --vary, or a list such as --rate 200,1000")
     if request.rank is not None or request.screen:
         raise Refused(f"{'--screen' if request.screen else '--rank'} requires --vary")
     if request.jobs is not None and request.jobs > 1:
@@ -276,11 +297,14 @@ def _further_checks(request: Request, loaded: Scenario) -> tuple[str, ...]:
 
 
 def _recorded(request: Request, source: str, loaded: Scenario) -> RunSummary:
+    from chainsim.cli import load_options
     from chainsim.cli.progress import estimating, watching
     from chainsim.runs.recorded import record, run_recorded
+    from scenarios.converting.load_options import load_end_us
 
     out, level, live = request.out, request.level, request.live
     pace = dashboard.speed_of(request.speed, live=live)
+    is_long = request.tests_load and load_options.announce([loaded])
     if request.real:
         from chainsim.cli import real_run
 
@@ -306,7 +330,16 @@ def _recorded(request: Request, source: str, loaded: Scenario) -> RunSummary:
             return simulation.run(progress)
         return run_paired(simulation, progress, cores=cores)
 
-    with watching(loaded) as watch:
-        summary, played = record(loaded, out, level, further=further, run=run)
+    def on_repetition(progress: Progress) -> None:
+        nonlocal is_long
+        if is_long:
+            is_long = False  # say it once
+            output.note("The network fell behind, so the load is repeated to find the bottleneck.")
+        watch(progress)
+
+    # The idle time after a load takes no real time, so the bar leaves it out.
+    busy_us = load_end_us(loaded) if request.tests_load else loaded.duration
+    with watching(loaded, busy_us) as watch:
+        summary, played = record(loaded, out, level, on_repetition, further=further, run=run)
     played.simulation.discard()
     return summary

@@ -10,7 +10,7 @@ from chainsim.trace.recorder import Level
 
 @dataclass(frozen=True, kw_only=True)
 class Request:
-    """``--validators``, ``--fault`` and ``--protocol`` become ``overrides`` or ``vary``."""
+    """The options that change the scenario become ``overrides`` or ``vary``."""
 
     sources: tuple[str, ...]
     overrides: tuple[str, ...]
@@ -19,6 +19,8 @@ class Request:
     limits: tuple[str, ...]
     as_json: bool
     junit: Path | None
+    tests_load: bool = False
+    """Whether ``--rate`` or ``--duration`` is given."""
 
     # Single runs
     out: Path
@@ -43,3 +45,5 @@ class Request:
     jobs: int | None
     resizes: bool = False
     """Whether the varied ``validators`` are those of ``--validators``."""
+    varies_rate: bool = False
+    """Whether the last varied setting has the values of ``--rate``."""

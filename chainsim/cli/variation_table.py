@@ -6,6 +6,7 @@ further tables, which repeat the setting columns.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from itertools import accumulate, chain, groupby
 from typing import Final, Literal, get_args
@@ -13,20 +14,33 @@ from typing import Final, Literal, get_args
 from rich.table import Table
 from rich.text import Text
 
+from chainsim.report.wording.steady_load import KEEPS_UP, load_outcome, rate
 from chainsim.studies.planning.capacity import Trial
 from chainsim.studies.planning.medians import (
     by_point,
     in_business_currency,
+    is_behind,
     median,
     median_figure,
+    median_served,
     seeds_down,
+    shows_served,
 )
 from chainsim.studies.planning.money import Harm
 from chainsim.studies.planning.setting_labels import headings, labels
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.ranking import DELAY, HELD_UP
 from chainsim.support.text.quantities import long_duration
-from scenarios.tables.metrics import ESCAPED, METRICS, OVERNIGHT, URGENT_FIGURES
+from scenarios.syntax.overrides import parse_setting
+from scenarios.tables.metrics import (
+    ESCAPED,
+    LOAD_PERCENTILES,
+    METRICS,
+    OVERNIGHT,
+    SERVED,
+    URGENT_FIGURES,
+    WHOLE_RUN_RATES,
+)
 
 HARMS: Final = {harm: f"money {harm}" for harm in reversed(get_args(Harm))}
 """The verdicts that replace ``holds`` if money came to harm."""
@@ -62,13 +76,15 @@ COSTS: Final[dict[str, Callable[[RunRow], int | None]]] = {
 }
 """The per-block cost columns, in tenths; docs/reference/commands.md describes them."""
 NOTE: Final = "msgs, kB, signed and checked are per block"
+LIMIT: Final = "limit"
+"""The heading of the column that says whether the network kept up, or else what limited it."""
 BRIEF: Final = (
     *("verdict", "result", *MONEY),
     *(METRICS[name].label for name in (ESCAPED, OVERNIGHT, DELAY, HELD_UP)),
     *(METRICS[name].label for name in URGENT_FIGURES),
     "outage in",
-    *(METRICS[name].label for name in ("finality_p99", "finality_p50", "final_rate")),
-    "load",
+    *(METRICS[name].label for name in ("finality_p99", "finality_p50", "final_rate", SERVED)),
+    *(LIMIT, "load"),
     *(METRICS[name].label for name in ("time_down", "longest_wait", "view_changes")),
     "MB sent",
 )
@@ -81,9 +97,9 @@ Column = tuple[str, ...]
 
 
 def search_columns(trials: Iterable[Trial]) -> list[Column]:
-    """Table columns for a capacity search: each value's worst result and longest load duration."""
+    """Table columns for capacity searches: each value's worst result and longest load duration."""
     results, lengths = ["result"], ["load"]
-    for _, group in groupby(trials, key=lambda trial: trial.value):
+    for _, group in groupby(trials, key=lambda trial: trial.row.point):
         alike = list(group)
         results.append(RESULTS[max(trial.failure for trial in alike)])
         length_us = max(trial.row.load_us or 0 for trial in alike)
@@ -101,11 +117,58 @@ def brief_table(rows: Sequence[RunRow], width: int, further: Iterable[Column] = 
 
 def tables(rows: Sequence[RunRow], width: int, further: Iterable[Column] = ()) -> Iterator[Table]:
     """Splits the result columns into as many tables as are needed to fit ``width``."""
-    settings, figures = _columns(rows, width, further)
+    return _split(*_columns(rows, width, further), width)
+
+
+def load_tables(
+    rows: Sequence[RunRow], width: int, further: Sequence[Column], *, is_brief: bool
+) -> Iterator[Table]:
+    """The tables of a test with ``--rate``. The first has only the columns of the load, and the
+    brief form has no others. A search has its own verdict in ``further``, and names its limit."""
+    groups = list(by_point(rows).values())
+    settings, others = _columns(rows, width, ())
+    paths = (parse_setting(setting).path for setting in rows[0].point)
+    settings = [it for path, it in zip(paths, settings, strict=True) if not path.endswith("].rate")]
+    loads = [[run.load for run in runs if run.load] for runs in groups]
+    settings.append(("offered", *(rate(own[0].offered_per_hour) if own else "-" for own in loads)))
+    main = [_served(groups)]
+    for heading, name in LOAD_PERCENTILES.items():
+        main.append((heading, *(str(median_figure(name, runs) or "-") for runs in groups)))
+    refused = [max((load.refused for load in own), default=0) for own in loads]
+    if any(refused):
+        main.append(("refused", *(f"{count:,}" for count in refused)))
+    if any(verdict_of(row) != VERDICTS[0] for row in rows):
+        main.append(("verdict", *map(_verdict, groups)))
+    main += further or [_limits(groups)]
+    yield from _split(settings, main, width)
+    if not is_brief:
+        told = {LIMIT, *(two_lines(METRICS[it].label) for it in ("finality_p50", "finality_p99"))}
+        told.update(heading for heading, *_ in main)
+        yield from _split(settings, [it for it in others if it[0] not in told], width)
+
+
+def _split(settings: list[Column], figures: list[Column], width: int) -> Iterator[Table]:
     while figures:
         count = max(1, fitting([*settings, *figures], width) - len(settings))
-        here, figures = figures[:count], figures[count:]
-        yield table_of([*settings, *here])
+        here, figures = [*settings, *figures[:count]], figures[count:]
+        yield table_of(here, left=[place for place, it in enumerate(here) if it[0] == LIMIT])
+
+
+def _served(groups: Iterable[Sequence[RunRow]]) -> Column:
+    return (METRICS[SERVED].label, *(rate(median_served(runs)) for runs in groups))
+
+
+def _limits(groups: Iterable[Sequence[RunRow]]) -> Column:
+    """For each setting, the most frequent limit of the runs that did not keep up."""
+    cells = []
+    for runs in groups:
+        outcomes = Counter(load_outcome(run.load) for run in runs if run.load)
+        del outcomes[KEEPS_UP]
+        text, count = outcomes.most_common(1)[0] if outcomes else (KEEPS_UP, len(runs))
+        if not any(run.load for run in runs):
+            text = "-"
+        cells.append(text if count == len(runs) else f"{text} in {count} of {len(runs)}")
+    return (LIMIT, *cells)
 
 
 def _columns(
@@ -123,8 +186,13 @@ def _columns(
     figures += [*_hold_ups(groups), *_delays(groups), *_urgent(groups)]
     if len(rows) > len(points) and seeds_down(rows):
         figures.append(("outage in", *(f"{seeds_down(runs)} of {len(runs)}" for runs in groups)))
+    has_served = shows_served(rows)
+    if has_served:
+        figures.append(_served(groups))
+    if is_behind(rows):
+        figures.append(_limits(groups))
     for name, metric in METRICS.items():
-        if metric.has_column:
+        if metric.has_column and not (has_served and name in WHOLE_RUN_RATES):
             figures.append((metric.label, *(str(median_figure(name, it) or "-") for it in groups)))
     figures += [(name, *(_cost(cost, runs) for runs in groups)) for name, cost in COSTS.items()]
     figures = [(two_lines(heading), *cells) for heading, *cells in figures]

@@ -3,38 +3,32 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Final
 
+from msgspec.structs import replace
 from rich.text import Text
 
 from chainsim.api import junit, variation_export
 from chainsim.api.capacity import Capacity, SearchInterrupted, search
 from chainsim.api.varying import rank_cells
-from chainsim.cli import options, output
+from chainsim.cli import load_options, options, output
 from chainsim.cli.by_hand import with_options
+from chainsim.cli.load_options import RANGE
 from chainsim.cli.progress import interruptible, until_stopped
 from chainsim.cli.ranking_table import ranking_view
 from chainsim.cli.report import needs_extra
 from chainsim.cli.run_request import Request
 from chainsim.cli.scenario_argument import load
 from chainsim.cli.sweeping import watching
+from chainsim.cli.variation_output import show_conclusion, show_rows
 from chainsim.cli.variation_table import (
-    HARMS,
-    MONEY,
-    NOTE,
-    brief_table,
-    hold_up_note,
     search_columns,
-    tables,
-    verdict_of,
 )
-from chainsim.report.terminal import layout
-from chainsim.studies.planning.medians import by_point
-from chainsim.studies.planning.money import PHRASES
-from chainsim.studies.planning.variation import Point, RunRow
+from chainsim.studies.planning.steady_load import MAX_REQUESTS
+from chainsim.studies.planning.variation import Point, RunRow, grid
 from chainsim.studies.stress.confirmation import ScreenedRuns
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.outages.ranges import START_PATH, is_range
@@ -50,7 +44,6 @@ from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting, split_values
 
-RANGE: Final = ".."
 PAGE: Final = ".html"
 MANY_RUNS: Final = 100
 """The size from which a test says how many runs it has."""
@@ -74,8 +67,8 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
         if request.burst or request.time is not None:
             raise Refused("--burst and --time require a search, with --vary PATH=LOW..HIGH")
         return _compare(request, jobs, listed, suites)
-    if request.limits and len(varied) > 1:
-        raise Refused("a search requires one range, and a single value for every other setting")
+    if request.limits and len(ranges) > 1:
+        raise Refused("a search requires one range, and lists or single values for other settings")
     if not request.limits:
         is_start = any(START_PATH.fullmatch(path) for path, _ in ranges)
         raise Refused(
@@ -89,9 +82,11 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
         )
     if request.strict or request.junit:
         raise Refused("--limit searches for runs that fail: leave out --strict and --junit")
-    answer = _search(request, jobs, limit_s, *ranges[0])
-    _print_in_order(request, answer.rows, answer)
-    return answer.exit_code
+    others = grid([(path, values) for path, values in listed if path != ranges[0][0]])
+    answers = _searches(request, jobs, limit_s, others, *ranges[0])
+    _print_searches(request, answers, is_single=len(others) == 1 and not others[0])
+    codes = [ExitCode(answer.exit_code) for answer in answers.values()]
+    return decisive(codes if len(answers) == len(others) else [*codes, ExitCode.INTERRUPTED])
 
 
 def _is_searched(path: str, values: str) -> bool:
@@ -123,6 +118,8 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
             on_size=announce,
             progress=show,
         )
+    if request.tests_load and not screens:
+        load_options.announce(variants.scenarios.values(), request.seeds)
     runs = Runs(variants, request.seeds)
     if screens:
         confirms = [leading_rows, quoted_rows] if _is_page(request.chart) else [leading_rows]
@@ -130,7 +127,7 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
     with watching("runs") as show:
         stop_code = until_stopped(partial(runs.run, jobs, show), jobs)
     if runs.rows and variants.figure is None:
-        _print_in_order(request, runs.rows, None, is_interrupted=not runs.is_complete)
+        _print_in_order(request, runs.rows, is_interrupted=not runs.is_complete)
     elif runs.rows:
         _print_ranked(request, variants, runs.ranking(asks_screening=request.screen))
     strict = request.strict or bool(limits)  # a missed limit fails, as it does in a single run
@@ -156,24 +153,46 @@ def conclude(
     return stop_code if is_interrupted else decisive(codes)
 
 
-def _print_in_order(
-    request: Request,
-    rows: Sequence[RunRow],
-    answer: Capacity | None,
-    *,
-    is_interrupted: bool = False,
-) -> None:
+def _print_in_order(request: Request, rows: Sequence[RunRow], *, is_interrupted: bool) -> None:
     if request.as_csv:
-        output.write(variation_export.as_csv(rows, answer))
+        output.write(variation_export.as_csv(rows, None))
     elif request.as_json:
-        output.write_json({"interrupted": is_interrupted} | variation_export.as_json(rows, answer))
+        output.write_json({"interrupted": is_interrupted} | variation_export.as_json(rows, None))
     else:
-        _show(rows, answer)
+        show_rows(rows, (), tests_load=request.tests_load)
+    _draw(request, rows)
+
+
+def _print_searches(
+    request: Request, answers: Mapping[Point, Capacity], *, is_single: bool
+) -> None:
+    """Prints the trials of all searches in one table, and then the conclusion of each."""
+    trials = [
+        replace(trial, row=replace(trial.row, point=(*point, *trial.row.point)))
+        for point, answer in answers.items()
+        for trial in answer.trials
+    ]
+    rows = [trial.row for trial in trials]
+    if request.as_csv:
+        cells = [it for answer in answers.values() for it in variation_export.search_cells(answer)]
+        output.write(variation_export.as_csv(rows, None, cells))
+    elif request.as_json:
+        searches = {it: variation_export.as_json(own.rows, own) for it, own in answers.items()}
+        several = {"searches": [{"point": point, **fields} for point, fields in searches.items()]}
+        output.write_json({"interrupted": False} | searches[()] if is_single else several)
+    else:
+        show_rows(rows, search_columns(trials), tests_load=request.tests_load)
+        for point, answer in answers.items():
+            show_conclusion(point, answer)
+    _draw(request, rows)
+
+
+def _draw(request: Request, rows: Sequence[RunRow]) -> None:
     if request.chart is not None:
         from chainsim.studies.planning.charts.variation_chart import draw
 
         with output.drawing():
-            draw(rows, request.chart)
+            draw(rows, request.chart, by_rate=request.varies_rate)
         output.note(f"{request.chart}")
 
 
@@ -242,24 +261,51 @@ def values_of(text: str) -> list[str]:
     return [value.strip() for value in split_values(text) if value.strip()]
 
 
-def _search(request: Request, jobs: int, limit_s: float | None, path: str, values: str) -> Capacity:
-    """Searches the range ``values`` of setting ``path``, until it is done or interrupted."""
+def _searches(
+    request: Request,
+    jobs: int,
+    limit_s: float | None,
+    others: Sequence[Point],
+    path: str,
+    values: str,
+) -> dict[Point, Capacity]:
+    """Searches the range ``values`` of setting ``path`` once for each of the ``others``,
+    until all are done or one is interrupted. The searches get equal shares of ``limit_s``."""
     low, _, high = (part.strip() for part in values.partition(RANGE))
-    try:
-        with interruptible():
-            return search(
-                partial(_load, request),
-                path,
-                (low, high),
-                request.limits[-1],
-                seeds=request.seeds,
-                jobs=jobs,
-                burst=request.burst,
-                limit_s=limit_s,
-                progress=output.note,
-            )
-    except SearchInterrupted as interrupted:
-        return interrupted.so_far
+
+    def load_with(other: Point, seed: int | None, point: Point) -> Scenario:
+        return _load(request, seed, (*other, *point))
+
+    for other in others:  # so that an error doesn't wait for the earlier searches
+        load_with(other, None, (f"{path}={low}",))
+    if request.tests_load:
+        output.note(
+            f"A search lengthens some of its loads, to at most {MAX_REQUESTS:,} transactions."
+        )
+    answers: dict[Point, Capacity] = {}
+    for other in others:
+        if other:
+            output.note(", ".join(other))
+        try:
+            with interruptible():
+                answers[other] = search(
+                    partial(load_with, other),
+                    path,
+                    (low, high),
+                    request.limits[-1],
+                    seeds=request.seeds,
+                    jobs=jobs,
+                    burst=request.burst,
+                    limit_s=limit_s and limit_s / len(others),
+                    progress=output.note,
+                )
+        except SearchInterrupted as interrupted:
+            return answers | {other: interrupted.so_far}
+        except KeyboardInterrupt:
+            if not answers:
+                raise
+            break
+    return answers
 
 
 def _overrides(request: Request, point: Point) -> Point:
@@ -272,47 +318,3 @@ def _overrides(request: Request, point: Point) -> Point:
 def _load(request: Request, seed: int | None, point: Point) -> Scenario:
     seed = request.seed if seed is None else seed
     return load(request.sources[0], _overrides(request, point), seed, to_run=True)
-
-
-def _show(rows: Sequence[RunRow], answer: Capacity | None) -> None:
-    console = output.console()
-    further = () if answer is None else search_columns(answer.trials)
-    if options.is_brief():
-        console.print(brief_table(rows, console.width, further))
-        console.print("--verbose prints every figure", style="dim")
-    else:
-        for number, table in enumerate(tables(rows, console.width, further)):
-            if number:
-                console.print()
-            console.print(table)
-        console.print(NOTE, style="dim")
-    if note := hold_up_note(rows):
-        console.print(note, style="dim")
-    points = by_point(rows)
-    if len(rows) > len(points):
-        seeds = "the seeds that tried a value" if answer else f"{len(rows) // len(points)} seeds"
-        is_even = any(len(runs) % 2 == 0 for runs in points.values())
-        which = ": the better of the two middle values" if is_even else ""
-        console.print(f"medians of {seeds}{which}", style="dim")
-        if any(harm in MONEY for row in rows for harm in row.money.harms):
-            console.print("amounts of money are those of the worst seed", style="dim")
-    for harm, verdict in HARMS.items():
-        if verdict in map(verdict_of, rows):
-            console.print(f"{verdict}: no violation, but {PHRASES[harm]}", style="yellow")
-    if any(row.verdict == "unmet" for row in rows):
-        console.print("unmet: no violation, but an expectation of the scenario failed", style="dim")
-    if forks := sum(bool(row.money.story and row.money.story.fork) for row in rows):
-        note = "their figures describe only one branch"
-        console.print(f"the ledger forked in {forks} of {len(rows)} runs; {note}", style="red")
-    if any(row.rising for row in rows):
-        console.print("at least: a lower bound, because requests were still pending", style="dim")
-    for fault, runs in Counter(fault for row in rows for fault in set(row.idle)).items():
-        console.print(f"did nothing in {runs} of {len(rows)} runs: {fault}", style="yellow")
-    for warning, runs in Counter(warning for row in rows for warning in row.warnings).items():
-        console.print(Text(f"warning in {runs} of {len(rows)} runs: {warning}", style="yellow"))
-    if answer is not None:
-        console.print(f"\n{answer.verdict}", style="bold")
-        details = layout.grid("", "", header=False)
-        for label, text in answer.details:
-            details.add_row(f"  {label}", text)
-        console.print(details)

@@ -13,10 +13,15 @@ BYTES_PER_SUBMISSION: Final = 2_000
 """A low estimate: the plan takes about 0.8 kB, and a run of four validators about 6 kB."""
 
 
+def steady_transactions(scenario: Scenario) -> int:
+    """The number of transactions that the workloads with a rate plan."""
+    hours, weeks = hours_of(scenario), real_weeks_of(scenario)
+    return sum(workload.steady_count(hours, weeks) for workload in scenario.workload)
+
+
 def require_memory(scenario: Scenario) -> None:
     """Raise ``Refused`` if the scenario's steady workloads need more memory than there is."""
-    hours, weeks = hours_of(scenario), real_weeks_of(scenario)
-    count = sum(workload.steady_count(hours, weeks) for workload in scenario.workload)
+    count = steady_transactions(scenario)
     need = count * BYTES_PER_SUBMISSION
     if need > 10**8 and need > (limit := memory_limit()):
         raise Refused(

@@ -1,4 +1,4 @@
-"""Lets a run outlast the faults that ``--fault`` adds."""
+"""Lets a run outlast the faults that ``--fault`` adds, and the load of ``--rate``."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from scenarios.plan.openings import real_weeks_of
-from scenarios.reading.by_hand import FAULT, HandChanges
+from scenarios.reading.by_hand import DURATION, FAULT, HandChanges
 from scenarios.schema import Scenario
 from scenarios.tables.metrics import METRICS
 from scenarios.values.units import CLOCK_DAY_US
@@ -21,11 +21,19 @@ _LOAD_MARGIN_US: Final = 5_000_000
 
 
 def fit(
-    scenario: Scenario, changes: HandChanges, *, is_open_ended: bool, may_extend: bool
+    scenario: Scenario,
+    changes: HandChanges,
+    load_end_us: int,
+    *,
+    is_open_ended: bool,
+    may_extend: bool,
 ) -> Scenario:
-    """Let the run outlast the added faults."""
+    """Let the run outlast the added faults, and ``load_end_us`` unless that is 0."""
     moments: list[int] = []
     needed_us = 0
+    if load_end_us and may_extend:
+        scenario = _covering(scenario, load_end_us)
+        needed_us = load_end_us + _RECOVERY_US
     for index, fault in enumerate(scenario.faults):
         if f"faults[{index}]" in changes.lines:
             start_us = fault.at or 0  # a triggering event is assumed to come at once
@@ -42,9 +50,20 @@ def fit(
             scenario = replace(scenario, plan_until=scenario.plan_until or scenario.duration)
         stated_us = scenario.lengthened_from or scenario.duration
         scenario = replace(scenario, duration=needed_us, lengthened_from=stated_us)
-    if is_open_ended and moments:
+    if is_open_ended and moments and DURATION not in changes.load:
         scenario = _with_load_around(scenario, moments)
     return scenario
+
+
+def _covering(scenario: Scenario, load_end_us: int) -> Scenario:
+    """Let the time that is planned and measured include the whole load."""
+    plan_until, stated_us = scenario.plan_until, scenario.lengthened_from
+    return replace(
+        scenario,
+        duration=max(scenario.duration, load_end_us),
+        plan_until=plan_until and max(plan_until, load_end_us),
+        lengthened_from=stated_us and max(stated_us, load_end_us),
+    )
 
 
 def dilution_warnings(scenario: Scenario, changes: HandChanges) -> Iterator[str]:

@@ -10,7 +10,7 @@ import msgspec
 
 from scenarios import files
 from scenarios.calendar import default_times
-from scenarios.converting import lengthening, older_schemas
+from scenarios.converting import lengthening, load_options, older_schemas
 from scenarios.converting.limits import expand_limits
 from scenarios.converting.notation import Notation, rewrite_early
 from scenarios.converting.short_forms import ShortForms
@@ -181,9 +181,11 @@ def convert(expanded: Expanded) -> Converted:
     errors += notation.problems(scenario)
     errors += notation.bare_clock_problems(scenario, short.written_path)
     if not errors:
+        scenario = load_options.apply(with_owners_resolved(scenario), read)
         scenario = lengthening.fit(
-            with_owners_resolved(scenario),
+            scenario,
             read.by_hand,
+            load_options.load_end_us(scenario) if read.by_hand.load else 0,
             is_open_ended=read.request.name in OPEN_ENDED,
             may_extend="duration" not in read.overridden,
         )

@@ -1,8 +1,8 @@
-"""Changes by hand: ``--validators``, ``--fault`` and commands typed into the dashboard.
+"""Changes by hand: options such as ``--validators``, and commands typed into the dashboard.
 
 A scenario's expectations were written for the unchanged run, so such a change moves them to
 ``expect.advisory``, where they are still judged, but decide no exit code.
-The two options reach the loader among the overrides, as ``--validators=10`` and ``--fault=LINE``,
+The options reach the loader among the overrides, as ``--validators=10`` and ``--fault=LINE``,
 so that everything that passes overrides on supports them.
 """
 
@@ -33,6 +33,9 @@ OPEN_ENDED: Final = (SANDBOX, "programme")
 
 VALIDATORS: Final = "--validators"
 FAULT: Final = "--fault"
+RATE: Final = "--rate"
+DURATION: Final = "--duration"
+"""With ``RATE``, this option changes the first workload that has a rate (``load_options``)."""
 LIMIT: Final = "--limit"
 """``--limit=TEXT`` adds an expectation. It comes last, so that the other options leave it alone."""
 LIVE: Final = "--live"
@@ -64,7 +67,7 @@ def _make_advisory(expect: dict[str, Any], key: str) -> None:
 def as_option(override: str) -> str:
     """An override as the command line has it."""
     setting = parse_setting(override)
-    if setting.path in (VALIDATORS, FAULT):
+    if setting.path in (VALIDATORS, FAULT, RATE, DURATION):
         return shell.join((setting.path, setting.value))
     return f"--set {for_shell(override)}"
 
@@ -89,6 +92,8 @@ class HandChanges:
         self.lines: Final[dict[str, str]] = {}
         """The line of each added fault, by its path."""
         self._limits: Final[dict[str, str]] = {}
+        self.load: Final[dict[str, str]] = {}
+        """The values of ``RATE`` and ``DURATION``, which apply once the workloads are converted."""
         self.notes: Final[list[str]] = []
 
     def apply(self, setting: Setting) -> bool:
@@ -106,6 +111,8 @@ class HandChanges:
             self._add_fault(value)
         elif option == VALIDATORS and value.isdecimal():
             self._resize(int(value))
+        elif option in (RATE, DURATION):
+            self.load[option] = value
         else:
             # A key that --set replaces is no longer the file's expectation.
             table, _, key = option.partition(".")

@@ -388,6 +388,15 @@ _LISTED: Final[dict[str, Metric]] = {
     "messages_sent": Metric("count", "messages sent, counted per receiver", field="messages.sent"),
     "messages_delivered": Metric("count", "messages that arrived", field="messages.delivered"),
     "messages_dropped": Metric("count", "messages that were lost", field="messages.dropped"),
+    "load_throughput": Metric(
+        "rate",
+        "the [rate served](#steady-loads) of the first workload with a `rate`",
+        label="served",
+        lower_is_worse=True,
+    ),
+    "load_p50": Metric("duration", "`finality_p50` of that workload; `p50` for short"),
+    "load_p95": Metric("duration", "the 95th percentile of the same times; `p95` for short"),
+    "load_p99": Metric("duration", "`finality_p99` of that workload; `p99` for short"),
 }
 _UNLISTED: Final[dict[str, Metric]] = {
     "finality_mean": Metric(
@@ -467,6 +476,15 @@ METRICS: Final = {
 }
 """All figures by name, in the order in which outputs show them."""
 MONEY_FIGURES: Final = tuple(name for name, metric in METRICS.items() if metric.per_asset)
+SERVED: Final = "load_throughput"
+LOAD_PERCENTILES: Final = {"p50": "load_p50", "p95": "load_p95", "p99": "load_p99"}
+"""The figures of a steady load's latency, by their short names."""
+LOAD_FIGURES: Final = (SERVED, *LOAD_PERCENTILES.values())
+WHOLE_RUN_RATES: Final = (
+    *("offered_rate", "sent_rate", "final_rate", "main_offered_rate", "main_final_rate"),
+)
+"""The rates that printed comparisons leave out if they have ``SERVED``. Their periods include other
+business, or a latency, so they understate a load that was served in full."""
 OVERNIGHT: Final = "overnight_credit"
 ESCAPED: Final = "value_escaped"
 URGENT_FIGURES: Final = ("urgent_unsettled", "urgent_delay")
@@ -477,6 +495,8 @@ def figure_named(text: str) -> str:
     """The name of the figure that ``text`` names or labels. Raises ``ValueError``."""
     # The screens of QBFT and Raft have their own terms for a view change.
     words = re.sub("^(round|leader) change", "view change", " ".join(text.lower().split()))
+    if words in LOAD_PERCENTILES:
+        return LOAD_PERCENTILES[words]
     for name, metric in METRICS.items():
         if words.replace(" ", "_") == name or words == metric.label:
             return name

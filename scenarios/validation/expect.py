@@ -28,7 +28,7 @@ from scenarios.tables.expect_spec import (
     ExpectMetric,
     ExpectReceipts,
 )
-from scenarios.tables.metrics import METRICS, OPERATORS, comparable, unknown_figure
+from scenarios.tables.metrics import LOAD_FIGURES, METRICS, OPERATORS, comparable, unknown_figure
 from scenarios.user_code.users_checks import reads_consensus
 from scenarios.values.money import parse_amount
 from scenarios.values.units import UnitError, show_duration
@@ -36,6 +36,7 @@ from scenarios.verbs.names import Names
 from scenarios.verbs.spec import VerbError
 from scenarios.workload.bodies import CODES
 from scenarios.workload.script import Script, Step
+from scenarios.workload.steady import Steady
 
 
 def expect_problems(scenario: Scenario, genesis: Genesis | None) -> Iterator[ScenarioError]:
@@ -130,6 +131,13 @@ def limit_problems(
         yield ScenarioError(f"{path}.name", unknown_figure(metric.name))
     elif METRICS[metric.name].needs_baseline and scenario.expect.beside is None:
         message = 'this metric needs a baseline run; set expect.beside = "undisturbed"'
+        yield ScenarioError(f"{path}.name", message)
+    elif metric.name in LOAD_FIGURES and not any(
+        isinstance(it, Steady) for it in scenario.workload
+    ):
+        message = (
+            f"{metric.name} needs a workload with a rate; finality_p99 covers all transactions"
+        )
         yield ScenarioError(f"{path}.name", message)
     elif METRICS[metric.name].unit == "money":
         if genesis is not None:

@@ -62,6 +62,10 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
     def lasts_us(self) -> int:
         return self.each * self.step
 
+    @property
+    def last_step_us(self) -> int:
+        return (self.each - 1) * self.step
+
     def submissions(self, context: Context) -> Iterator[Submission]:
         steps = sorted(self._steps(context), key=lambda item: item.at_us)
         yield from (item for item in steps if item.at_us < context.duration_us)

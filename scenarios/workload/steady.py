@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Final, Literal
+from typing import ClassVar, Final, Literal
 
 from msgspec.structs import replace
 
@@ -20,6 +20,9 @@ MAX_SUBMISSIONS: Final = 10_000_000
 
 class Steady(Workload, frozen=True, kw_only=True):
     """A workload whose requests, transfers or trades arrive at a constant mean rate."""
+
+    SKIPS: ClassVar[bool] = False
+    """Whether the plan leaves out the arrivals for which no buyer has the cash."""
 
     rate: Rate
     """The rate at which requests, transfers or trades arrive."""
@@ -44,6 +47,11 @@ class Steady(Workload, frozen=True, kw_only=True):
     @property
     def lasts_us(self) -> int:
         """The time that one transfer or trade takes, which must fit before the market closes."""
+        return 0
+
+    @property
+    def last_step_us(self) -> int:
+        """The time from an arrival to the last of its transactions."""
         return 0
 
     def periods(

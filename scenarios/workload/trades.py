@@ -55,6 +55,7 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
     """
 
     NEEDS_DAYS = False
+    SKIPS = True
 
     step: Duration = 500_000
     """The time from proposal to acceptance, and from there to settlement."""
@@ -68,6 +69,10 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
     @property
     def lasts_us(self) -> int:
         return 2 * self.step
+
+    @property
+    def last_step_us(self) -> int:
+        return (self.each - 1) * self.step
 
     def submissions(self, context: Context) -> Iterator[Submission]:
         market = _Market(context)

@@ -18,6 +18,7 @@ from chainsim.report.wording import money as wording
 from chainsim.report.wording import obligations as row_wording
 from chainsim.report.wording.fork import side
 from chainsim.report.wording.names import Names
+from chainsim.report.wording.steady_load import load_text
 from chainsim.report.wording.verdict import (
     UNTESTED,
     UNTESTED_LIMIT,
@@ -43,6 +44,7 @@ from chainsim.support.text.scales import spoken
 from consensus.protocol import known
 from nodes.ledger.values.codes import OK
 from scenarios.schema import Scenario
+from scenarios.tables.metrics import SERVED
 
 GAP: Final = " · "
 PERCENTILES: Final = {"finality_p50": "p50", "finality_p99": "p99"}
@@ -86,9 +88,10 @@ def unexpected(summary: RunSummary, names: Names) -> Iterator[Row]:
 def figures(
     summary: RunSummary, scenario: Scenario | None, told: Container[str], causes: Sequence[str]
 ) -> Iterator[Row]:
-    """The three rows that every run has, then costs, causes, warnings and notes. Some have no
-    text. ``told`` has the topics of the opening, which no warning repeats, and ``causes``
-    explain the losses that it doesn't."""
+    """Any steady load and the three rows that every run has, then costs, causes, warnings and
+    notes. Some have no text. ``told`` has the topics of the opening, which no warning repeats, and
+    ``causes`` explain the losses that it doesn't."""
+    yield from load_rows(summary)
     yield Row("blocks", _blocks(summary), "figure")
     yield Row("finality", _finality(summary), "figure")
     yield Row("settled", _settled(summary))
@@ -138,6 +141,25 @@ def figures(
     yield Row("refused", _refused(summary))
     warned = {phrase.text for phrase in warnings(summary)}
     yield from (Row("note", text) for text in remarks(summary) if text not in warned)
+
+
+def load_rows(summary: RunSummary) -> Iterator[Row]:
+    """The row of the first steady load, and one for each other load that fell behind."""
+    loads = summary.load.steady
+    for load in loads:
+        is_first, is_behind = load is loads[0], load.keeps_up is False
+        if is_behind or (is_first and load.arrivals > 1):
+            text = load_text(load, summary.measured if is_first else {})
+            if len(loads) > 1:
+                text = f"workload[{load.workload}]: {text}"
+            yield Row("load", text, "figure", "warning" if is_behind else "")
+
+
+def _is_all_load(summary: RunSummary) -> bool:
+    """Whether 99 % of the transactions belong to the first steady load, so that their percentiles
+    would only repeat those of its row."""
+    arrivals = summary.load.steady[0].arrivals if summary.load.steady else 0
+    return arrivals > 1 and 100 * arrivals >= 99 * summary.transactions.offered
 
 
 def _untested(summary: RunSummary) -> Iterator[Row]:
@@ -255,10 +277,11 @@ def figure_rows(summary: RunSummary, gap: str = GAP) -> dict[str, str]:
 
 
 def _finality(summary: RunSummary) -> str:
+    repeated = PERCENTILES if _is_all_load(summary) else ()
     words = GAP.join(
         f"{PERCENTILES.get(figure.name, figure.metric.label)} {figure}"
         for figure in summary.shown("row")
-        if figure.metric.row == "finality"
+        if figure.metric.row == "finality" and figure.name not in repeated
     )
     wait, outage = summary.load.waits_us.get("earlier-steps"), summary.service.longest_outage()
     # Delays add up along a chain of steps, which is how a wait can outlast the outage. With an
@@ -276,7 +299,8 @@ def _blocks(summary: RunSummary) -> str:
         final = f"{work.final:,} of {plural(due, 'transaction')} final"
     # A rate means little for business that follows a calendar or a list of steps.
     is_planned = summary.clock.is_real or any(it.subject == "verb" for it in summary.expectations)
-    if not is_planned and (rate := summary.measured.get("final_rate")):
+    figures = summary.measured
+    if not is_planned and SERVED not in figures and (rate := figures.get("final_rate")):
         final += f" at {rate}"
     words = f"{summary.height:,}, with {final}"
     changes, attempted = summary.view_changes, summary.view_changes_attempted

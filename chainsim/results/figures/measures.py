@@ -102,7 +102,7 @@ class Measures:
                         if part_us:
                             times_us.append(part_us)
         waits = {name: wait_of(it) for name, it in zip(REASONS, delays, strict=True) if it}
-        return Load(**self.fields("load"), waits_us=waits)
+        return Load(**self.fields("load"), waits_us=waits, steady=tuple(self.tables.loads))
 
     def clients(self) -> tuple[ClientLine, ...]:
         """Summary rows for the clients with the longest waits."""

@@ -10,11 +10,13 @@ from msgspec.structs import replace
 
 from chainsim.checks.base import CheckResult
 from chainsim.checks.context import NodeStatus
+from chainsim.results.tables.requests.steady_loads import arrivals_of
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.money.obligations import ValueDate
 from chainsim.results.values.service.periods import Service
+from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import WatcherLine
 from chainsim.simulation.status import MessageCounts
 from consensus.lazy import lazy
@@ -36,6 +38,8 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The tables of the same run without faults, if the scenario asks for it."""
     end_us: int = 0
     """The end of a finished run, whose simulation may stop earlier, at ``requests.end_us``."""
+    loads: Sequence[ServedLoad] = ()
+    """The outcome of each workload with a rate, in a finished run."""
 
     @property
     def service(self) -> Service:
@@ -59,6 +63,12 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def of_main_workload(self) -> Tables:
         """A copy of the tables with only the requests of the largest workload."""
         return self._of({it for it, _ in self.of_workload.by_workload.most_common(1)})
+
+    @lazy
+    def of_load(self) -> Tables:
+        """A copy of the tables with one request for each arrival of the first of the ``loads``."""
+        rows = arrivals_of(self.requests, self.loads[0].workload) if self.loads else []
+        return replace(self, requests=replace(self.requests, rows=rows))
 
     @lazy
     def by_workload(self) -> Counter[int | None]:

@@ -5,6 +5,7 @@ from typing import Final
 import msgspec
 
 from chainsim.results.values.measured import Measured
+from chainsim.results.values.steady_load import ServedLoad
 from chainsim.support.text.quantities import seconds
 
 MAX_CLIENTS: Final = 10
@@ -84,6 +85,8 @@ class Load(msgspec.Struct, frozen=True, kw_only=True):
     final_per_hour: int | None = None
     waits_us: dict[str, Wait] = {}
     """Delays by reason: client-down, request_window, client-cpu, and pool (sent, not proposed)."""
+    steady: tuple[ServedLoad, ...] = ()
+    """The outcome of each workload with a rate; empty up to release 0.15.0."""
 
 
 class ClientLine(msgspec.Struct, frozen=True, kw_only=True):

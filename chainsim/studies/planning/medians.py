@@ -57,6 +57,23 @@ def median_figure(name: str, runs: Iterable[RunRow], asset: str = "") -> Measure
     return known[0]._replace(value=value, at_least=risen != value, at_most=None)
 
 
+def median_served(runs: Iterable[RunRow]) -> int | None:
+    """The median of the hourly rates served. It is unknown if any run's is, since those that are
+    left open are the worst."""
+    rates = [run.load and run.load.served_per_hour for run in runs]
+    return None if None in rates else median(rates, upper=True)
+
+
+def is_behind(runs: Iterable[RunRow]) -> bool:
+    """Whether the network fell behind its steady load in any of the runs."""
+    return any(run.load and run.load.keeps_up is False for run in runs)
+
+
+def shows_served(rows: Iterable[RunRow]) -> bool:
+    """Whether a table or chart has the rate served, in place of the rates of the whole run."""
+    return any(row.load and row.load.served_per_hour is not None for row in rows)
+
+
 def seeds_down(runs: Iterable[RunRow]) -> int:
     """The number of runs with an outage. A median hides an outage that few seeds have."""
     return sum(bool(run.metrics.get("time_down")) for run in runs)

@@ -6,17 +6,16 @@ Queues absorb a short overload, so latency alone doesn't show that a rate is sus
 from __future__ import annotations
 
 import re
-from collections import Counter
-from math import isqrt
 from typing import Final
 
 import msgspec
 from msgspec.structs import replace
 
 from chainsim.results.figures.formulas import measure
+from chainsim.results.tables.requests.backlog import backlog_of
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.run_tables import Tables
-from nodes.client import QUEUE_FULL
+from chainsim.results.values.steady_load import Backlog, second_half
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.plan.openings import hours_of, real_weeks_of
@@ -36,22 +35,9 @@ MIN_REQUESTS_WITHIN_US: Final = 600_000_000
 MIN_BLOCKS: Final = 40
 MAX_REQUESTS: Final = 50_000
 """A load is not lengthened beyond this number of requests."""
-NOISE_REQUESTS: Final = 2
-NOISE_DIVISOR: Final = 10
-"""A backlog counts as steady within ``NOISE_REQUESTS`` plus its size divided by this."""
-NOISE_DEVIATIONS: Final = 3
-"""Standard deviations by which random arrivals may further vary a steady backlog."""
 RATES: Final = ("offered_rate", "sent_rate", "final_rate", "throughput")
 """The figures whose period spans all requests of a run."""
 _WORKLOAD: Final = re.compile(r"workload\[([0-9]+)\]")
-
-
-class Backlog(msgspec.Struct, frozen=True, kw_only=True):
-    """The trend of the number of requests that are due but not final."""
-
-    growing: bool
-    growth_per_hour: int
-    """The rate of change, in requests; negative while the backlog drains."""
 
 
 class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
@@ -72,7 +58,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def second_half(self) -> tuple[int, int]:
         """The second half of the load's duration, in which its bottleneck is measured."""
-        return self.start_us + self.length_us // 2, self.stop_us
+        return second_half(self.start_us, self.stop_us)
 
     @property
     def requests_per_hour(self) -> int:
@@ -144,27 +130,10 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
         return {name: rate.value for name in RATES if (rate := measure(name, during))}
 
     def backlog(self, requests: Requests) -> Backlog:
-        """Compares the lowest backlog in the load's last quarter with that in its second quarter.
-
-        Using the minimum ignores the sawtooth of blocks, and faults whose backlog has drained. Only
-        a longer run can tell steady growth from a single step, as after a failover.
-        """
-        changes: Counter[int] = Counter()
-        for row in requests.rows:
-            if row.refused_us is None:  # time in which the client was down doesn't count
-                changes[row.due_us + requests.client_down_us(row)] += 1
-            if row.final_us is not None:
-                changes[row.final_us] -= 1
-        quarter_us = self.length_us // 4
-        early = _lowest(changes, self.start_us + quarter_us, self.start_us + 2 * quarter_us)
-        late = _lowest(changes, self.stop_us - quarter_us, self.stop_us)
-        noise = NOISE_REQUESTS + early // NOISE_DIVISOR
-        if any(workload.arrivals == "random" for workload in self.workloads.values()):
-            noise += NOISE_DEVIATIONS * isqrt(late)
-        return Backlog(
-            growing=late - early > noise or any(it.reason == QUEUE_FULL for it in requests.rows),
-            growth_per_hour=(late - early) * HOUR_US // max(1, 2 * quarter_us),
-        )
+        """The trend of the backlog of all requests during the load."""
+        is_random = any(workload.arrivals == "random" for workload in self.workloads.values())
+        period = self.start_us, self.stop_us
+        return backlog_of(requests, requests.rows, period, is_random=is_random)
 
 
 def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
@@ -207,12 +176,3 @@ def _first_period(workload: Steady, hours: OpeningHours | None, weeks: RealWeeks
 
 def _requests_per_hour(workload: Steady) -> int:
     return workload.rate * workload.each
-
-
-def _lowest(changes: Counter[int], since_us: int, until_us: int) -> int:
-    """The minimum of a step function within a period, given its steps by time."""
-    level = lowest = sum(step for at_us, step in changes.items() if at_us <= since_us)
-    for at_us in sorted(at_us for at_us in changes if since_us < at_us < until_us):
-        level += changes[at_us]
-        lowest = min(lowest, level)
-    return lowest

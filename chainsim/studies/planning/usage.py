@@ -9,7 +9,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import asdict
 
-from chainsim.simulation.send_queue import COALESCED
+from chainsim.runs.utilisation import is_withdrawn
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MessageMoved, Repeated, Worked
 from consensus.types import NodeId
@@ -31,11 +31,6 @@ class Work(msgspec.Struct, kw_only=True):
 def combined(formula: Callable[[int, int], int], one: Work, other: Work) -> Work:
     """Combines two ``Work`` values field by field with ``formula``."""
     return Work(**{it: formula(n, getattr(other, it)) for it, n in asdict(one).items()})
-
-
-def is_withdrawn(record: MessageMoved) -> bool:
-    """Whether a message recorded as sent was dropped because a copy is already queued."""
-    return record.cause == COALESCED and record.flight != 0
 
 
 class Meter:

@@ -24,15 +24,16 @@ from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.valuation import Valuation
 from chainsim.results.values.outcome import Outcome
+from chainsim.results.values.steady_load import Backlog, Bottleneck, ServedLoad
 from chainsim.results.values.summary import FaultLine
+from chainsim.runs.bottleneck import identify, with_bottlenecks
 from chainsim.runs.build import build
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.runs.users_errors import keeping_origin
-from chainsim.studies.planning.bottleneck import Bottleneck, identify
+from chainsim.runs.utilisation import Utilisation
 from chainsim.studies.planning.money import Money, money_of
-from chainsim.studies.planning.steady_load import Backlog, SteadyLoad, steady_load
+from chainsim.studies.planning.steady_load import SteadyLoad, steady_load
 from chainsim.studies.planning.usage import Meter
-from chainsim.studies.planning.utilisation import Utilisation
 from chainsim.support.exit_codes import Refused
 from chainsim.support.stopping import abandonable, checkpoint
 from chainsim.support.text.quantities import plural
@@ -105,6 +106,15 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     warnings: tuple[str, ...] = ()
     """Warnings that the steps of a schedule name what the protocol doesn't have, that a user's
     check has no verdict, or that an expectation is missed without failing the run."""
+    loads: tuple[ServedLoad, ...] = ()
+    """The outcome of each workload with a rate."""
+
+    @property
+    def load(self) -> ServedLoad | None:
+        """The steady load that a varied setting belongs to, or else the first."""
+        varied = {parse_setting(setting).path.partition(".")[0] for setting in self.point}
+        own = [load for load in self.loads if f"workload[{load.workload}]" in varied]
+        return next(iter(own or self.loads), None)
 
     @property
     def is_screened(self) -> bool:
@@ -262,6 +272,8 @@ class MeteredRun:
         warnings += (f"missed {line.title}" for line in result.expectations if line.missed)
         warnings += missed_aside(result)
         warnings += (each.text for each in concerns(result) if each.topic == "untested-faults")
+        bottleneck = identify(self._utilisation)
+        known = {(self._utilisation.since_us, self._utilisation.until_us): bottleneck}
         return RunRow(
             point=point,
             seed=scenario.seed,
@@ -280,13 +292,14 @@ class MeteredRun:
             verifications=sum(work.verifications for work in meter.work.values()),
             load_us=None if steady is None else steady.length_us,
             backlog=None if steady is None else steady.backlog(result.measures.tables.requests),
-            bottleneck=identify(self._utilisation),
+            bottleneck=bottleneck,
             failures=tuple(complaints(result, scenario.expect)),
             undecided=outcome.undecided,
             at_most={name: it.at_most for name, it in figures.items() if it.at_most is not None},
             money=money_of(result, Valuation(scenario, self.simulation.genesis)),
             halt_us=halt.length_us if halt else 0,
             warnings=tuple(warnings),
+            loads=with_bottlenecks(scenario, result.measures.tables.loads, known, checkpoint),
         )
 
 

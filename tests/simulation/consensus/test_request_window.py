@@ -6,9 +6,9 @@ import pytest
 
 from chainsim.report.wording.verdict import full_windows, lag
 from chainsim.results.values.summary import FaultLine, NodeLine, Term
+from chainsim.runs.bottleneck import identify
 from chainsim.runs.build import build
-from chainsim.studies.planning.bottleneck import identify
-from chainsim.studies.planning.utilisation import Utilisation
+from chainsim.runs.utilisation import Utilisation
 from scenarios.loader import load_text
 
 SECOND = 1_000_000

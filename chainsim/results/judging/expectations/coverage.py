@@ -16,7 +16,8 @@ from chainsim.results.wording.settlements import rounded
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios.schema import Scenario, light_observers
-from scenarios.tables.metrics import ESCAPED
+from scenarios.tables.metrics import ESCAPED, LOAD_FIGURES
+from scenarios.workload.steady import Steady
 
 ALL_SETTLEMENTS: Final = "final_by_value_date_ppm"
 """The figure that covers every row of the table of settlements."""
@@ -150,6 +151,11 @@ def _observers(scenario: Scenario, _facts: Facts) -> str:
     return plural(len(light_observers(scenario)), "light observer")
 
 
+def _steady_load(scenario: Scenario, _facts: Facts) -> str:
+    index = next(n for n, workload in enumerate(scenario.workload) if isinstance(workload, Steady))
+    return f"the load of workload[{index}]"
+
+
 def _baseline(scenario: Scenario, _facts: Facts) -> str:
     return f"the workload with and without {plural(len(scenario.faults), 'fault')}"
 
@@ -162,6 +168,7 @@ _FIGURES: Final[dict[Callable[[Scenario, Facts], str], tuple[str, ...]]] = {
         *("submit_to_final_p50", "submit_to_final_p99", "offered_rate", "sent_rate", "final_rate"),
     ),
     _main_workload: ("main_offered_rate", "main_final_rate"),
+    _steady_load: LOAD_FIGURES,
     _finality: ("finality_p50", "finality_p99", "finality_max", "finality_mean"),
     _service: ("uptime_ppm", "time_down", "time_slow", "time_no_quorum", "availability_ppm"),
     partial(_service, is_in_hours=False): ("longest_recovery",),

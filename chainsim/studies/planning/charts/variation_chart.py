@@ -9,8 +9,15 @@ from typing import Any, Final
 from matplotlib.figure import Figure
 
 from chainsim.report.figure_files import literal, own_settings, write
+from chainsim.studies.planning.charts.latency_chart import plot_latency, rate_label
 from chainsim.studies.planning.charts.liquidity_chart import plot_liquidity
-from chainsim.studies.planning.medians import by_point, in_business_currency, median_figure
+from chainsim.studies.planning.medians import (
+    by_point,
+    in_business_currency,
+    median_figure,
+    median_served,
+    shows_served,
+)
 from chainsim.studies.planning.setting_labels import labels
 from chainsim.studies.planning.variation import RunRow
 from scenarios.syntax.overrides import parse_setting
@@ -26,10 +33,13 @@ PANELS: Final = {
 
 
 @own_settings()
-def draw(rows: Sequence[RunRow], target: Path) -> None:
-    """Saves the chart in the format of the file's extension, with medians over seeds."""
+def draw(rows: Sequence[RunRow], target: Path, *, by_rate: bool = False) -> None:
+    """Saves the chart in the format of the file's extension, with medians over seeds. ``by_rate``
+    is for runs whose last varied setting is the rate of the load."""
     figure = Figure(figsize=SIZE, layout="constrained")
-    if rows[0].varies_liquidity and rows[0].money.assets:
+    if by_rate:
+        plot_latency(figure, rows)
+    elif rows[0].varies_liquidity and rows[0].money.assets:
         plot_liquidity(figure, in_business_currency(rows))
     else:
         _plot_load(figure, rows)
@@ -41,15 +51,27 @@ def _plot_load(figure: Figure, rows: Sequence[RunRow]) -> None:
     tick_labels = [literal(", ".join(values)) for values in labels(list(points))]
     groups = list(points.values())
     panels = figure.subplots(len(PANELS), 1, sharex=True)
-    for axes, (panel, (label, unit)) in zip(panels, PANELS.items(), strict=True):
-        for name, metric in METRICS.items():
-            if metric.row == panel and metric.has_column:
-                _line(axes, tick_labels, groups, name, unit)
+    for axes, panel in zip(panels, PANELS, strict=True):
+        label, unit = PANELS[panel]
+        if panel == "load" and shows_served(rows):
+            _served_lines(axes, tick_labels, groups)
+            label = rate_label(rows)
+        else:
+            for name, metric in METRICS.items():
+                if metric.row == panel and metric.has_column:
+                    _line(axes, tick_labels, groups, name, unit)
         axes.set_ylabel(label)
         axes.set_ylim(bottom=0)
         axes.grid(alpha=0.3)
         axes.legend()
     panels[-1].set_xlabel(literal(", ".join(parse_setting(it).path for it in rows[0].point)))
+
+
+def _served_lines(axes: Any, ticks: list[str], groups: list[list[RunRow]]) -> None:
+    offered = [runs[0].load and runs[0].load.offered_per_hour for runs in groups]
+    for label, rates in (("offered", offered), ("served", map(median_served, groups))):
+        heights = [float("nan") if per_hour is None else per_hour / 3600 for per_hour in rates]
+        axes.plot(ticks, heights, marker="o", label=label)
 
 
 def _line(axes: Any, ticks: list[str], groups: list[list[RunRow]], name: str, unit: int) -> None:

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator
-from typing import Final, Literal
+from typing import Final
 
 import msgspec
 
+from chainsim.results.values.steady_load import Resource, Use
 from chainsim.runs.build import Simulation
-from chainsim.studies.planning.usage import is_withdrawn
+from chainsim.simulation.send_queue import COALESCED
 from chainsim.trace.records import MessageMoved, Worked
 from consensus.messages import Request
 from consensus.messages.common import Proposal
@@ -19,24 +20,10 @@ from scenarios.support.rng import PPM
 BIT_NS: Final = 1_000_000_000
 """The time to send one bit at one bit per second."""
 
-Resource = Literal["cpu", "link", "downlink"]
 
-
-class Use(msgspec.Struct, frozen=True, kw_only=True):
-    """The load on one CPU or link."""
-
-    node: NodeId
-    resource: Resource
-    peer: NodeId = ""
-    """The receiver, if a fault or a window limits the link to it; empty for the network card."""
-    window: bool = False
-    """Whether the load is the time in which data for ``peer`` waited for the TCP window."""
-    in_turn: bool = False
-    """Whether it includes the proposals of the other validators, because they take turns."""
-    busy_ppm: int
-    work_ppm: dict[str, int]
-    """Shares of the busy time, largest first: ``signing``, ``verifying`` and ``executing`` for a
-    CPU, message types for a link."""
+def is_withdrawn(record: MessageMoved) -> bool:
+    """Whether a message recorded as sent was dropped because a copy is already queued."""
+    return record.cause == COALESCED and record.flight != 0
 
 
 class Utilisation:

@@ -8,14 +8,18 @@ ignored if a quorum doesn't need it and requests are waiting for the block inter
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from operator import attrgetter
-from typing import Final, Literal
+from typing import Final
 
 import msgspec
 
 from chainsim.results.values.spans import NEVER_US
-from chainsim.studies.planning.utilisation import Use, Utilisation
+from chainsim.results.values.steady_load import WINDOW_SETTING, Bottleneck, ServedLoad, Use
+from chainsim.runs.build import build
+from chainsim.runs.utilisation import Utilisation
+from chainsim.simulation.scheduler import gc_disabled
+from chainsim.simulation.status import Progress
 from chainsim.support.text.quantities import per_second, percent, seconds
 from consensus.limits import BATCH_BYTES
 from consensus.types import NodeId
@@ -34,19 +38,36 @@ FSYNCS_PER_REQUEST: Final = 6
 """Fsyncs on a request's path; each takes 1.5 times ``disk.fsync`` on average."""
 
 
-class Bottleneck(msgspec.Struct, frozen=True, kw_only=True):
-    """The limit on throughput in a period of a run."""
+def with_bottlenecks(
+    scenario: Scenario,
+    loads: Iterable[ServedLoad],
+    known: Mapping[tuple[int, int], Bottleneck],
+    progress: Callable[[Progress], None] | None = None,
+) -> tuple[ServedLoad, ...]:
+    """The loads of a finished run, with a bottleneck for each one that needs it. ``known`` has
+    those of the periods that the run has metered."""
+    bottlenecks, completed = dict(known), []
+    for load in loads:
+        period = load.metered_us
+        if period is not None and period not in bottlenecks:
+            bottlenecks[period] = _find_by_repeating(scenario, period, progress)
+        completed.append(msgspec.structs.replace(load, bottleneck=period and bottlenecks[period]))
+    return tuple(completed)
 
-    resource: Literal["cpu", "link", "downlink", "setting", "none"]
-    node: NodeId = ""
-    """The node with that CPU or link, or the client whose request window is full."""
-    work: str = ""
-    """The bottleneck's main work: ``signing``, ``verifying``, ``executing`` or a message type."""
-    settings: tuple[str, ...] = ()
-    """The scenario settings that determine the limit, the main one first."""
-    description: str
-    busiest: Use | None = None
-    """The busiest CPU or link that the network depends on, whether or not it is the limit."""
+
+def _find_by_repeating(
+    scenario: Scenario, period: tuple[int, int], progress: Callable[[Progress], None] | None
+) -> Bottleneck:
+    """Meters would slow every run by a quarter. So only a run that needs them is repeated with
+    them, up to the end of the period."""
+    simulation = build(scenario, memoise=True, baseline="unread")
+    try:
+        measured = Utilisation(simulation, *period)
+        with gc_disabled():
+            simulation.world.run(period[1], progress=progress)
+        return identify(measured)
+    finally:
+        simulation.discard()
 
 
 def identify(measured: Utilisation) -> Bottleneck:
@@ -158,8 +179,8 @@ def _request_window(measured: Utilisation) -> Bottleneck | None:
     client = max(shares, key=shares.__getitem__, default="")
     if 4 * shares.get(client, 0) < PPM:
         return None
-    settings = ["genesis.policies.request_window"]
-    text = f"the request window of {client}: genesis.policies.request_window = {window}"
+    settings = [WINDOW_SETTING]
+    text = f"the request window of {client}: {WINDOW_SETTING} = {window}"
     interval_us = simulation.scenario.consensus.block_interval
     if 2 * interval_us >= _round_trip_us(measured):
         settings.append("consensus.block_interval")

@@ -1,0 +1,102 @@
+"""Words how a network served a steady load, for the summary and the tables of ``--vary``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Final, NamedTuple
+
+from chainsim.results.values.measured import Measured
+from chainsim.results.values.steady_load import WINDOW_SETTING, Bottleneck, Delay, ServedLoad
+from chainsim.support.text.names import shown_node
+from chainsim.support.text.quantities import long_duration, per_second
+from scenarios.tables.metrics import LOAD_PERCENTILES
+
+GAP: Final = " · "
+KEEPS_UP: Final = "keeps up"
+UNKNOWN: Final = "unknown"
+WHOLE_FROM_PER_HOUR: Final = 100 * 3600
+"""From this rate on, tenths are noise."""
+
+
+class Limit(NamedTuple):
+    """What held a load back."""
+
+    name: str
+    detail: str = ""
+    """The setting that moves the limit, or a warning that the limit is not the network's."""
+
+
+_OF_DELAYS: Final[dict[Delay, Limit]] = {
+    "outage": Limit("an outage"),
+    "absent-client": Limit("a client without service"),
+    "earlier-steps": Limit("waits for earlier steps", "not the network"),
+    "request_window": Limit("the clients' windows", f"not the network; raise {WINDOW_SETTING}"),
+    "network": Limit("the network"),
+}
+_RESOURCES: Final = {"cpu": "CPU", "link": "link", "downlink": "downlink"}
+
+
+def rate(per_hour: int | None) -> str:
+    """A load's rate, such as ``3,000/s`` or ``30/min``."""
+    if per_hour is None:
+        return UNKNOWN
+    if per_hour < WHOLE_FROM_PER_HOUR:
+        return per_second(per_hour)
+    return f"{(per_hour + 1800) // 3600:,}/s"
+
+
+def limit_of(load: ServedLoad) -> Limit | None:
+    """What limited a load that fell behind; None for any other.
+
+    A saturated resource or a full block also fills the clients' windows and holds up later steps,
+    so those count only without one.
+    """
+    if load.delay is None:
+        return None
+    bottleneck = load.bottleneck or Bottleneck(resource="none", description="")
+    setting = bottleneck.settings[0] if bottleneck.settings else ""
+    if bottleneck.resource in _RESOURCES:
+        name = f"{shown_node(bottleneck.node)}'s {_RESOURCES[bottleneck.resource]}"
+        return Limit(name, setting)
+    if setting == WINDOW_SETTING and load.delay == "network":
+        return _OF_DELAYS["request_window"]
+    if setting and setting != WINDOW_SETTING:
+        return Limit(setting)
+    return _OF_DELAYS[load.delay]
+
+
+def load_outcome(load: ServedLoad) -> str:
+    """A table's cell: that the network kept up, or else what limited it."""
+    if limit := limit_of(load):
+        return limit.name
+    return KEEPS_UP if load.keeps_up else UNKNOWN
+
+
+def load_text(load: ServedLoad, figures: Mapping[str, Measured]) -> str:
+    """The text of the summary's row. ``figures`` has the load's percentiles, if it has any."""
+    offered, served = rate(load.offered_per_hour), rate(load.served_per_hour)
+    if load.transactions_each > 1:
+        transactions = rate(load.transactions_each * load.offered_per_hour)
+        offered = f"trades at {offered} (transactions at {transactions})"
+    first = [f"{offered} offered for {long_duration(load.length_us)}", f"served {served}"]
+    if load.keeps_up is not None:
+        first.append(KEEPS_UP if load.keeps_up else "falls behind")
+    times = (f"{it} {figures[name]}" for it, name in LOAD_PERCENTILES.items() if name in figures)
+    lines = [GAP.join(first), GAP.join(times), GAP.join(_shortfalls(load))]
+    if limit := limit_of(load):
+        lines.append(f"limit: {limit.name}" + (f" ({limit.detail})" if limit.detail else ""))
+    return "\n".join(filter(None, lines))
+
+
+def _shortfalls(load: ServedLoad) -> Iterator[str]:
+    """The arrivals that did not succeed. A refusal counts as served, so it must be shown."""
+    if load.lacked_funds:
+        yield f"{load.lacked_funds:,} refused because the payers ran out of cash or securities"
+    if others := load.refused - load.lacked_funds:
+        yield f"{others:,} refused" + (" for other reasons" if load.lacked_funds else "")
+    if load.unplanned:
+        yield f"{load.unplanned:,} not sent, because no buyer had the cash"
+    if load.dropped:
+        yield f"{load.dropped:,} given up by their clients"
+    if load.open:
+        yield f"{load.open:,} of {load.arrivals:,} still open"

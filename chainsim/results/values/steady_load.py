@@ -1,0 +1,104 @@
+"""How a network served a steady load, and what limited it if it fell behind."""
+
+from typing import Final, Literal
+
+import msgspec
+
+from consensus.types import NodeId
+
+WINDOW_SETTING: Final = "genesis.policies.request_window"
+
+Delay = Literal["outage", "absent-client", "earlier-steps", "request_window", "network"]
+"""The main reason why a load's requests waited."""
+Resource = Literal["cpu", "link", "downlink"]
+
+
+class Use(msgspec.Struct, frozen=True, kw_only=True):
+    """The load on one CPU or link."""
+
+    node: NodeId
+    resource: Resource
+    peer: NodeId = ""
+    """The receiver, if a fault or a window limits the link to it; empty for the network card."""
+    window: bool = False
+    """Whether the load is the time in which data for ``peer`` waited for the TCP window."""
+    in_turn: bool = False
+    """Whether it includes the proposals of the other validators, because they take turns."""
+    busy_ppm: int
+    work_ppm: dict[str, int]
+    """Shares of the busy time, largest first: ``signing``, ``verifying`` and ``executing`` for a
+    CPU, message types for a link."""
+
+
+class Bottleneck(msgspec.Struct, frozen=True, kw_only=True):
+    """The limit on throughput in a period of a run."""
+
+    resource: Literal["cpu", "link", "downlink", "setting", "none"]
+    node: NodeId = ""
+    """The node with that CPU or link, or the client whose request window is full."""
+    work: str = ""
+    """The bottleneck's main work: ``signing``, ``verifying``, ``executing`` or a message type."""
+    settings: tuple[str, ...] = ()
+    """The scenario settings that determine the limit, the main one first."""
+    description: str
+    busiest: Use | None = None
+    """The busiest CPU or link that the network depends on, whether or not it is the limit."""
+
+
+class Backlog(msgspec.Struct, frozen=True, kw_only=True):
+    """The trend of the number of requests that are due but not final."""
+
+    growing: bool
+    growth_per_hour: int
+    """The rate of change, in requests; negative while the backlog drains."""
+
+
+class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
+    """The outcome of one workload with a rate. Its counts and rates are of *arrivals*: requests,
+    transfers or trades. The result of a trade is that of its last transaction."""
+
+    workload: int
+    """The workload's index in the scenario."""
+    transactions_each: int
+    """The number of transactions in one arrival: 1, except for trades."""
+    offered_per_hour: int
+    length_us: int
+    """The time for which the load was offered, without the hours in which it pauses."""
+    results: int
+    """The arrivals that have a result, even if that is a refusal."""
+    served_per_hour: int | None
+    """None if arrivals are still open, or if there were fewer than two."""
+    keeps_up: bool | None
+    """None if the rate served is unknown, and the backlog didn't grow."""
+    open: int = 0
+    dropped: int = 0
+    """The arrivals that their clients gave up."""
+    refused: int = 0
+    """The results that are refusals by the ledger."""
+    lacked_funds: int = 0
+    """The part of ``refused`` in which the payer lacked cash or securities."""
+    unplanned: int = 0
+    """The trades that were left out of the plan, because no buyer could pay."""
+    behind_us: tuple[int, int] | None = None
+    """The first period of the load in which the network fell behind."""
+    delay: Delay | None = None
+    """Set only if the network fell behind."""
+    bottleneck: Bottleneck | None = None
+    """The bottleneck in ``metered_us``; None if it was not needed, or could not be measured."""
+
+    @property
+    def arrivals(self) -> int:
+        return self.results + self.open + self.dropped
+
+    @property
+    def metered_us(self) -> tuple[int, int] | None:
+        """The period whose bottleneck explains the shortfall; None if there is none to explain,
+        or if faults explain it."""
+        if self.behind_us is None or self.delay in ("outage", "absent-client"):
+            return None
+        return second_half(*self.behind_us)
+
+
+def second_half(start_us: int, stop_us: int) -> tuple[int, int]:
+    """The part of a load's period in which its bottleneck is measured, after queues have filled."""
+    return start_us + (stop_us - start_us) // 2, stop_us

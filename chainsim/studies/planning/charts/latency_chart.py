@@ -1,0 +1,66 @@
+"""Plots the latency of a steady load against the rate served."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, Final
+
+from matplotlib.figure import Figure
+
+from chainsim.report.figure_files import literal
+from chainsim.studies.planning.medians import by_point, is_behind, median_figure, median_served
+from chainsim.studies.planning.setting_labels import headings, labels
+from chainsim.studies.planning.variation import Point, RunRow
+from scenarios.tables.metrics import LOAD_PERCENTILES
+
+PANELS: Final = ("p50", "p99")
+
+
+def rate_label(rows: Sequence[RunRow]) -> str:
+    """The unit of an axis with the rates of the runs' steady load."""
+    has_trades = any(row.load and row.load.transactions_each > 1 for row in rows)
+    return "trades a second" if has_trades else "transactions a second"
+
+
+def plot_latency(figure: Figure, rows: Sequence[RunRow]) -> None:
+    """Draws a panel for each percentile, with one line for each combination of the other settings.
+    The rate is the last setting of each run."""
+    lines: dict[Point, list[list[RunRow]]] = {}
+    for point, runs in by_point(rows).items():
+        lines.setdefault(point[:-1], []).append(runs)
+    names = [""]
+    if others := rows[0].point[:-1]:
+        pairs = (zip(headings(others), values, strict=True) for values in labels(list(lines)))
+        names = [literal(", ".join(map(" ".join, pair))) for pair in pairs]
+    panels = figure.subplots(len(PANELS), 1, sharex=True)
+    for axes, percentile in zip(panels, PANELS, strict=True):
+        for name, groups in zip(names, lines.values(), strict=True):
+            _line(axes, name, groups, LOAD_PERCENTILES[percentile])
+        axes.set_ylabel(f"{percentile}: seconds until final")
+        axes.set_xlim(left=0)
+        axes.set_ylim(bottom=0)
+        axes.grid(alpha=0.3)
+    if is_behind(rows):
+        panels[0].plot([], [], "o", color="grey", markerfacecolor="white", label="falls behind")
+    if panels[0].get_legend_handles_labels()[0]:
+        panels[0].legend()
+    panels[-1].set_xlabel(f"served: {rate_label(rows)}")
+    if unknown := sum(median_served(runs) is None for runs in by_point(rows).values()):
+        figure.suptitle(f"Settings left out, because requests stayed open: {unknown}")
+
+
+def _line(axes: Any, label: str, groups: list[list[RunRow]], name: str) -> None:
+    """Plots one figure in the order of the offered rates, with hollow markers where the network
+    fell behind."""
+    rates, seconds, hollow = [], [], []
+    for runs in sorted(groups, key=lambda it: it[0].load.offered_per_hour if it[0].load else 0):
+        served, latency = median_served(runs), median_figure(name, runs)
+        if served is not None and latency is not None:
+            rates.append(served / 3600)
+            seconds.append(latency.value / 1_000_000)
+            hollow.append(is_behind(runs))
+    (line,) = axes.plot(rates, seconds, marker="o", label=label)
+    places = [place for place, is_hollow in enumerate(hollow) if is_hollow]
+    axes.plot(
+        rates, seconds, "o", color=line.get_color(), markerfacecolor="white", markevery=places
+    )
