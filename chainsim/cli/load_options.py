@@ -43,7 +43,7 @@ def applied(request: Request, rate: str | None, duration: str | None) -> Request
         return request
     if separator == RANGE and not request.limits:
         raise Refused(
-            f'{RATE} {rate} searches for the highest rate that meets a limit: '
+            f"{RATE} {rate} searches for the highest rate that meets a limit: "
             'add --limit "p99 < 1s", or list the rates with commas'
         )
     scenarios = [load(request.sources[0], overrides, request.seed) for overrides in choices]

@@ -81,7 +81,8 @@ def _changed(scenario: Scenario, load: Steady, path: str, read: Read) -> Steady:
     if f"{path}.stop" in read.overridden:
         return load
     # A load that starts while the market is closed waits for the opening.
-    periods = load.periods(hours_of(scenario), real_weeks_of(scenario))
+    lasting = replace(load, stop=max(load.stop, scenario.duration))
+    periods = lasting.periods(hours_of(scenario), real_weeks_of(scenario))
     start_us = periods[0][0] if periods else load.start
     return replace(load, stop=start_us + length_us)
 

@@ -1,0 +1,96 @@
+"""The summary's row of a steady load follows from the exported table of requests, by the manual."""
+
+import csv
+import math
+from fractions import Fraction
+
+import pytest
+
+import chainsim
+from chainsim.chain.export.tables import write_tables
+from scenarios.support.rng import Stream
+from tests.cases import sized
+
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
+
+SECOND, HOUR = 10**6, 3600 * 10**6
+LIMITS = (
+    "cpu.execute=20ms",
+    "genesis.policies.request_window=3",
+    "consensus.block_max_txs=1",
+    "network.bandwidth=1Mbit",
+)
+"""Each lowers the capacity to some dozens of transactions a second, so that overload is cheap."""
+FAULTS = (
+    "crash node=primary at=2s for=3s",
+    "crash nodes=v1,v2 at=0s for=4s",
+    "crash nodes=v1,v2 at=4s for=5s",
+    "crash nodes=v1,v2 at=3s",
+    "crash node=bank-a at=2s for=6s",
+    "partition groups=bank-b at=3s for=7s",
+    "byzantine node=primary behaviour=silent at=2s",
+    "byzantine node=primary behaviour=equivocate at=3s",
+)
+
+
+def generated_test(seed: int) -> tuple[str, list[str], int, int]:
+    """A market, its settings, and the rate and the seconds of its load."""
+    draw = Stream(seed, "served load")
+    market = "programme" if seed % 5 == 4 else "sandbox"
+    settings = [draw.pick(LIMITS), "consensus.signatures=fast", "stop_early=true"]
+    settings.append(f"workload[0].arrivals={draw.pick(('even', 'random'))}")
+    settings.append(f"consensus.protocol={draw.pick(('pbft', 'pbft', 'qbft'))}")
+    if seed % 3:
+        settings.append(f"--fault={draw.pick(FAULTS)}")
+    rate = draw.between(3, 12) if seed % 2 else draw.between(40, 90)
+    return market, settings, rate // 2 if market == "programme" else rate, draw.between(3, 6)
+
+
+def lowest_backlog(rows: list[dict], since_us: int, until_us: int) -> int:
+    def backlog(at_us: int) -> int:
+        waits = [(row["due_us"] + row["down_us"], row["final_us"] or math.inf) for row in rows]
+        return sum(due <= at_us for due, _ in waits) - sum(final <= at_us for _, final in waits)
+
+    falls_us = [row["final_us"] for row in rows if since_us < (row["final_us"] or 0) < until_us]
+    return min(map(backlog, (since_us, *falls_us)))
+
+
+def recomputed(rows: list[dict], rate: int, period: tuple[int, int], is_random: bool) -> dict:
+    start_us, stop_us = period
+    quarter_us = (stop_us - start_us) // 4
+    early = lowest_backlog(rows, start_us + quarter_us, start_us + 2 * quarter_us)
+    late = lowest_backlog(rows, stop_us - quarter_us, stop_us)
+    grows = late - early > 2 + early // 10 + (3 * math.isqrt(late) if is_random else 0)
+    waits_us = sorted(row["finality_us"] for row in rows if row["finality_us"] is not None)
+    row = {f"p{n}": waits_us[math.ceil(Fraction(n * len(waits_us), 100)) - 1] for n in (50, 95, 99)}
+    row["refused"] = sum(it["outcome"] == "final" and it["code"] != "OK" for it in rows)
+    if any(it["outcome"] != "final" for it in rows):
+        return row | {"served": None, "keeps_up": False if grows else None}
+    first, last = (pick(rows, key=lambda it: it["final_us"]) for pick in (min, max))
+    span_us = last["final_us"] - first["final_us"] + first["outage_us"]
+    pace = Fraction((len(rows) - 1) * HOUR, span_us)
+    if grows and pace < Fraction(98, 100) * rate * 3600:
+        return row | {"served": pytest.approx(pace, rel=0.01), "keeps_up": False}
+    return row | {"served": round(len(rows) * HOUR / (stop_us - start_us)), "keeps_up": True}
+
+
+@pytest.mark.parametrize("seed", sized(range(6), range(60)))
+def test_row_of_the_load_follows_from_the_exported_requests(seed, tmp_path):
+    market, settings, rate, seconds = generated_test(seed)
+    run = chainsim.run(market, settings, rate=rate, duration=f"{seconds}s", out=tmp_path)
+    write_tables(run.folder / "chain.sqlite", tmp_path)
+    with (tmp_path / "requests.csv").open(encoding="utf-8-sig", newline="") as file:
+        table = list(csv.DictReader(file))
+    last_type, lag_us = ("DVP_SETTLE", SECOND) if market == "programme" else ("TRANSFER", 0)
+    rows = [row for row in table if row["source"] == "workload[0]" and row["type"] == last_type]
+    for row in rows:
+        row.update({name: int(row[name]) if row[name] else None for name in row if "_us" in name})
+        row["down_us"] = row["client_down_us"]
+    period = SECOND + lag_us, (1 + seconds) * SECOND + lag_us
+    load, figures = run.summary.load.steady[0], run.summary.figures
+    reported = {name: figures[f"load_{name}"] for name in ("p50", "p95", "p99")}
+    reported |= {"served": figures.get("load_throughput"), "keeps_up": load.keeps_up}
+    reported["refused"] = load.refused
+    print(settings, rate, reported, load.delay, load.bottleneck and load.bottleneck.settings)
+    assert (load.offered_per_hour, load.length_us) == (rate * 3600, seconds * SECOND)
+    assert reported == recomputed(rows, rate, period, "workload[0].arrivals=random" in settings)

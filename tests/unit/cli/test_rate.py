@@ -1,0 +1,169 @@
+"""``run --rate`` and ``--duration``: the fields that they set, the row of the load, and tables."""
+
+from __future__ import annotations
+
+import csv
+import json
+from pathlib import Path
+
+import pytest
+
+import chainsim as api
+from scenarios.loader import load, load_text, resolved_toml
+from tests.unit.cli.conftest import SMALL, Chainsim
+from tests.unit.cli.printed import brief_words
+
+SECOND = 1_000_000
+CHEAP = ("--set", "consensus.signatures=fast", "--set", "stop_early=true")
+SLOW_CPU = ("--set", "cpu.execute=20ms")
+"""With this, a validator executes at most 50 transactions a second."""
+CRASH = "--fault=crash node=primary at=15s for=5s"
+
+
+def words(text: str) -> str:
+    return " ".join(text.split())
+
+
+@pytest.mark.parametrize(
+    ("options", "per_second", "stop_s", "duration_s"),
+    [
+        (["--rate=200"], 200, 11, 120),
+        (["--rate=120/m", "--duration=20s"], 2, 21, 120),
+        (["--duration=5m"], 1, 301, 361),
+        (["--rate=5", CRASH], 5, 25, 120),
+        (["--rate=5", "--duration=10s", CRASH], 5, 11, 120),
+        (["--rate=5", "--duration=9s", "workload[0].rate=7/s", "workload[0].stop=4s"], 7, 4, 120),
+        (["--rate=5", "workload[0].start=100s"], 5, 110, 170),
+    ],
+)
+def test_options_set_plain_fields_of_the_first_load(options, per_second, stop_s, duration_s):
+    scenario = load("sandbox", options)
+    first = scenario.workload[0]
+    assert (first.rate, first.stop) == (3600 * per_second, stop_s * SECOND)
+    assert scenario.duration == duration_s * SECOND
+    assert resolved_toml(load_text(resolved_toml(scenario))) == resolved_toml(scenario)
+
+
+def test_only_the_sandbox_gets_wider_windows_unless_set_names_them():
+    def window(name: str, *options: str) -> int | None:
+        return load(name, options).genesis.policies.request_window
+
+    assert window("sandbox", "--rate=5") == 512
+    assert window("sandbox", "--rate=5", "genesis.policies.request_window=8") == 8
+    assert window("sandbox", "--duration=5s") is window("quick", "--rate=5") is None
+
+
+def test_load_in_opening_hours_lasts_from_the_opening():
+    hours = ["calendar.hours=09:00-17:00", "duration=24h", "workload[0].within_hours=true"]
+    first = load("sandbox", ["--duration=30s", *hours, "workload[0].start=0s", "--rate=2"])
+    assert first.workload[0].stop == (9 * 3600 + 30) * SECOND
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (("--rate", "0"), '--rate "0/s": expected a rate'),
+        (("--rate", "200,fast"), '--rate "fast": expected a rate'),
+        (("--rate", "3,000"), "commas separate rates"),
+        (("--rate", "1/h"), "too little to measure a rate"),
+        (("--rate", "100000", "--duration", "1h"), "360,000,000 transactions, but the limit is"),
+        (("--duration", "1s"), '--duration "1s": expected at least 2s'),
+        (("--duration", "20"), '--duration "20": expected'),
+        (("--rate", "500..5000"), 'add --limit "p99 < 1s"'),
+        (("--rate", "1..2,3"), "or one range"),
+        (("--rate", "1,2", "--live"), "several values of --rate"),
+        (("quick", "--set", "workload=[]", "--rate", "5"), "no workload with a rate"),
+        (("quick", "--set", "workload=[]", "--limit", "p99 < 1s"), "needs a workload with a rate"),
+    ],
+)
+def test_wrong_load_is_refused_before_any_run(chainsim: Chainsim, arguments, message):
+    done = chainsim("run", *arguments)
+    assert done.returncode == 2
+    assert message in words(done.stderr)
+    assert not Path("runs").exists()
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore")
+@pytest.mark.parametrize(
+    ("market", "rate", "settings", "told"),
+    [
+        ("sandbox", 20, [], "20/s offered for 2 s · served 20/s · keeps up"),
+        ("sandbox", 100, ["cpu.execute=20ms"], "'s CPU (cpu.execute)"),
+        ("sandbox", 100, ["genesis.policies.request_window=2"], "the clients' windows (not the"),
+        ("sandbox", 100, ["consensus.block_max_txs=1", "consensus.window=2"], "limit: consensus.block_max_txs"),
+        ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=0s for=4s"], "limit: an outage"),
+        ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=2s"], "served unknown · falls behind"),
+        ("sandbox", 40, ["--fault=partition groups=bank-a at=1s for=5s"], "a client without"),
+        ("sandbox", 20, ["workload[0].smallest=900000.00 USD", "workload[0].largest=900000.00 USD"], "ran out of cash"),
+        ("programme", 10, [], "limit: waits for earlier steps (not the network)"),
+        ("programme", 10, ["workload[0].start=20s"], "(transactions at 30/s) offered for 2 s · served 10/s"),
+    ],
+)  # fmt: skip
+def test_row_says_whether_the_network_kept_up_and_why_not(market, rate, settings, told):
+    run = api.run(market, [*CHEAP[1::2], *settings], rate=rate, duration="2s")
+    assert told in brief_words(run.summary, run.scenario)
+
+
+@pytest.mark.slow
+def test_short_summary_has_one_rate_and_json_keeps_the_others(chainsim: Chainsim, small: str):
+    printed = words(chainsim("run", small, CHAINSIM_BRIEF="1").stdout)
+    assert "served 10/s" in printed
+    assert printed.count("/s ") == 2  # offered and served
+    figures = json.loads(chainsim("run", small, "--json").stdout)["figures"]
+    assert figures["final_rate"] < figures["load_throughput"] == 36_000
+
+
+@pytest.mark.slow
+def test_second_load_that_falls_behind_gets_a_row_too():
+    burst = '[[workload]]\nkind = "transfers"\nrate = "100/s"\nstart = "3s"\nstop = "5s"\n'
+    run = api.run(SMALL + burst, ["cpu.execute=20ms"])
+    printed = brief_words(run.summary, run.scenario)
+    assert "workload[0]: 10/s offered for 1 s · served 10/s · keeps up" in printed
+    assert "workload[1]: 100/s offered for 2 s" in printed
+
+
+@pytest.mark.slow
+def test_limit_on_a_percentile_decides_the_exit_code_of_each_seed(chainsim: Chainsim):
+    options = ("run", "--rate", "10", "--duration", "2s", *CHEAP, "--seeds", "2")
+    done = chainsim(*options, "--limit", "p95 < 1s")
+    assert (done.returncode, done.stdout.count("served 10/s")) == (0, 2)
+    assert chainsim(*options, "--limit", "p50 < 1ms").returncode == 1
+
+
+@pytest.mark.slow
+def test_lists_give_a_row_for_each_size_and_rate_with_the_figures_of_single_runs(chainsim):
+    options = ("--duration", "2s", *CHEAP, *SLOW_CPU)
+    lists = ("run", "--rate", "10,100", "--validators", "4,7", "--jobs", "1", *options)
+    done = chainsim(*lists, "--chart", "load.svg", CHAINSIM_BRIEF="1")
+    heading, *rows = (line.split() for line in done.stdout.splitlines()[:5])
+    assert heading == ["validators", "offered", "served", "p50", "p95", "p99", "limit"]
+    assert [(row[0], row[1], row[-1]) for row in rows] == [
+        *(("4", "10/s", "up"), ("4", "100/s", "CPU")),
+        *(("7", "10/s", "up"), ("7", "100/s", "CPU")),
+    ]
+    single = words(chainsim("run", "--rate", "100", *options, CHAINSIM_BRIEF="1").stdout)
+    assert f"served {rows[1][2]} · falls behind p50 {rows[1][3]}" in single
+    assert f"limit: {rows[1][-2]} CPU" in single
+    chart = Path("load.svg").read_text()
+    assert all(label in chart for label in ("validators 7", "falls behind", "served"))
+
+
+@pytest.mark.slow
+def test_range_is_searched_once_for_each_size(chainsim: Chainsim):
+    done = chainsim(
+        *("run", "--rate", "20..200", "--validators", "4,7", "--limit", "p99 < 1s", "--burst"),
+        *(*CHEAP, *SLOW_CPU, "--csv"),
+    )
+    found = {it["validators"]: it["holds_up_to"] for it in csv.DictReader(done.stdout.splitlines())}
+    assert list(found) == ["4", "7"]
+    assert all(40 <= float(rate.removesuffix("/s")) <= 80 for rate in found.values())
+
+
+def test_long_load_is_announced_before_it_runs(chainsim: Chainsim, monkeypatch):
+    def interrupt(*_arguments, **_options):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("chainsim.runs.recorded.record", interrupt)
+    done = chainsim("run", "--rate", "5000", "--duration", "20s")
+    assert "The load has 100,000 transactions." in done.stderr
