@@ -36,13 +36,13 @@ _OF_DELAYS: Final[dict[Delay, Limit]] = {
 _RESOURCES: Final = {"cpu": "CPU", "link": "link", "downlink": "downlink"}
 
 
-def rate(per_hour: int | None) -> str:
+def rate(per_hour: int | None, things: str = "") -> str:
     """A load's rate, such as ``3,000/s`` or ``30/min``."""
     if per_hour is None:
         return UNKNOWN
     if per_hour < WHOLE_FROM_PER_HOUR:
-        return per_second(per_hour)
-    return f"{(per_hour + 1800) // 3600:,}/s"
+        return per_second(per_hour, things)
+    return f"{(per_hour + 1800) // 3600:,} {things}".rstrip() + "/s"
 
 
 def limit_of(load: ServedLoad) -> Limit | None:
@@ -62,6 +62,8 @@ def limit_of(load: ServedLoad) -> Limit | None:
         return _OF_DELAYS["request_window"]
     if setting and setting != WINDOW_SETTING:
         return Limit(setting)
+    if load.bottleneck and load.delay == "network":
+        return Limit("slow consensus", "no CPU, link, block or window was full")
     return _OF_DELAYS[load.delay]
 
 
@@ -74,15 +76,17 @@ def load_outcome(load: ServedLoad) -> str:
 
 def load_text(load: ServedLoad, figures: Mapping[str, Measured]) -> str:
     """The text of the summary's row. ``figures`` has the load's percentiles, if it has any."""
-    offered, served = rate(load.offered_per_hour), rate(load.served_per_hour)
-    if load.transactions_each > 1:
-        transactions = rate(load.transactions_each * load.offered_per_hour)
-        offered = f"trades at {offered} (transactions at {transactions})"
-    first = [f"{offered} offered for {long_duration(load.length_us)}", f"served {served}"]
+    things = "trades" if load.transactions_each > 1 else ""
+    offered = f"{rate(load.offered_per_hour, things)} offered for {long_duration(load.length_us)}"
+    served = f"served {rate(load.served_per_hour, things)}"
     if load.keeps_up is not None:
-        first.append(KEEPS_UP if load.keeps_up else "falls behind")
+        served += GAP + (KEEPS_UP if load.keeps_up else "falls behind")
+    lines = [f"{offered}{GAP}{served}"]
+    if things:
+        transactions = rate(load.transactions_each * load.offered_per_hour, "transactions")
+        lines = [f"{offered}, which is {transactions}", served]
     times = (f"{it} {figures[name]}" for it, name in LOAD_PERCENTILES.items() if name in figures)
-    lines = [GAP.join(first), GAP.join(times), GAP.join(_shortfalls(load))]
+    lines += [GAP.join(times), GAP.join(_shortfalls(load))]
     if limit := limit_of(load):
         lines.append(f"limit: {limit.name}" + (f" ({limit.detail})" if limit.detail else ""))
     return "\n".join(filter(None, lines))

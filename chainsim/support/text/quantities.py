@@ -40,15 +40,17 @@ def long_duration(us: int) -> str:
     return "{} d {} h".format(*divmod((minutes + 30) // 60, 24)).removesuffix(" 0 h")
 
 
-def per_second(per_hour: int) -> str:
-    """Formats an hourly rate as ``19.8/s``, or as ``12/min`` or ``7/h`` if it is low."""
+def per_second(per_hour: int, things: str = "") -> str:
+    """Formats an hourly rate as ``19.8/s``, or as ``12/min`` or ``7/h`` if it is low. With the
+    plural ``things``, it gives ``19.8 trades/s``."""
+    per = f" {things}/" if things else "/"
     if per_hour < 60:
-        return f"{per_hour}/h" if per_hour else "under 1/h"
+        return f"{per_hour}{per}h" if per_hour else f"under 1{per}h"
     if per_hour < 3000:
-        return f"{_tenths(per_hour, 60)}/min"
+        return f"{_tenths(per_hour, 60)}{per}min"
     if per_hour < 36_000:
-        return f"{_tenths(per_hour, 3600, places=2)}/s"
-    return f"{_tenths(per_hour, 3600)}/s"
+        return f"{_tenths(per_hour, 3600, places=2)}{per}s"
+    return f"{_tenths(per_hour, 3600)}{per}s"
 
 
 def percent(part: int | None, whole: int | None) -> str:

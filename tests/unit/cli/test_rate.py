@@ -17,6 +17,8 @@ SECOND = 1_000_000
 CHEAP = ("--set", "consensus.signatures=fast", "--set", "stop_early=true")
 SLOW_CPU = ("--set", "cpu.execute=20ms")
 """With this, a validator executes at most 50 transactions a second."""
+TINY_BLOCKS = ["consensus.block_max_txs=1", "consensus.window=2"]
+HUGE_PAYMENTS = ["workload[0].smallest=900000.00 USD", "workload[0].largest=900000.00 USD"]
 CRASH = "--fault=crash node=primary at=15s for=5s"
 
 
@@ -91,15 +93,15 @@ def test_wrong_load_is_refused_before_any_run(chainsim: Chainsim, arguments, mes
         ("sandbox", 20, [], "20/s offered for 2 s · served 20/s · keeps up"),
         ("sandbox", 100, ["cpu.execute=20ms"], "'s CPU (cpu.execute)"),
         ("sandbox", 100, ["genesis.policies.request_window=2"], "the clients' windows (not the"),
-        ("sandbox", 100, ["consensus.block_max_txs=1", "consensus.window=2"], "limit: consensus.block_max_txs"),
+        ("sandbox", 100, TINY_BLOCKS, "limit: consensus.block_max_txs"),
         ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=0s for=4s"], "limit: an outage"),
         ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=2s"], "served unknown · falls behind"),
         ("sandbox", 40, ["--fault=partition groups=bank-a at=1s for=5s"], "a client without"),
-        ("sandbox", 20, ["workload[0].smallest=900000.00 USD", "workload[0].largest=900000.00 USD"], "ran out of cash"),
-        ("programme", 10, [], "limit: waits for earlier steps (not the network)"),
-        ("programme", 10, ["workload[0].start=20s"], "(transactions at 30/s) offered for 2 s · served 10/s"),
+        ("sandbox", 20, HUGE_PAYMENTS, "ran out of cash"),
+        ("programme", 60, [], "limit: waits for earlier steps (not the network)"),
+        ("programme", 10, ["workload[0].start=20s"], "30 transactions/s served 10 trades/s"),
     ],
-)  # fmt: skip
+)
 def test_row_says_whether_the_network_kept_up_and_why_not(market, rate, settings, told):
     run = api.run(market, [*CHEAP[1::2], *settings], rate=rate, duration="2s")
     assert told in brief_words(run.summary, run.scenario)

@@ -39,13 +39,9 @@ class Period(NamedTuple):
     planned_us: tuple[int, int]
     rows: Sequence[RequestRow]
     results: int
-    paced_us: tuple[int, int]
-    """The times of the first result and the last."""
+    pace_us: int
+    """The time from the first result to the last."""
     is_behind: bool
-
-    @property
-    def pace_us(self) -> int:
-        return self.paced_us[1] - self.paced_us[0]
 
 
 def arrivals_of(requests: Requests, index: int) -> list[RequestRow]:
@@ -82,20 +78,15 @@ def _periods(
         if start_us >= stop_us:
             continue
         times_us = [row.final_us for row in own if row.final_us is not None]
-        first_us, last_us = min(times_us, default=0), max(times_us, default=0)
-        # An outage before the first result would otherwise turn its backlog into a high pace.
-        first_us -= requests.outages.within(start_us + lag_us, first_us) if times_us else 0
         due = start_us + lag_us, stop_us + lag_us
-        backlog = backlog_of(requests, own, due, is_random=workload.arrivals == "random")
-        is_fast = _is_fast(len(times_us), last_us - first_us, workload.rate)
+        first_us, last_us = min(times_us, default=due[0]), max(times_us, default=due[0])
+        # An outage before the first result would otherwise turn its backlog into a high pace.
+        pace_us = last_us - first_us + requests.outages.within(due[0], first_us)
+        is_fast = (len(times_us) - 1) * HOUR_US >= MIN_SERVED_SHARE * workload.rate * pace_us
         is_complete = len(times_us) == len(own)
+        backlog = backlog_of(requests, own, due, is_random=workload.arrivals == "random")
         is_behind = backlog.growing and not (is_fast and is_complete)
-        yield Period((start_us, stop_us), own, len(times_us), (first_us, last_us), is_behind)
-
-
-def _is_fast(results: int, span_us: int, offered_per_hour: int) -> bool:
-    """Whether that many results within ``span_us`` come about as fast as they are offered."""
-    return (results - 1) * HOUR_US >= MIN_SERVED_SHARE * offered_per_hour * span_us
+        yield Period((start_us, stop_us), own, len(times_us), pace_us, is_behind)
 
 
 def _served(
@@ -129,31 +120,26 @@ def _served(
         lacked_funds=codes[E_FREE_BAL] + codes[E_FUNDS],
         unplanned=max(0, workload.rate * length_us // HOUR_US - len(rows)) if workload.SKIPS else 0,
         behind_us=behind[0].planned_us if behind else None,
-        delay=_main_delay(requests, index, workload, behind[0]) if behind else None,
+        delay=_main_delay(requests, index, behind[0]) if behind else None,
     )
 
 
-def _main_delay(requests: Requests, index: int, workload: Steady, period: Period) -> Delay:
-    """The reason why the network fell behind, as far as the table of requests shows it."""
-    first_us, last_us = period.paced_us
-    if any(row.open for row in period.rows):
-        first_us, last_us = first_us or period.planned_us[0], requests.end_us
-    clients = dict.fromkeys(row.client for row in period.rows)
-    absent = Spans.merged(span for client in clients for span in requests.away.get(client, ()))
-    faults: dict[Delay, Spans] = {
-        "outage": requests.outages,
-        "absent-client": requests.outages | absent,
-    }
-    for delay, spans in faults.items():
-        # A fault explains the shortfall if the pace was high enough in the remaining time.
-        lost_us = spans.within(first_us, last_us)
-        if lost_us and _is_fast(period.results, last_us - first_us - lost_us, workload.rate):
-            return delay
-    waits_us: Counter[Delay] = Counter({"network": 0})
-    for own in requests.by_client().values():
+def _main_delay(requests: Requests, index: int, period: Period) -> Delay:
+    """The reason for most of the time that the workload's requests of a period waited."""
+    since_us, until_us = period.planned_us[0], period.rows[-1].due_us
+    of_faults: Counter[Delay] = Counter()
+    of_stages: Counter[Delay] = Counter({"network": 0})
+    total_us = 0
+    for client, own in requests.by_client().items():
+        absent = requests.away.get(client, Spans()) & ~requests.outages
         for row, parts in requests.parts(own):
-            if row.workload == index:
-                waits_us["earlier-steps"] += parts.held_us
-                waits_us["request_window"] += parts.window_us
-                waits_us["network"] += parts.client_cpu_us + parts.pool_us + parts.consensus_us
-    return waits_us.most_common(1)[0][0]
+            if row.workload == index and since_us <= row.due_us <= until_us:
+                total_us += requests.wait_us(row)
+                of_faults["outage"] += requests.outage_us(row)
+                of_faults["absent-client"] += requests.during(absent, row)
+                of_stages["earlier-steps"] += parts.held_us
+                of_stages["request_window"] += parts.window_us
+                of_stages["network"] += parts.client_cpu_us + parts.pool_us + parts.consensus_us
+    # A fault holds a request in whichever stage it has reached, so the stages then say nothing.
+    reasons = of_faults if 2 * of_faults.total() > total_us else of_stages
+    return reasons.most_common(1)[0][0]
