@@ -26,6 +26,8 @@ from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.testing.generator import generate
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Hindered
+from scenarios.loader import load
+from scenarios.schema import Scenario
 from tests.cases import sized
 from tests.unit.dashboard.support import until
 
@@ -169,13 +171,25 @@ def assert_bars(rows: list[str], values: list[Any], outages: list[bool]) -> None
         assert sum(map(" ▁▂▃▄▅▆▇█".index, upper)) == max(0, eighths - 8)
 
 
-@pytest.mark.parametrize("number", sized([0, 1, 2], list(range(50))))
-def test_cells_of_a_generated_run_with_faults_match_its_stored_trace(
-    number: int, tmp_path: Path
+@pytest.mark.parametrize("number", sized([0, 1], list(range(50))))
+def test_cells_of_a_generated_run_with_faults_match_its_trace(number: int, tmp_path: Path) -> None:
+    scenarios = map(generate, range(100 * number, 100 * number + 100))
+    assert_cells(next(scenario for scenario in scenarios if scenario.faults), tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("name", "protocol"),
+    [("primary-crash", "raft"), ("partition-heal", "qbft"), ("fork-bond", "pbft")],
+)
+def test_cells_of_an_election_a_split_and_a_fork_match_the_trace(
+    name: str, protocol: str, tmp_path: Path
 ) -> None:
-    protocol = ("pbft", "qbft", "raft")[number % 3]
-    scenarios = map(generate, range(100 * number, 10_000))
-    scenario = next(one for one in scenarios if one.faults and one.consensus.protocol == protocol)
+    settings = [f"consensus.protocol={protocol}", "consensus.signatures=fast"]
+    assert_cells(load(name, settings), tmp_path)
+
+
+def assert_cells(scenario: Scenario, tmp_path: Path) -> None:
+    """Plays a run until shortly after its last fault begins, and compares three zooms."""
     path, links = tmp_path / "trace.jsonl.gz", list[Hindered]()
 
     def recorder() -> Recorder:
