@@ -78,7 +78,7 @@ def _picture(scene: Scene, width: int, rows: int) -> list[Row]:
     is_displaced = rows < TALL and (scene.chosen or scene.filter or scene.log_back)
     if scene.tab != scene.info.tabs[0] or is_displaced:
         return []
-    below = MIN_LOG_ROWS
+    below = 0 if scene.info.faults[1:] else MIN_LOG_ROWS  # their labels say more than the events
     if scene.fork:
         below = _branches(scene)[0][2]
     elif scene.tab == "programme":
@@ -187,7 +187,7 @@ def _tokens_height(scene: Scene, width: int) -> int:
 def _programme(scene: Scene, width: int, rows: int) -> list[PanelSize]:
     """The panels of the programme view. The programme gives way to what is overdue."""
     held = scene.market.held
-    is_stuck = bool(held) and (held[0].is_overdue or not scene.is_calm)
+    is_stuck = bool(held) and (held[0].is_overdue or not scene.is_serving)
     whole = _tokens_height(scene, width)
     if rows - whole < MIN_LIST_ROWS:
         height = min(whole, rows)

@@ -149,11 +149,6 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             return False
         return all(period.state == "serving" for period in self.service.periods[-1:])
 
-    @property
-    def is_calm(self) -> bool:
-        """Whether the network serves, and all validators take part."""
-        return self.is_serving and len(self.margin.taking_part) == self.margin.n
-
     @lazy
     def shown_us(self) -> int:
         """The time up to the present that the lanes cover. Unless the user has zoomed, it reaches
@@ -165,7 +160,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         since_us = self.now_us - min(starts_us, default=self.now_us)
         # A run of days is played too fast for a window of seconds.
         if self.mode == "OVER" or self.now_us > LONG_RUN_US:
-            since_us = self.now_us
+            return self.now_us
         troubled_us = min(self.now_us, since_us * 5 // 4)
         return max(troubled_us, min(MIN_LANES_US, self.info.duration_us))
 

@@ -26,9 +26,9 @@ LOOKS: Final = {
     LaneState.DOWN: ("╳", "bad", "down"),  # noqa: RUF001
     LaneState.FROZEN: ("‖", "bad", "frozen"),
     LaneState.CHEATS: ("‼", "live", "cheats"),
-    LaneState.BRANCH: ("AB", "bad", "fork's branch"),
+    LaneState.BRANCH: ("A B", "bad", "fork's branch"),
     LaneState.CUT_OFF: ("░", "bad", "cut off"),
-    LaneState.SIDE: ("12", "fault", "side of a split"),
+    LaneState.SIDE: ("1 2", "fault", "side of a split"),
     LaneState.IMPAIRED: ("~", "warn", "under a fault"),
     LaneState.LEADS: ("█", "spark", "leads"),
     LaneState.VOTES: ("━", "ok", "votes"),
@@ -47,6 +47,8 @@ FRAME_ROWS: Final = 5
 """The rows of the title, the lowest charts, the axis and the legend."""
 MAX_CHART_ROWS: Final = 3
 MAX_FAULT_ROWS: Final = 4
+MIN_LANES: Final = 7
+"""So many lanes get their rows before the labels of faults get a second one."""
 LABEL_CELLS: Final = range(20, 28)
 """The possible widths of the column of names."""
 
@@ -71,7 +73,7 @@ def picture(scene: Scene, width: int, height: int) -> list[Row]:
     axis = time_axis(scene, width - label)
     lanes = lanes_of(scene, axis)
     spare = height - FRAME_ROWS
-    max_fault_rows = min(MAX_FAULT_ROWS, max(1, spare // 4, spare - len(lanes)))
+    max_fault_rows = min(MAX_FAULT_ROWS, max(1, spare - min(len(lanes), MIN_LANES)))
     faults, hidden = fault_rows(scene, axis, max_fault_rows)
     groups = _groups(scene, lanes, spare - len(faults))
     spare -= len(faults) + len(groups)
@@ -100,6 +102,8 @@ def _title(scene: Scene) -> str:
         return f"Service has not stopped{overload}"
     longest = max(outages, key=lambda outage: outage.length_us)
     when = period_words(scene, longest.from_us, longest.until_us)
+    if not longest.is_over:
+        when = f"{when} so far"
     count = f" {times(len(outages))}, longest" if outages[1:] else ""
     return f"Service stopped{count} from {when} ({longest.length})"
 

@@ -75,11 +75,13 @@ def ticks(scene: Scene, axis: TimeAxis) -> str:
     """The labels of the axis, at round times and after folds. The first of a day names that day."""
     clock, starts_us = scene.info.clock, axis.starts_us()
     has_days = clock.is_real and clock.date(starts_us[0]) != scene.today
+    folds = set(filter(axis.is_folded, range(len(axis.edges_us) - 1)))
     text, day = "", None
     for column, at_us in enumerate(starts_us):
-        follows_fold = column > 0 and at_us - starts_us[column - 1] > axis.step_us
-        if column < len(text) or (at_us % axis.tick_us and not follows_fold):
+        if column < len(text) or (at_us % axis.tick_us and column - 1 not in folds):
             continue
+        if folds.intersection(range(column, column + axis.tick_us // axis.step_us // 2)):
+            continue  # the time after that fold needs the room
         label = clock.time(at_us) if axis.tick_us >= SECOND_US else stamp(clock, at_us, 2)
         if has_days and clock.date(at_us) != day:
             day = clock.date(at_us)
