@@ -101,7 +101,7 @@ SHOTS = (
         "dashboard-block",
         (80, 24),
         ("run", "equivocating-primary", "--live"),
-        ((" ", ("PAUSED",)), ("g1.3\r", ("PAUSED", "1.300000 of")), ("\x1b", ("q quit",))),
+        ((" \t\t", ("PAUSED",)), ("g1.3\r", ("PAUSED", "1.300000 of")), ("\x1b", ("q quit",))),
         "chainsim run equivocating-primary --live: two versions of a block",
     ),
     Shot(
@@ -109,7 +109,7 @@ SHOTS = (
         (80, 24),
         ("run", "primary-crash", "--live"),
         (
-            (" ", ("PAUSED",)),
+            (" \t\t", ("PAUSED",)),
             ("kview-change-started at v1\r", ("stops at",)),
             ("g30\r", ("PAUSED", "stopped at", "A view change is under way")),
             ("k\x15\r", ("PAUSED",)),

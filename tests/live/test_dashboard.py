@@ -47,11 +47,13 @@ def test_the_dashboard_shows_the_panels_that_fit_each_terminal_size(tmp_path: Pa
     answers = ("OVER", "RESULT", "NOW", "QUORUM", "MONEY", "✓ safe", "more failure")
     always = (*answers, "─ Block ", "─ Events")
     with start(tmp_path, "--speed", "max", size=(120, 40)) as person:
-        person.sees(*always, "─ Network", "─ Faults", "─ Money")
+        person.sees(*always, "─ Service stopped", "┌crash v0", "─ Network")
+        person.press("\t\t")
+        person.sees(*always, "─ Network", "─ Money", unless=("─ Service stopped",))
         person.resize(80, 24)
         person.sees(*always, unless=("─ Network", "─ Money"))
         person.resize(200, 60)
-        person.sees(*always, "─ Checks", "─ Chain", "─ Finality", "─ Money")
+        person.sees(*always, "─ Checks", "─ Chain", "─ Money")
         person.resize(30, 5)
         person.sees("too small: 30x5")
         person.press("q")
@@ -78,7 +80,7 @@ def test_a_saved_interactive_crash_reproduces_the_same_digest(
 ) -> None:
     with start(tmp_path, size=(100, 30)) as person:
         person.sees("running x1", "height")
-        person.press(" ", "g", "2600ms\r")
+        person.press("\t\t", " ", "g", "2600ms\r")
         person.sees("PAUSED", "2.600000 of")
         person.press("\x1b[B", "\x1b[B", "c")  # down to v2, crash it
         person.sees("crash of v2 from 2.600001 s on")
@@ -341,7 +343,7 @@ def test_the_dashboard_shows_node_states_in_ascii_without_colour(tmp_path: Path)
     plain = {"NO_COLOR": "1", "PYTHONUTF8": "0", "PYTHONIOENCODING": "ascii", "LC_ALL": "C"}
     with start(tmp_path, size=(120, 40), **plain) as person:
         person.press(" ", "g1.5\r")
-        person.sees("PAUSED", "1.500000 of", ">* v0  down", "v0 is down.", "+ safe")
+        person.sees("PAUSED", "1.500000 of", "x down", "xxx", "v0 is down.", "+ safe")
         assert person.raw.isascii()
         colours = {cell.fg for row in person.screen.buffer.values() for cell in row.values()}
         assert colours <= {"default", "brightblack"}  # faint, which NO_COLOR leaves

@@ -169,12 +169,13 @@ class LaneLog:
         reached_us = self._reached_us[record.node]
         reached_us.extend([record.at_us] * (record.sequence - len(reached_us)))
         self._height = max(self._height, record.sequence)
+        history = self._history
         if isinstance(record, records.Installed) or self._height - record.sequence > MAX_LAG:
             self._act(LaneState.CATCHES_UP, record)
-        elif self._history.protocol.opaque and record.node == self._history.elected:
+        elif history.protocol.opaque and record.node == history.elected:
             self._act(LaneState.LEADS, record)
-        elif self._history.protocol.opaque or record.node not in self._history.committee:
-            self._act(LaneState.EXECUTES, record)
+        elif history.protocol.opaque or record.node not in history.epochs.at(record.sequence):
+            self._act(LaneState.EXECUTES, record)  # all that shows of a node without votes
 
     def _on_change(self, record: records.Record) -> None:
         self._note_busy(record.at_us)

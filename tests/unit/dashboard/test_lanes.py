@@ -1,0 +1,86 @@
+"""The picture of the lanes: its labels, zoom, folds and groups. Its cells have a property test."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from chainsim.dashboard.app import App
+from chainsim.dashboard.drawing.rows import PLAIN
+from chainsim.dashboard.panels.lanes import legend
+from scenarios.loader import load_text
+from tests.unit.dashboard.support import (
+    EVENING,
+    HOUR_US,
+    PAYMENT,
+    TEXT,
+    live,
+    press,
+    screen,
+    small,
+    until,
+)
+
+DOWN = "╳"  # noqa: RUF001
+
+
+def at(text: str, at_us: int) -> App:
+    app = App(live(load_text(text)), 1_000)
+    until(app.run, at_us)
+    return app
+
+
+def picture(app: App) -> str:
+    return screen(app, 80, 24).partition("─ Service")[2].partition("\n─ ")[0]
+
+
+def test_each_state_has_its_own_glyph_also_in_ascii() -> None:
+    glyphs = [glyph.translate(PLAIN) for glyph, _, _ in legend()]
+    assert len(set(glyphs)) == len(glyphs)
+    assert "".join(glyphs).isascii()
+
+
+def test_a_fault_is_planned_ahead_and_stays_in_sight_until_the_user_zooms_in() -> None:
+    app = at(TEXT, 500_000)
+    assert "┌planned: crash v0 at 1 s" in picture(app)
+    assert picture(app).startswith(" has not stopped")
+    until(app.run, 3_500_000)
+    whole = picture(app)
+    assert whole.startswith(" stopped from 1")
+    assert "┌crash v0, 1 s to 2 s" in whole
+    assert re.findall(rf"(v\d) .*{DOWN}", whole) == ["v0"]
+    press(app, *"zzzzz")
+    assert " 1 ms per cell" in picture(app)
+    assert DOWN not in picture(app)
+    press(app, *"xxxxx")
+    assert DOWN in picture(app)
+    press(app, "escape")
+    assert picture(app) == whole
+
+
+def test_a_rewind_gives_the_picture_of_that_time() -> None:
+    app = App(live(small()), 1_000)
+    until(app.run, 1_500_000)
+    before = picture(app)
+    until(app.run, 2_500_000)
+    press(app, "g", *"1.5", "enter", "escape")
+    assert picture(app) == before
+
+
+def test_idle_hours_fold_into_one_cell_but_a_waiting_request_does_not() -> None:
+    text = EVENING.replace('for = "2h"', 'for = "7h"') + PAYMENT.format("16:30", 100)
+    app = at(text, 22 * HOUR_US)
+    (lane,) = re.findall(r" v1  +(\S+)$", picture(app), re.MULTILINE)
+    assert lane.count("/") == 1
+    assert all(until_us <= 16.5 * HOUR_US for _, until_us in app.run.lanes.idle(app.run.now_us))
+
+
+@pytest.mark.slow
+def test_many_validators_share_rows_with_the_troubled_ones_first() -> None:
+    text = TEXT.replace("validators = 4", "validators = 31").replace('"10/s"', '"2/s"')
+    app = at(text.replace('node = "v0"', 'nodes = ["v7", "v20"]'), 1_200_000)
+    first, leader, rest = re.findall(r"^...v\d.*", picture(app), re.MULTILINE)
+    assert re.match(rf"   v7, v20 .*{DOWN}", first)
+    assert leader.startswith("▸★ v0 ")
+    assert DOWN not in leader + rest
