@@ -46,7 +46,6 @@ class App(Controls):
         accepts no faults. The ``w`` key saves scenarios in ``folder``."""
         super().__init__(run, speed, replay, folder)
         self._keys = [(name, key.help) for name, key in KEYS.items() if not self._unavailable(name)]
-        self._keys += [(":", line) for line in command_syntax.COMMAND_LIST]
         self.leaving = False
         self.gone = False
         """Whether the terminal was closed, so that no more output is possible."""
@@ -161,6 +160,8 @@ class App(Controls):
         if first.lower() in WORDS_FOR_KEYS:
             self._prompt = None
             self._handle(WORDS_FOR_KEYS[first.lower()])
+            if self._overlay == "help":
+                self._page = -1  # the commands
         elif first:
             was_over = self.run.over
             self.say(commands.execute(self.run, first, self.scene().primary))

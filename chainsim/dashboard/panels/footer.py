@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from rich.cells import cell_len
 
+from chainsim.dashboard.actions.command_syntax import COMMAND_LIST
 from chainsim.dashboard.actions.live_faults import LiveFault
 from chainsim.dashboard.actions.prompt import Prompt
 from chainsim.dashboard.drawing.rows import Row, heading, row, span, wrapped
@@ -114,7 +115,8 @@ def help_rows(
     waits = [
         (glyph, style, f"wait for {what}") for glyph, style, what in waterfall.legend(scene, None)
     ]
-    parts.append(_flowed([*waits, *MARKS], width))
+    marks = [("★", "primary", protocol.say("primary")), ("▸", "strong", "selected")]
+    parts.append(_flowed([*waits, *marks, ("A B", "", "versions of a block")], width))
     parts += [item_rows(" ", protocol.say(text), width) for text in (_votes(protocol), *LEGEND)]
     named: dict[str, list[str]] = {}
     for key, what in keys:
@@ -123,7 +125,10 @@ def help_rows(
     first, *rest = (
         item_rows(f"{' '.join(same):>11} ", what, width) for what, same in named.items()
     )
-    parts += [[heading("All keys and commands", width), *first], *rest]
+    parts += [[heading("All keys", width), *first], *rest]
+    # The commands stay together on the last page, which the command `help` opens.
+    commands = [one for line in COMMAND_LIST for one in item_rows("  : ", line, width)]
+    parts.append([heading("Commands", width), *commands])
     return paged("Keys (? or Escape goes back)", parts, width, height, page)
 
 
@@ -152,11 +157,6 @@ def _votes(protocol: Declaration) -> str:
     )
 
 
-MARKS = (
-    ("★", "primary", "leader"),
-    ("▸", "strong", "selected"),
-    ("A B", "", "versions of a block"),
-)
 LEGEND = (
     "OUT lists faulty nodes, and ATTACK what Byzantine ones have done.",
     "QUORUM says how many more failures halt the network.",

@@ -38,7 +38,8 @@ FORK_PANEL_ROWS: Final = 14
 """The same after a fork, when the branches are drawn too."""
 LARGE_SCREEN_ROWS: Final = 30
 """The height from which the availability is always shown."""
-MAIN_LOAD: Final = "main load"
+MAIN_RATES: Final = ("main_offered_rate", "main_final_rate")
+"""The figures that repeat rates of the row LOAD for the largest workload."""
 SAFE: Final = "; balances are safe"
 TONES: Final = {"good": ("✓", "calm"), "warning": ("!", "warn"), "bad": ("✗", "alarm")}
 """(symbol, style) of each tone of a verdict."""
@@ -145,7 +146,7 @@ def _figures(scene: Scene, width: int) -> list[Row]:
     groups = {}
     for name, own in scene.figures.items():
         if name != SERVICE:
-            label = "WORKLOAD" if name == MAIN_LOAD else name.upper()
+            label = "WORKLOAD" if own and own[0].name in MAIN_RATES else name.upper()
             groups[label] = lead + _listed(
                 scene, own, space - len(lead) - max(0, len(label) - LABEL)
             )
@@ -165,7 +166,7 @@ def _figures(scene: Scene, width: int) -> list[Row]:
 def _listed(scene: Scene, figures: list[Measured], width: int) -> str:
     """Joins as many figures as fit into ``width``, and at least the first."""
     words = [labelled(figure, scene.service, scene.now_us) for figure in figures]
-    if figures and figures[0].metric.row == MAIN_LOAD:  # the rates of LOAD, for one workload
+    if figures and figures[0].name in MAIN_RATES:
         words = [f"{METRICS[figure.metric.repeats].label} {figure}" for figure in figures]
         words[0] = f"the largest has {words[0]}"
     while words[1:] and len(", ".join(words)) > width:

@@ -97,6 +97,7 @@ def _groups(
         alike.setdefault(node if is_apart else (labels[node], len(bars[node].waits)), []).append(
             node
         )
+    groups: list[list[NodeId]] = []
     for size in range(1, len(labels) + 1):
         groups = [ids[at : at + size] for ids in alike.values() for at in range(0, len(ids), size)]
         if len(groups) <= rows:

@@ -131,8 +131,7 @@ def test_paging_shows_every_help_and_menu_entry(
     app.press(key)
     shown: list[str] = []
     while True:
-        top = {10: 6, 24: 7, 60: 8}[size[1]]  # the header and the status lines
-        lines = screen(app, *size).splitlines()[top:-1]
+        lines = screen(app, *size).partition("\n─ ")[2].splitlines()[1:-1]  # below the title
         last = re.fullmatch(r"  page (\d+) of (\d+): ↑↓ for more", lines[-1])
         shown += lines[:-1] if last else lines
         if last is None or last[1] == last[2]:
@@ -141,7 +140,7 @@ def test_paging_shows_every_help_and_menu_entry(
     words = " ".join(" ".join(shown).split())
     assert [entry for entry in entries if " ".join(entry.split()) not in words] == []
     app.press("down")  # after the last page comes the first
-    assert " ".join(screen(app, *size).split()).count(" ".join(shown[0].split())) == 1
+    assert screen(app, *size).partition("\n─ ")[2].splitlines()[1] == shown[0]
     app.press("escape")
     assert app.scene().selected == 0
 

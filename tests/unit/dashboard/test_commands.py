@@ -326,5 +326,5 @@ def test_label_of_a_crash_ends_with_the_restart_that_has_ended_it() -> None:
     assert re.search(r"┌crash .*, \S+ to \S+", screen(revived(), 200, 60))
 
 
-def test_help_command_lists_all_commands_on_its_first_page() -> None:
+def test_help_command_lists_all_commands_on_the_page_that_it_opens() -> None:
     assert set(COMMANDS) <= set(re.split("[ ,]+", command(market(0), "help")))
