@@ -34,7 +34,7 @@ def run(command: str, session: Session) -> tuple[int, str]:
         with Person(session.folder, "-m", *words) as terminal:
             terminal.sees("QUORUM")
             terminal.press(f"++{cheat}\r")
-            terminal.sees("Block", "A B")
+            terminal.sees("Exchange B signed conflicting votes")
             terminal.press(f"{expel}\r")
             screen = terminal.sees("exchange-b no longer votes", "4 of 4 validators take part")
             terminal.press("q")

@@ -72,7 +72,7 @@ SHOTS = (
         (
             (" g30\r", ("PAUSED", ":30.000000")),
             (":byzantine exchange-b conflicting-votes\r", ("conflicting-votes from", "q quit")),
-            ("g35\r", (":35.000000", "A B")),
+            ("g35\r", (":35.000000", "‼ cheats")),
             ("\x1b", ("q quit",)),
         ),
         "chainsim run programme --live: Exchange B votes for two versions of each block",
