@@ -85,7 +85,7 @@ def test_a_saved_interactive_crash_reproduces_the_same_digest(
         person.press("\x1b[B", "\x1b[B", "c")  # down to v2, crash it
         person.sees("crash of v2 from 2.600001 s on")
         person.press(">")
-        person.sees("v2  down", "v2 is down.", "One more failure")
+        person.sees("v2 down", "v2 is down.", "One more failure")
         person.press("g", "+0.5\r")
         person.sees("PAUSED", unless=("2.600000 of",))
         person.press("c")
@@ -197,7 +197,7 @@ def test_keys_control_speed_stepping_filters_and_breakpoints(tmp_path: Path) -> 
 def test_every_live_fault_has_a_key_and_can_be_undone(tmp_path: Path) -> None:
     with start(tmp_path, size=(120, 40)) as person:
         person.sees("running")
-        person.press(" ", "g", "2600ms\r")
+        person.press("\t\t", " ", "g", "2600ms\r")
         person.sees("PAUSED", "2.600000 of")
         person.press("\x1b[A", "i")  # up to the last, v3
         person.sees("isolate of v3")

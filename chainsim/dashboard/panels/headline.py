@@ -120,10 +120,8 @@ def status(scene: Scene, width: int, height: int) -> list[Row]:
     spare = min(space, height // 10)
     if height < LARGE_SCREEN_ROWS:
         spare = min(spare, height // 3 - sum(map(len, shown.values())))
-    if scene.tab != "consensus" and height < LARGE_SCREEN_ROWS:
-        spare = 0
-    if scene.tab in ("programme", "market"):
-        shown["figures"] = [_service(scene, width)][:spare]
+    if scene.tab != "consensus":
+        shown["figures"] = [_service(scene, width)] if spare and height >= LARGE_SCREEN_ROWS else []
     elif spare > 0:
         shown["figures"] = [_service(scene, width), *_figures(scene, width)][:spare]
     return [one for name in ORDER for one in shown.get(name, ())]

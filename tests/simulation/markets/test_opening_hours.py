@@ -280,7 +280,7 @@ def test_the_dashboard_shows_that_the_market_is_closed_and_what_missed_the_close
     scenario = market(transfers("26T09:00", "26T18:00"), outage=("26T13:30", "26T15:30"))
     app = in_view(App(live(scenario), 1_000), "consensus")
     until(app.run, 50 * SECOND)
-    assert "··· market closed; " in screen(app, 80, 24)
+    assert "SERVICE  market closed; " in screen(app, 80, 24)
     until(app.run, 120 * SECOND)
     assert "market closed" not in screen(app, 80, 24)
     until(app.run, 165 * SECOND)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from functools import cache
 
 import pytest
@@ -195,8 +196,8 @@ def test_the_dashboard_shows_the_deeds_of_each_validator_while_the_fault_is_acti
     app = App(live(load_text(text)), 1_000)
     until(app.run, SECOND + 200_000)
     frame = screen(app, 170, 45)
-    assert "v0: 3 conflicting messages" in frame
-    assert "v6: it never led" in frame
+    assert "v0 sent conflicting proposals to different validators. v6 made no attack" in frame
+    assert re.findall(r"^...(v\d) .*‼", frame, re.MULTILINE) == ["v0"]
 
 
 @pytest.mark.parametrize(("second_at", "is_told"), [("0s", True), ("2s", False)])

@@ -80,7 +80,7 @@ def test_open_requests_count_with_their_wait_so_far_during_an_outage() -> None:
 def test_newly_declared_figure_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(METRICS, "answer", Metric("count", "", row="novel", label="answer"))
     monkeypatch.setitem(FORMULAS, "answer", lambda _: 42)
-    assert "NOVEL    answer 42" in screen(App(live(), 1_000), 200, 60)
+    assert "NOVEL    answer 42" in screen(in_view(App(live(), 1_000), "consensus"), 200, 60)
 
 
 def test_figures_of_a_large_run_refresh_rarely_but_are_exact_when_paused(

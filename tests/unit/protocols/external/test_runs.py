@@ -214,7 +214,9 @@ def test_dashboard_shows_the_elected_leader_and_no_votes() -> None:
     until(app.run, 1_000_000)
     frame = screen(app, 130, 38)
     assert "a leads view 1" in frame
-    assert "this protocol shows no votes" in frame
+    assert " █ leads ▪ executes" in frame
+    app.press("v")
+    assert "this protocol shows no votes" in screen(app, 130, 38)
 
 
 def test_schedules_of_a_crash_tolerant_command_have_no_byzantine_or_mangle_faults() -> None:
