@@ -60,10 +60,13 @@ class Oracle:
         protocol, history = self._run.model.info.protocol, self._run.model.history
         proposal, *votes = protocol.agreement if protocol.shows_votes else ("",)
         top, elected, term = 0, "", -1
+        voted = set()
         for event in events:
             node, glyph = event["node"], ""
             if event["record"] == "signed":
                 glyph = {proposal: "█", **dict.fromkeys(votes, "━")}.get(event["type"], "")
+                if event["type"] in votes:
+                    voted.add((node, event["sequence"]))
             elif event.get("event") == "view-change-started":
                 glyph = "?"
             elif event.get("event") == "leader-elected":
@@ -72,7 +75,10 @@ class Oracle:
                     elected, term = node, event["view"]
             elif event["record"] in ("executed", "installed") and not event["replayed"]:
                 top = max(top, event["sequence"])
-                if event["record"] == "installed" or event["sequence"] < top - 2:
+                is_late = event["sequence"] < top - 2
+                has_voted = (node, event["sequence"]) in voted
+                voted.discard((node, event["sequence"]))
+                if event["record"] == "installed" or (is_late and not has_voted):
                     glyph = "»"
                 elif protocol.opaque:
                     glyph = "█" if node == elected else "▪"

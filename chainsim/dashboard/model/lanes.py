@@ -74,6 +74,8 @@ class LaneLog:
         self._reached_us: Final[dict[NodeId, array[int]]] = defaultdict(_times)
         """When each node first reached each height, from 1."""
         self._height = 0
+        self._voted: Final[set[tuple[NodeId, int]]] = set()
+        """Each node with the blocks that it has voted for and not executed yet."""
         self._open: Final[deque[RequestRow]] = deque()
         """The requests from the oldest open one on."""
         self._oldest_changed_us: Final = _times([-1])
@@ -89,7 +91,7 @@ class LaneLog:
         if protocol.shows_votes:
             proposal, *votes = protocol.agreement
             subscribe(records.Signed, partial(self._act, LaneState.LEADS), [proposal])
-            subscribe(records.Signed, partial(self._act, LaneState.VOTES), votes)
+            subscribe(records.Signed, self._on_vote, votes)
         subscribe(records.Reached, partial(self._act, LaneState.LEADS), [LEADER_ELECTED])
         # Not the signed message: a validator signs an old one again for a peer that reboots.
         wants_leader = partial(self._act, LaneState.WANTS_LEADER)
@@ -163,6 +165,10 @@ class LaneLog:
     def _act(self, state: LaneState, record: records.Record) -> None:
         self._acts[record.node, state].append(record.at_us)
 
+    def _on_vote(self, record: records.Signed) -> None:
+        self._act(LaneState.VOTES, record)
+        self._voted.add((record.node, record.sequence))
+
     def _on_height(self, record: records.Executed | records.Installed) -> None:
         if record.replayed:
             return
@@ -170,7 +176,11 @@ class LaneLog:
         reached_us.extend([record.at_us] * (record.sequence - len(reached_us)))
         self._height = max(self._height, record.sequence)
         history = self._history
-        if isinstance(record, records.Installed) or self._height - record.sequence > MAX_LAG:
+        # Under load, a validator may trail by many blocks in whose votes it has taken part.
+        has_voted = (record.node, record.sequence) in self._voted
+        self._voted.discard((record.node, record.sequence))
+        has_missed = self._height - record.sequence > MAX_LAG and not has_voted
+        if has_missed or isinstance(record, records.Installed):
             self._act(LaneState.CATCHES_UP, record)
         elif history.protocol.opaque and record.node == history.elected:
             self._act(LaneState.LEADS, record)

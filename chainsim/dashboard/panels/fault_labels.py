@@ -62,7 +62,7 @@ def _placed(words: str, column: int, columns: int) -> tuple[int, str]:
 def _labels(scene: Scene, from_us: int) -> list[Label]:
     """The labels of the active faults, of those that ended after ``from_us``, and of the planned
     ones. The first ones get room first."""
-    history, periods = scene.model.history, defaultdict(list)
+    history, periods = scene.model.history, defaultdict[int, list[FaultLine]](list)
     for line in history.faults:
         if line.began:
             periods[line.index].extend(until_restarts(line, history))

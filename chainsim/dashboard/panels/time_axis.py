@@ -14,7 +14,7 @@ SCALES: Final = (
     *((count * SECOND_US, 12) for count in (5, 10, 15)),
     *((count * SECOND_US, 10) for count in (30, 60, 120, 180)),
     *((count * MINUTE_US, 12) for count in (5, 10, 15, 20, 30)),
-    *((2**power * HOUR_US, 12) for power in range(14)),
+    *((2**power * HOUR_US, 12) for power in range(24)),
 )
 """The times that a column may take, each with a number of columns that makes a round time."""
 AHEAD_COLUMNS: Final = 10
@@ -52,10 +52,9 @@ def time_axis(scene: Scene, columns: int) -> TimeAxis:
     young_us = scene.shown_us if scene.shown_us > scene.now_us else 0
     for step_us, tick_columns in SCALES:
         edges_us = _edges_us(scene.now_us, step_us, past, idle)
-        axis = TimeAxis(step_us, step_us * tick_columns, edges_us, columns)
         if edges_us[0] <= from_us and step_us * columns >= young_us:
-            break
-    return axis
+            return TimeAxis(step_us, step_us * tick_columns, edges_us, columns)
+    raise AssertionError("the coarsest scale covers thousands of years")
 
 
 def _edges_us(now_us: int, step_us: int, count: int, idle: list[tuple[int, int]]) -> list[int]:
