@@ -171,14 +171,17 @@ def _show(compared: Comparison, *, everything: bool) -> None:
 
     from chainsim.report.compared_settings import ABSENT
     from chainsim.report.differences import MONEY, verdict
-    from scenarios.tables.metrics import METRICS, SERVED, WHOLE_RUN_RATES
+    from scenarios.tables.metrics import LOAD_THROUGHPUT, METRICS, WHOLE_RUN_RATES
 
     console = output.console()
     if compared.words:
         console.print(Text(compared.title, style="bold"))
         console.print(Text(f"{compared.words}\n"))
     rows = compared.rows if everything else compared.differing
-    if any(row.name == METRICS[SERVED].label and ABSENT not in row.values for row in compared.rows):
+    if any(
+        row.name == METRICS[LOAD_THROUGHPUT].label and ABSENT not in row.values
+        for row in compared.rows
+    ):
         understated = {METRICS[name].label for name in WHOLE_RUN_RATES}
         rows = tuple(row for row in rows if row.name not in understated)
     money = [row for row in compared.rows if row.section == MONEY] if rows else []

@@ -58,7 +58,7 @@ def _rates(text: str | None) -> tuple[list[str], str]:
     if text is None:
         return [], ""
     if _THOUSANDS.search(text):
-        raise Refused(f"{RATE} {text}: commas separate rates; write 3000, or 200,1000,3000")
+        raise Refused(f"{RATE} {text}: commas separate rates, so write a rate without them")
     separator = RANGE if RANGE in text else ","
     values = [value.strip() for value in text.split(separator)]
     if separator == RANGE and (len(values) != 2 or "," in text):

@@ -21,10 +21,11 @@ from chainsim.cli.variation_table import (
     verdict_of,
 )
 from chainsim.report.terminal import layout
-from chainsim.report.wording.steady_load import limit_of
+from chainsim.report.wording.steady_load import limit_of, outage_note
 from chainsim.studies.planning.medians import by_point
 from chainsim.studies.planning.money import PHRASES
 from chainsim.studies.planning.variation import Point, RunRow
+from chainsim.support.text.quantities import plural
 from scenarios.reading.by_hand import RATE
 
 
@@ -79,6 +80,9 @@ def _show_load_notes(rows: Sequence[RunRow]) -> None:
     for limit in dict.fromkeys(map(limit_of, loads)):
         if limit is not None and limit.detail:
             console.print(Text(f"{limit.name}: {limit.detail}", "dim"))
+    if count := sum(bool(outage_note(load)) for load in loads):
+        note = f"{plural(count, 'run')} fell behind after an outage; a longer load may catch up"
+        console.print(note, style="dim")
     if all(load.keeps_up for load in loads):
         remedy = f'{RATE} 500..5000 --limit "p99 < 1s" searches for it'
         console.print(f"no run reached its capacity; {remedy}", style="dim")

@@ -35,9 +35,9 @@ from scenarios.syntax.overrides import parse_setting
 from scenarios.tables.metrics import (
     ESCAPED,
     LOAD_PERCENTILES,
+    LOAD_THROUGHPUT,
     METRICS,
     OVERNIGHT,
-    SERVED,
     URGENT_FIGURES,
     WHOLE_RUN_RATES,
 )
@@ -83,8 +83,11 @@ BRIEF: Final = (
     *(METRICS[name].label for name in (ESCAPED, OVERNIGHT, DELAY, HELD_UP)),
     *(METRICS[name].label for name in URGENT_FIGURES),
     "outage in",
-    *(METRICS[name].label for name in ("finality_p99", "finality_p50", "final_rate", SERVED)),
-    *(LIMIT, "load"),
+    *(
+        METRICS[name].label
+        for name in ("finality_p99", "finality_p50", "final_rate", LOAD_THROUGHPUT)
+    ),
+    *(LIMIT, "load for"),
     *(METRICS[name].label for name in ("time_down", "longest_wait", "view_changes")),
     "MB sent",
 )
@@ -98,7 +101,7 @@ Column = tuple[str, ...]
 
 def search_columns(trials: Iterable[Trial]) -> list[Column]:
     """Table columns for capacity searches: each value's worst result and longest load duration."""
-    results, lengths = ["result"], ["load"]
+    results, lengths = ["result"], ["load for"]
     for _, group in groupby(trials, key=lambda trial: trial.row.point):
         alike = list(group)
         results.append(RESULTS[max(trial.failure for trial in alike)])
@@ -155,7 +158,7 @@ def _split(settings: list[Column], figures: list[Column], width: int) -> Iterato
 
 
 def _served(groups: Iterable[Sequence[RunRow]]) -> Column:
-    return (METRICS[SERVED].label, *(rate(median_served(runs)) for runs in groups))
+    return (METRICS[LOAD_THROUGHPUT].label, *(rate(median_served(runs)) for runs in groups))
 
 
 def _limits(groups: Iterable[Sequence[RunRow]]) -> Column:

@@ -11,6 +11,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from scenarios.calendar.opening_hours import total_us
 from scenarios.errors import ScenarioError, ScenarioErrors, quoted
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.reading.by_hand import DURATION, RATE, SANDBOX
@@ -84,7 +85,14 @@ def _changed(scenario: Scenario, load: Steady, path: str, read: Read) -> Steady:
     lasting = replace(load, stop=max(load.stop, scenario.duration))
     periods = lasting.periods(hours_of(scenario), real_weeks_of(scenario))
     start_us = periods[0][0] if periods else load.start
-    return replace(load, stop=start_us + length_us)
+    load = replace(load, stop=start_us + length_us)
+    open_us = total_us(load.periods(hours_of(scenario), real_weeks_of(scenario)))
+    if 0 < open_us < length_us:
+        read.by_hand.notes.append(
+            f"The load pauses while the market is closed, so it runs for {show_duration(open_us)} "
+            f"of the {show_duration(length_us)}."
+        )
+    return load
 
 
 def _values(read: Read) -> tuple[int | None, int]:

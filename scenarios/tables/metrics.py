@@ -476,15 +476,15 @@ METRICS: Final = {
 }
 """All figures by name, in the order in which outputs show them."""
 MONEY_FIGURES: Final = tuple(name for name, metric in METRICS.items() if metric.per_asset)
-SERVED: Final = "load_throughput"
+LOAD_THROUGHPUT: Final = "load_throughput"
 LOAD_PERCENTILES: Final = {"p50": "load_p50", "p95": "load_p95", "p99": "load_p99"}
 """The figures of a steady load's latency, by their short names."""
-LOAD_FIGURES: Final = (SERVED, *LOAD_PERCENTILES.values())
+LOAD_FIGURES: Final = (LOAD_THROUGHPUT, *LOAD_PERCENTILES.values())
 WHOLE_RUN_RATES: Final = (
     *("offered_rate", "sent_rate", "final_rate", "main_offered_rate", "main_final_rate"),
 )
-"""The rates that printed comparisons leave out if they have ``SERVED``. Their periods include other
-business, or a latency, so they understate a load that was served in full."""
+"""The rates that printed comparisons leave out if they have the rate served. Their periods include
+other business, or a latency, so they understate a load that was served in full."""
 OVERNIGHT: Final = "overnight_credit"
 ESCAPED: Final = "value_escaped"
 URGENT_FIGURES: Final = ("urgent_unsettled", "urgent_delay")

@@ -212,13 +212,13 @@ def stress_row_agrees(trial: Trial) -> Iterator[str]:
 
 def loads_count_their_requests(trial: Trial) -> Iterator[str]:
     """These loads are light, so only a fault can make one fall behind."""
-    for load in trial.summary.load.steady:
-        rows = [row for row in trial.tables.requests.rows if row.workload == load.workload]
+    for line in trial.summary.load.steady:
+        rows = [row for row in trial.tables.requests.rows if row.workload == line.workload]
         own = [row for row in rows if row.type in ("TRANSFER", "PAYMENT_QUEUE", "DVP_SETTLE")]
         own += [row for row in rows if row.type in ("DVP_MATCH", "DVP_CANCEL")]
         results = sum(row.final_us is not None and not row.is_superseded for row in own)
-        yield _unless(load.results == results, f"{load} should have {results} results")
-        yield _unless(load.keeps_up is not False or trial.scenario.faults, f"{load} has no fault")
+        yield _unless(line.results == results, f"{line} should have {results} results")
+        yield _unless(line.keeps_up is not False or trial.scenario.faults, f"{line} has no fault")
 
 
 # Who is served

@@ -44,7 +44,7 @@ from chainsim.support.text.scales import spoken
 from consensus.protocol import known
 from nodes.ledger.values.codes import OK
 from scenarios.schema import Scenario
-from scenarios.tables.metrics import SERVED
+from scenarios.tables.metrics import LOAD_THROUGHPUT
 
 GAP: Final = " · "
 PERCENTILES: Final = {"finality_p50": "p50", "finality_p99": "p99"}
@@ -300,7 +300,7 @@ def _blocks(summary: RunSummary) -> str:
     # A rate means little for business that follows a calendar or a list of steps.
     is_planned = summary.clock.is_real or any(it.subject == "verb" for it in summary.expectations)
     figures = summary.measured
-    if not is_planned and SERVED not in figures and (rate := figures.get("final_rate")):
+    if not is_planned and LOAD_THROUGHPUT not in figures and (rate := figures.get("final_rate")):
         final += f" at {rate}"
     words = f"{summary.height:,}, with {final}"
     changes, attempted = summary.view_changes, summary.view_changes_attempted

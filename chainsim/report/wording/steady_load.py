@@ -89,7 +89,16 @@ def load_text(load: ServedLoad, figures: Mapping[str, Measured]) -> str:
     lines += [GAP.join(times), GAP.join(_shortfalls(load))]
     if limit := limit_of(load):
         lines.append(f"limit: {limit.name}" + (f" ({limit.detail})" if limit.detail else ""))
+    if note := outage_note(load):
+        lines.append(note)
     return "\n".join(filter(None, lines))
+
+
+def outage_note(load: ServedLoad) -> str:
+    """Warns that a load which fell behind after an outage may only have been too short."""
+    if not load.outage_us or load.open:
+        return ""
+    return f"after {long_duration(load.outage_us)} without service; a longer load may catch up"
 
 
 def _shortfalls(load: ServedLoad) -> Iterator[str]:

@@ -81,6 +81,8 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     """The trades that were left out of the plan, because no buyer could pay."""
     behind_us: tuple[int, int] | None = None
     """The first period of the load in which the network fell behind."""
+    outage_us: int = 0
+    """The time without service in that period. Its backlog may drain under a longer load."""
     delay: Delay | None = None
     """Set only if the network fell behind."""
     bottleneck: Bottleneck | None = None

@@ -9,7 +9,7 @@ from functools import partial
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.runs.bottleneck import Bottleneck
+from chainsim.results.values.steady_load import Bottleneck
 from chainsim.studies.planning.disk_use import DiskUse, State
 from chainsim.studies.planning.horizon import ALWAYS_OPEN, Horizon, Period
 from chainsim.studies.planning.trades import Kind

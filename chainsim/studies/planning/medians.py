@@ -60,7 +60,7 @@ def median_figure(name: str, runs: Iterable[RunRow], asset: str = "") -> Measure
 def median_served(runs: Iterable[RunRow]) -> int | None:
     """The median of the hourly rates served. It is unknown if any run's is, since those that are
     left open are the worst."""
-    rates = [run.load and run.load.served_per_hour for run in runs]
+    rates = [run.load.served_per_hour if run.load else None for run in runs]
     return None if None in rates else median(rates, upper=True)
 
 

@@ -120,6 +120,7 @@ def _served(
         lacked_funds=codes[E_FREE_BAL] + codes[E_FUNDS],
         unplanned=max(0, workload.rate * length_us // HOUR_US - len(rows)) if workload.SKIPS else 0,
         behind_us=behind[0].planned_us if behind else None,
+        outage_us=requests.outages.within(*behind[0].planned_us) if behind else 0,
         delay=_main_delay(requests, index, behind[0]) if behind else None,
     )
 

@@ -68,7 +68,7 @@ def _plot_load(figure: Figure, rows: Sequence[RunRow]) -> None:
 
 
 def _served_lines(axes: Any, ticks: list[str], groups: list[list[RunRow]]) -> None:
-    offered = [runs[0].load and runs[0].load.offered_per_hour for runs in groups]
+    offered = [runs[0].load.offered_per_hour if runs[0].load else None for runs in groups]
     for label, rates in (("offered", offered), ("served", map(median_served, groups))):
         heights = [float("nan") if per_hour is None else per_hour / 3600 for per_hour in rates]
         axes.plot(ticks, heights, marker="o", label=label)
