@@ -66,7 +66,7 @@ def check_service(summary, text):
 
 def check_standbys(summary, words):
     for move in (summary.highlights.moves or ())[:3]:
-        pattern = rf"switches:  [^.]*?{summary.clock.time(move.at_us)}"
+        pattern = rf"switches: [^.]*?{summary.clock.time(move.at_us)}"
         assert re.search(pattern, words)
 
 

@@ -20,7 +20,7 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.expectations import Facts, evaluate
 from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.build import build
-from scenarios.loader import load_text
+from scenarios.loader import load, load_text
 from scenarios.tables.expect_spec import Expect
 from scenarios.tables.metrics import METRICS
 from tests.properties.sales import auction
@@ -191,6 +191,14 @@ LIQUIDITY_BOUNDS: Final = {
     "urgent_delay": ("1s", "9000.00 EUR"),
 }
 
+LOAD_BOUNDS: Final = {
+    # figure: a bound that a load of 50 requests a second meets, unless the CPUs are slow
+    "load_throughput": ">= 50/s",
+    "load_p50": "< 300ms",
+    "load_p95": "< 500ms",
+    "load_p99": "< 500ms",
+}
+
 
 class Gate(NamedTuple):
     """A key's line, the mishap that fails it, and a pattern for the start of its result."""
@@ -313,7 +321,7 @@ def test_every_key_and_every_figure_has_a_mishap_that_fails_it() -> None:
     # The other two keys fail no run: they hold what a change by hand has moved.
     assert {*KEYS, "set_aside", "advisory"} == set(Expect.__struct_fields__)
     # An escape needs an authority, so test_escapes.py has the bound that it breaks.
-    assert {*BOUNDS, *LIQUIDITY_BOUNDS, "value_escaped"} == set(METRICS)
+    assert {*BOUNDS, *LIQUIDITY_BOUNDS, *LOAD_BOUNDS, "value_escaped"} == set(METRICS)
 
 
 @pytest.mark.slow
@@ -330,6 +338,15 @@ def test_bound_on_credit_or_urgent_payments_fails_for_a_large_payment(name: str)
         [line] = [row for row in rows if row.name == f"metric {name}"]
         assert line.ok == is_met, line.got
         assert line.got != "nothing measured"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("execute", "is_met"), [("1ms", True), ("40ms", False)])
+def test_bounds_on_a_steady_load_fail_under_overload(execute: str, is_met: bool) -> None:
+    limits = (f"--limit={name} {bound}" for name, bound in LOAD_BOUNDS.items())
+    settings = ["--rate=50", "--duration=2s", f"cpu.execute={execute}", *limits]
+    rows = {row.name: row for row in build(load("quick", settings)).run().expectations}
+    assert [rows[f"metric {name}"].ok for name in LOAD_BOUNDS] == [is_met] * len(LOAD_BOUNDS)
 
 
 @pytest.mark.slow
