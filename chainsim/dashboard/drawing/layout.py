@@ -187,7 +187,7 @@ def _tokens_height(scene: Scene, width: int) -> int:
 def _programme(scene: Scene, width: int, rows: int) -> list[PanelSize]:
     """The panels of the programme view. The programme gives way to what is overdue."""
     held = scene.market.held
-    is_stuck = bool(held) and (held[0].is_overdue or not scene.is_serving)
+    is_stuck = bool(held) and held[0].is_overdue  # the picture already shows an outage
     whole = _tokens_height(scene, width)
     if rows - whole < MIN_LIST_ROWS:
         height = min(whole, rows)

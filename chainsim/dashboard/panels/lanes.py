@@ -31,10 +31,10 @@ LOOKS: Final = {
     LaneState.SIDE: ("1 2", "fault", "side of a split"),
     LaneState.IMPAIRED: ("~", "warn", "under a fault"),
     LaneState.LEADS: ("█", "spark", "leads"),
-    LaneState.VOTES: ("━", "ok", "votes"),
-    LaneState.EXECUTES: ("▪", "ok", "executes"),
     LaneState.WANTS_LEADER: ("?", "warn", "wants new leader"),
     LaneState.CATCHES_UP: ("»", "primary", "catches up"),
+    LaneState.VOTES: ("━", "ok", "votes"),
+    LaneState.EXECUTES: ("▪", "ok", "executes"),
     LaneState.IDLE: ("·", "dim", "idle"),
 }
 """The glyph, the style and the meaning of each state, in the order of the legend."""
@@ -156,7 +156,7 @@ def _name(scene: Scene, group: list[NodeId], width: int) -> Row:
     is_selected = group == [scene.info.ids[scene.selected]]
     name = scene.info.name(group[0])
     if group[1:]:
-        name = fit_names([node for node in scene.info.ids if node in group], width - 4)
+        name = fit_names([scene.info.name(it) for it in scene.info.ids if it in group], width - 4)
     return row(
         span("▸" if is_selected else " ", "strong"),
         span("★ " if group == [scene.primary] else "  ", "primary"),
@@ -218,5 +218,7 @@ def _legend(states: set[LaneState], body: list[Row], width: int) -> Row:
     for glyph, style, meaning in looks:
         width -= len(f" {glyph} {meaning}")
         if width >= 0:
-            spans += [span(" "), span(glyph, style), span(f" {meaning}", "dim")]
+            for mark in glyph.split():
+                spans += [span(" "), span(mark, named_style(mark) if mark.isalnum() else style)]
+            spans.append(span(f" {meaning}", "dim"))
     return row(*spans)
