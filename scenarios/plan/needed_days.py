@@ -90,7 +90,8 @@ def _dated_steps(scenario: Scenario) -> Iterator[str]:
     last_day = planned_timetable(scenario).date_at(scenario.duration - 1)
     owners = {account.id: account.owner for account in context.genesis.accounts}
     known = context.definitions()
-    limited = {id_ for id_, definition in known.items() if definition.series.rules.window_limit}
+    rules = {id_: definition.series.rules for id_, definition in known.items()}
+    limited = {id_ for id_ in rules if rules[id_].window_limit or rules[id_].hold_days}
     for index, workload in enumerate(scenario.workload):
         for step in _candidates(workload, replace(context, index=index), bool(limited)):
             if step.expect_code not in _AFTER_THE_DATE:
