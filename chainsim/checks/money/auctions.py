@@ -4,7 +4,7 @@ Bids count only if they are valid and in time. A revealed bid must match the sea
 recomputes the allotment from the bids and the cut-off, and each winner's price with accrued
 interest. An auction settles once, best bid first, and not before its date. An allotment lapses in
 exactly three cases: the buyer can't pay, the buyer may not hold the security, or the issue would
-exceed the series' limit or backing (nodes/ledger/README.md, "Auctions").
+exceed a limit or the backing of the series (nodes/ledger/README.md, "Auctions").
 """
 
 from __future__ import annotations
@@ -17,7 +17,14 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.money import coupon_books, eligibility, programme_cap, securities, terms
+from chainsim.checks.money import (
+    coupon_books,
+    eligibility,
+    holder_limits,
+    programme_cap,
+    securities,
+    terms,
+)
 from chainsim.checks.money.bids import auction_in, by_yield, is_valid_yield
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Auction, BookEntry
@@ -206,6 +213,8 @@ def _settle(step: AuditStep, body: AuctionSettle) -> Objections:
         yield Objection(AUCTIONS, "{} is redeemed", series.id)
     step.unit_cents = securities.unit_cents(books, books.security(series.id))
     issued = paid = 0
+    allotted = sum(entry.allotted for entry in auction.entries.values())
+    limits = holder_limits.Issue(books, security, books.supply[series.id] + allotted)
     for entry in (entry for entry in _ranked(auction) if entry.allotted):
         face, payer, buyer = entry.allotted, entry.bid.cash_account, entry.bid.securities_account
         issue = _delivery(books, auction, entry)
@@ -213,6 +222,9 @@ def _settle(step: AuditStep, body: AuctionSettle) -> Objections:
         cannot_pay = any(eligibility.may_spend(step, AUCTIONS, payer, series.currency, cost))
         if cannot_pay or any(securities.may_issue(step, security, buyer, face, issued)):
             continue
+        if any(limits.objections(buyer, face)):
+            continue
+        limits.deliver(buyer, face)
         step.pay(payer, series.issuer_account, series.currency, cost)
         step.post(buyer, series.id, face)
         step.results[f"bid.{entry.number}"] = Amount(cost, series.currency)

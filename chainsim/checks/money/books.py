@@ -17,6 +17,7 @@ from typing import Final
 from sortedcontainers import SortedList
 
 from chainsim.checks.money import terms
+from chainsim.checks.money.census import Census, has_limits
 from chainsim.checks.money.entries import (
     Auction,
     Cum,
@@ -121,6 +122,8 @@ class Books:
             self.supply[asset] += amount
             if amount and asset in self.securities:
                 self.securities[asset].holders.add(holder)
+        for security in self.securities.values():
+            self.take_census(security)
         self.ever_issued: Final = self.supply.copy()
         self.orders: Final[dict[tuple[str, str], Orders]] = {}
         """The freeze orders on each holding, keyed by (account, asset)."""
@@ -202,6 +205,9 @@ class Books:
         if id_ not in self.accounts:
             raise Unknown(f"there is no account {id_}")
         return self.accounts[id_]
+
+    def owner_of(self, account: str) -> Party:
+        return self.party(self.account(account).owner)
 
     def security(self, id_: str) -> Security:
         if id_ not in self.securities:
@@ -382,18 +388,52 @@ class Books:
         if orders[order] <= 0:
             del orders[order]
 
+    def take_census(self, security: Security) -> None:
+        """Count a series' owners from the balances if it has limits on holders."""
+        series, security.census = security.terms, None
+        if has_limits(series.rules):
+            security.census = Census(self.owner_of(series.issuer_account).country)
+            for account in security.holders:
+                security.census.add(self.owner_of(account), self.held(account, series.id))
+
+    def running_periods(self, security: Security, owner: str) -> dict[date, int]:
+        """What an investor must still keep of a series, by the first day on which it may sell."""
+        today = self.today or self.genesis.first_business_day
+        periods = security.holding_periods.get(owner, {})
+        return {end: amount for end, amount in periods.items() if today < end}
+
+    def _follow_owner(self, security: Security, owner: Party, change: int) -> None:
+        """Book the net change that one receipt makes to an owner's holding of a limited series."""
+        assert security.census is not None
+        security.census.add(owner, change)
+        days = security.terms.rules.hold_days
+        if not security.census.owned[owner.id]:
+            security.holding_periods.pop(owner.id, None)
+        elif change > 0 and days and owner.role == "investor":
+            end = (self.today or self.genesis.first_business_day) + timedelta(days)
+            periods = security.holding_periods[owner.id] = self.running_periods(security, owner.id)
+            periods[end] = periods.get(end, 0) + change
+
     def post(self, receipt: Receipt) -> None:
-        """Apply a receipt to balances, holders and supplies."""
+        """Apply a receipt to balances, holders, holding periods and supplies."""
         balances = self.balances
+        # Netted by owner, because a move between its own accounts starts no holding period.
+        gains: dict[tuple[str, str], int] = {}
         for posting in receipt.postings:
             key = (posting.account, posting.asset, posting.partition)
             balances[key] = balance = balances.get(key, 0) + posting.delta
             if not balance:
                 del balances[key]
             if posting.asset in self.securities:
-                holders = self.securities[posting.asset].holders
+                security = self.securities[posting.asset]
+                holders = security.holders
                 is_holder = self.held(posting.account, posting.asset) > 0
                 (holders.add if is_holder else holders.discard)(posting.account)
+                if security.census and posting.account in self.accounts:
+                    holding = (self.accounts[posting.account].owner, posting.asset)
+                    gains[holding] = gains.get(holding, 0) + posting.delta
+        for (owner, asset), change in gains.items():
+            self._follow_owner(self.securities[asset], self.parties[owner], change)
         for asset, amount in receipt.minted:
             self.supply[asset] += amount
             self.ever_issued[asset] += max(amount, 0)

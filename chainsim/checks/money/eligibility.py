@@ -3,7 +3,8 @@
 The rules cover countries, identity claims, holding limits, transfer windows, approvals, and
 customer data for large payments (the travel rule). An identity claim counts only if a trusted
 issuer made it, and until it expires or that issuer revokes it. An approval is good for one
-transfer.
+transfer. No movement takes the share held abroad, an investor's share or the number of investors
+beyond its limit, or further beyond it, and no investor sells within its holding period.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.checks.money import holder_limits
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.step import (
     ELIGIBILITY,
@@ -132,8 +134,11 @@ def may_transfer(
     books = step.books
     if asset not in books.securities or seller == buyer:
         return
-    series = books.securities[asset].terms
+    security = books.securities[asset]
+    series = security.terms
     yield from may_hold(step, series, buyer, amount)
+    yield from holder_limits.may_part_with(books, security, seller, amount)
+    yield from holder_limits.may_pass(books, security, seller, buyer, amount)
     if series.rules.window_limit:
         today = books.day()
         start, sent = books.windows.get((seller, asset), (today, 0))

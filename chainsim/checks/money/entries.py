@@ -14,6 +14,7 @@ from msgspec import field
 from sortedcontainers import SortedDict, SortedSet
 
 from chainsim.checks.money import terms
+from chainsim.checks.money.census import Census
 from chainsim.checks.money.wakeups import Holding, Position
 from chainsim.checks.results import Numbers
 from nodes.ledger.transactions import Bid, BidReveal, Leg, OfferOpen, PaymentQueue
@@ -159,6 +160,10 @@ class Security(msgspec.Struct):
     bars: tuple[str, ...] = ()
     metal: int = 0
     """Unencumbered fine weight, less what was handed out since its attestation."""
+    census: Census | None = None
+    """The owners of the series; None unless it has limits on holders."""
+    holding_periods: dict[str, dict[date, int]] = field(default_factory=dict)
+    """Investor -> the first day of sale -> the amount that it must keep until then."""
 
 
 class BookEntry(msgspec.Struct):
@@ -239,3 +244,5 @@ class Offer(msgspec.Struct):
     """Allotments that have settled or failed, until the register of obligations takes them."""
     raised: set[str] | None = None
     """The accounts whose share is rounded up; None unless it closed under rules version 3."""
+    whole: int | None = None
+    """The amount that counts as 100 % for limits on holders; None until a page has needed it."""

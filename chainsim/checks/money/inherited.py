@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from fractions import Fraction
 from typing import Any, Final
 
+from msgspec import UNSET
 from msgspec.structs import astuple, replace
 from sortedcontainers import SortedDict
 
@@ -105,6 +106,9 @@ def _parties(books: Books, entries: Entries) -> None:
 def _securities(books: Books, entries: Entries) -> None:
     for (id_,) in entries["redeemed"]:
         books.securities[id_].redeemed = True
+    # The counts of holders are not inherited: the books take their own census of the balances.
+    for (owner, id_), locks in entries["locks"].items():
+        books.securities[id_].holding_periods[owner] = dict(locks.lots)
     for (id_,), it in entries["attestation"].items():
         security = books.securities[id_]
         security.vault, security.attested, security.metal = it.vault, it.date, it.fine_units
@@ -254,6 +258,7 @@ def _offers(books: Books, entries: Entries) -> None:
             served=it.served,
             was_closed=it.status == "CLOSED",
             raised=set() if it.last_raised else None,
+            whole=None if it.base is UNSET else it.base,
         )
         if it.buyback:
             books.securities[it.series].buybacks.append(it.id)

@@ -2,7 +2,7 @@
 
 An order must come from the account's owner or custodian. Subscriptions must go through a licensed
 exchange or a bank. Oversubscribed orders are scaled to whole units. An allotment lapses if and only
-if its accounts may not take part, or if the series has matured or reached its limit. A buy-back
+if its accounts may not take part, or if the series has matured or reached a limit. A buy-back
 cancels what it buys (nodes/ledger/README.md, "Fixed-price offers").
 """
 
@@ -18,7 +18,14 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.money import coupon_books, eligibility, programme_cap, securities, terms
+from chainsim.checks.money import (
+    coupon_books,
+    eligibility,
+    holder_limits,
+    programme_cap,
+    securities,
+    terms,
+)
 from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import Offer, Placed, Security, Share
 from chainsim.checks.money.step import (
@@ -249,6 +256,15 @@ def _lapses(step: AuditStep, offer: Offer, source: str, face: int, issued: int) 
     )
 
 
+def _whole(books: Books, offer: Offer) -> int | None:
+    """The amount that counts as 100 % for limits on holders: what is outstanding at the first page
+    under a limit, and all that the offer has yet to allot. So the size of pages doesn't matter."""
+    if offer.whole is not None or offer.terms.buyback or offer.security.census is None:
+        return offer.whole
+    allotted = sum(face for _, face in _allotments(offer, list(offer.orders)))
+    return books.supply[offer.security.terms.id] + allotted
+
+
 def _settle(step: AuditStep, body: OfferSettle) -> Objections:
     books = step.books
     offer = _offer(books, body.offer)
@@ -261,6 +277,8 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
     clean = clean_price(books, offer.terms)
     ended = offer.ended if step.succeeded else []
     is_cancelled = offer.status == "CANCELLED"
+    whole = _whole(books, offer)
+    limits = holder_limits.Issue(books, security, whole or 0)
     for share in shares(offer, page):
         source, placed = share.source, offer.orders[share.source]
         step.shift(source, placed.asset, placed.reserved, "reserved", "free")
@@ -270,6 +288,8 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
         if share.face:
             if is_cancelled or _lapses(step, offer, source, share.face, settled):
                 share.failure = "cancelled" if is_cancelled else "lapsed"
+            elif not offer.terms.buyback and any(limits.objections(placed.target, share.face)):
+                share.failure = "lapsed"
             else:
                 face = share.face
         books.counts["filled" if face == placed.face else "scaled"] += step.succeeded
@@ -290,6 +310,7 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
         else:
             step.pay(source, treasury, series.currency, cash)
             step.post(placed.target, series.id, face)
+            limits.deliver(placed.target, face)
             issue = Delivery(offer.opened, "", placed.target, face, due, offer.cum, cash, clean)
             yield from coupon_books.deliver_issue(step, security, issue)
         settled, paid = settled + face, paid + cash
@@ -297,6 +318,7 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
         step.unit_cents = securities.unit_cents(books, security)
         yield from programme_cap.fits(step, settled, len(page))
     if step.succeeded:
+        offer.whole = whole
         offer.served += sum(offer.orders.pop(source).face for source in page)
         offer.status = offer.status if offer.orders else "SETTLED"
     step.results.update(orders=len(page), status=offer.status)

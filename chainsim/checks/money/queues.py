@@ -29,7 +29,14 @@ from chainsim.checks.money.step import (
     Rule,
 )
 from chainsim.checks.money.wakeups import Holding
-from nodes.ledger.transactions import DayOpen, DvpMatch, Leg, PaymentCancel, PaymentQueue
+from nodes.ledger.transactions import (
+    DayOpen,
+    DvpMatch,
+    Leg,
+    PaymentCancel,
+    PaymentQueue,
+    SeriesRestrict,
+)
 from nodes.ledger.values.receipts import (
     DVP_SETTLE,
     NETTING,
@@ -47,6 +54,8 @@ OPEN_TO_CUSTOMERS: Final = 8_000
 MAX_PASSES: Final = 8
 
 _TODAY: Final = ("today",)
+_HEADROOM: Final = ("headroom",)
+"""Followed by a series: the event that a holding of it, or a limit on its holders, changes."""
 _NAMING_FIELDS: Final = ("account", "owner", "party", "subject")
 """The transaction fields that name an account or party whose restraints may be lifted."""
 
@@ -98,6 +107,8 @@ def wake(step: AuditStep) -> None:
     """Mark for retry the queued payments and trades that a receipt's changes may unblock."""
     books, body = step.books, step.body
     for posting in step.receipt.postings:
+        if posting.asset in books.securities:
+            books.trade_alarms.ring((_HEADROOM, posting.asset))
         if posting.partition == "free" and posting.delta > 0:
             key = (posting.account, posting.asset, "free")
             books.lines.wake(key[:2])
@@ -106,6 +117,8 @@ def wake(step: AuditStep) -> None:
             books.trade_alarms.ring((account.owner, posting.asset))
     if step.succeeded and isinstance(body, DayOpen):
         books.trade_alarms.ring(_TODAY, body.date.toordinal())
+    elif step.succeeded and isinstance(body, SeriesRestrict):
+        books.trade_alarms.ring((_HEADROOM, body.series))
     elif step.succeeded and not step.receipt.postings:
         for name in filter(None, (getattr(body, field, "") for field in _NAMING_FIELDS)):
             books.trade_alarms.ring(name)
@@ -259,8 +272,10 @@ def _put_to_sleep(books: Books, trade: Trade) -> bool:
         trial, sold = AuditStep(books, _TRIAL, None), trade.delivery.amount
         if not any(eligibility.may_transfer(trial, sold.asset, sold.amount, seller, buyer)):
             return False
-        rules = books.securities[sold.asset].terms.rules
-        events += [_TODAY] if rules.window_limit else []
+        security = books.securities[sold.asset]
+        rules = security.terms.rules
+        events += [_TODAY] if rules.window_limit or rules.hold_days else []
+        events += [(_HEADROOM, sold.asset)] if security.census else []
         events += [(buyer, sold.asset)] if rules.max_balance else []
     alarms.wait_for(trade.id, events)
     return True

@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from chainsim.checks.base import Text, Words
-from chainsim.checks.money import coupon_books, dvp, eligibility, offers
+from chainsim.checks.money import coupon_books, dvp, eligibility, holder_limits, offers
 from chainsim.checks.money.step import (
     CONSENT,
     RESTRAINTS,
@@ -178,6 +178,7 @@ def _force(step: AuditStep, body: ForcedTransfer) -> Objections:
     limited = "limits" not in books.policies.forced_transfer_exceeds
     if security and limited and source.owner != target.owner:
         yield from eligibility.may_hold(step, security.terms, target.owner, amount)
+        yield from holder_limits.may_pass(books, security, source.owner, target.owner, amount)
     yield from _reach(step, source.id, asset, amount, step.balance(source.id, asset, "frozen"))
     thawed = max(0, amount - step.balance(source.id, asset))
     step.shift(source.id, asset, thawed, "frozen", "free")

@@ -22,6 +22,7 @@ from chainsim.checks.money import (
     credit,
     dvp,
     eligibility,
+    holder_limits,
     programme_cap,
     taxes,
     terms,
@@ -147,6 +148,7 @@ def _define(step: AuditStep, body: SeriesDefine) -> Objections:
     if invalid or body.currency not in books.genesis.currencies:
         what = "{} has an invalid {}"
         yield Objection(SECURITIES, what, body.id, ", ".join(invalid) or "currency")
+    yield from holder_limits.has_home(books, series)
     for other in books.securities.values() if body.metal else ():
         if other.terms.metal == body.metal and other.terms.unit != body.unit:
             yield Objection(SECURITIES, "{} has the same price, but another unit", other.terms.id)
@@ -165,6 +167,7 @@ def _define(step: AuditStep, body: SeriesDefine) -> Objections:
         yield Objection(SECURITIES, "{} is the ISIN of {}", body.isin, books.isins[body.isin])
     if step.succeeded and not invalid:
         security = books.securities.setdefault(body.id, Security(series))
+        books.take_census(security)
         books.isins.setdefault(body.isin, body.id)
         books.record_days.add((date.min, body.id))
         if body.underlying:
@@ -272,6 +275,8 @@ def _mint_metal(step: AuditStep, body: CommodityMint) -> Objections:
     books = step.books
     security = _commodity(books, body.series)
     yield from may_issue(step, security, body.account, body.amount, 0)
+    issue = holder_limits.Issue(books, security, books.supply[body.series] + body.amount)
+    yield from issue.objections(body.account, body.amount)
     step.unit_cents = unit_cents(books, security)
     yield from programme_cap.fits(step, body.amount, 1)
     step.post(body.account, body.series, body.amount)

@@ -11,6 +11,7 @@ from itertools import chain
 from operator import attrgetter
 from typing import Any, Final, TypeAlias
 
+from msgspec import UNSET
 from msgspec.structs import astuple
 
 from chainsim.checks.money import terms
@@ -69,10 +70,11 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "fx": attrgetter("rate_e4"),
     "holidays": attrgetter("dates"),
     "live-offer": str,
+    "locks": lambda locks: dict(locks.lots),
     "market-claims": lambda it: {claim.number: claim.amount for claim in it.claims},
     "minter": lambda it: dict(it.limits),
     "non-competitive": int,
-    "offer": attrgetter("status", "demand", "served"),
+    "offer": lambda it: (it.status, it.demand, it.served, _base(it)),
     "placement": astuple,
     "payment": lambda it: (
         (it.status, it.clock_us, bool(it.urgent)) if it.status == "QUEUED" else "ended"
@@ -85,6 +87,7 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "supply": lambda supply: (
         (supply.issued, supply.issued - supply.redeemed) if supply.issued else None
     ),
+    "tally": astuple,
     "upcoming": attrgetter("record_date"),
     "window": attrgetter("start", "sent"),
 }
@@ -100,6 +103,11 @@ EXEMPT: Final = {
     "flagged": "It only refuses repeated evidence; authority judges whom a receipt flags.",
 }
 """The kinds of entry that have no ``FACTS``, each with the reason."""
+
+
+def _base(offer: Any) -> int | None:
+    """The 100 % that an offer has fixed for limits on holders, if later pages will use it."""
+    return offer.base if offer.status == "CLOSED" and offer.base is not UNSET else None
 
 
 def differences(books: Books, entries: Mapping[Key, Any]) -> Iterator[str]:
@@ -151,6 +159,10 @@ def _of_securities(books: Books, entries: Mapping[Key, Any]) -> Iterator[tuple[K
         for number, due in it.coupons.items():
             yield ("coupon", id_, str(number)), due.declared and (due.last, due.is_over)
         yield ("redeemed", id_), it.redeemed
+        if census := it.census:
+            yield ("tally", id_), (census.home, census.abroad, census.investors)
+        for owner, periods in it.holding_periods.items():
+            yield ("locks", owner, id_), periods
         yield ("attestation", id_), it.vault and (it.vault, it.attested, it.metal)
     for asset, issued in books.ever_issued.items():
         yield ("supply", asset), issued and (issued, books.supply[asset])
@@ -189,7 +201,8 @@ def _of_market(books: Books) -> Iterator[tuple[Key, object]]:
         yield ("market-claims", id_), trade.claims
     yield from ((("minter", id_), limits) for id_, limits in books.minters.items())
     for id_, offer in books.offers.items():
-        yield ("offer", id_), (offer.status, offer.demand, offer.served)
+        whole = offer.whole if offer.status == "CLOSED" else None
+        yield ("offer", id_), (offer.status, offer.demand, offer.served, whole)
         yield ("live-offer", id_), offer.status != "SETTLED" and offer.security.terms.id
         yield from ((("placement", id_, at), astuple(it)) for at, it in offer.orders.items())
     for id_ in books.payment_ids:

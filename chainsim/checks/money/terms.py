@@ -20,7 +20,7 @@ from msgspec import UNSET
 
 from chainsim.checks.money.versions import AuditRules
 from nodes.ledger.conventions.closed_days import Closed, ClosedDays
-from nodes.ledger.values.records import OPEN_ENDED, Series
+from nodes.ledger.values.records import OPEN_ENDED, Rules, Series
 
 PAR_E4: Final = 1_000_000
 """A price of 100, or a rate of 100 %, in 10^-4."""
@@ -28,6 +28,12 @@ DENOMINATIONS: Final = {"mtb": 500_000, "pib": 10_000_000, "sukuk": 10_000_000, 
 """The only denominations under the first rules."""
 YIELDS: Final = (-0.99, 1000.0)
 """The range in which a bond's price must have a yield."""
+LIMIT_RANGES: Final = {
+    "max_abroad_e4": range(PAR_E4 + 1),
+    "max_share_e4": range(PAR_E4 + 1),
+    "max_investors": range(10**9 + 1),
+    "hold_days": range(1, 3_661),
+}
 
 
 TIE_MARGIN: Final = Fraction(1, 10**7)
@@ -352,6 +358,12 @@ def _are_valid_conventions(series: Series) -> bool:
     )
 
 
+def are_valid_limits(rules: Rules) -> bool:
+    """Whether each limit on holders that is set lies in its range."""
+    limits = ((getattr(rules, name), valid) for name, valid in LIMIT_RANGES.items())
+    return all(limit is UNSET or limit in valid for limit, valid in limits)
+
+
 def invalid_terms(series: Series, in_force: AuditRules) -> Iterator[str]:
     """Yield the names of the terms that the series' instrument doesn't allow."""
     kind, rules = series.instrument, series.rules
@@ -386,5 +398,6 @@ def invalid_terms(series: Series, in_force: AuditRules) -> Iterator[str]:
         "unit": not series.unit or kind == "commodity",
         "tax": all(len(listed) == len(set(listed)) for listed in (countries, holders)),
         "rules": min(limits) >= 0 and bool(rules.window_days) == bool(rules.window_limit),
+        "limit on holders": are_valid_limits(rules),
     }
     return (name for name, is_valid in valid.items() if not is_valid)

@@ -9,6 +9,7 @@ from datetime import date
 from functools import cache
 from typing import Final
 
+from chainsim.checks.money.census import has_limits
 from nodes.ledger.conventions.terms import Tax, Terms
 from nodes.ledger.transactions import (
     AuctionClose,
@@ -33,6 +34,7 @@ from nodes.ledger.versions import (
     RULES_V7,
     RULES_V8,
     RULES_V9,
+    RULES_V10,
 )
 
 MAX_PRICE_E4: Final = 10**9
@@ -99,6 +101,8 @@ def _version_of_fields(body: Body) -> int:
     match body:
         case RulesUpgrade():
             return body.version
+        case SeriesDefine() if has_limits(body.rules):
+            return RULES_V10
         case OfferOpen(direct=bool()) | SeriesDefine(unit=str()):
             return RULES_V9
         case PaymentQueue(urgent=bool()):

@@ -1,0 +1,46 @@
+"""Counts the owners of a series that has limits on its holders. Amounts are in minor units."""
+
+from __future__ import annotations
+
+from collections import ChainMap
+from collections.abc import MutableMapping
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from nodes.ledger.values.records import Party, Rules
+
+LIMIT_FIELDS: Final = ("max_abroad_e4", "max_share_e4", "max_investors", "hold_days")
+
+
+def has_limits(rules: Rules) -> bool:
+    """Whether any limit on holders is set. Zero is a limit too."""
+    return any(getattr(rules, name) is not msgspec.UNSET for name in LIMIT_FIELDS)
+
+
+class Census(msgspec.Struct):
+    """What each owner holds of a series in all its accounts and partitions, and the totals."""
+
+    home: str
+    """The issuer's country."""
+    owned: MutableMapping[str, int] = msgspec.field(default_factory=dict)
+    abroad: int = 0
+    """The holdings of all owners from other countries, including unknown ones."""
+    investors: int = 0
+    """The number of investors with a holding."""
+
+    def add(self, owner: Party, change: int) -> None:
+        """Change an owner's holding."""
+        before = self.owned.get(owner.id, 0)
+        after = self.owned[owner.id] = before + change
+        if owner.country != self.home:
+            self.abroad += change
+        if owner.role == "investor" and after and not before:
+            self.investors += 1
+        elif owner.role == "investor" and before and not after:
+            self.investors -= 1
+
+    def trial(self) -> Census:
+        """A copy on which to try movements. Its cost doesn't depend on the number of owners."""
+        return replace(self, owned=ChainMap({}, self.owned))

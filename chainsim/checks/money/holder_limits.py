@@ -1,0 +1,133 @@
+"""The audit's rules for the limits on a series' holders, under the ``eligibility`` property.
+
+They judge movements, and not states. A series may be above a limit, after a tightening, a seizure
+or a fall of its supply. A movement is forbidden if it makes a figure worse, and leaves that figure
+beyond its limit. The figures come from the books' own ``Census``, which follows the postings.
+"""
+
+from __future__ import annotations
+
+from fractions import Fraction
+from typing import Final
+
+from msgspec import UNSET, UnsetType
+from msgspec.structs import replace
+
+from chainsim.checks.money import terms
+from chainsim.checks.money.books import Books
+from chainsim.checks.money.census import LIMIT_FIELDS, Census
+from chainsim.checks.money.entries import Security
+from chainsim.checks.money.step import (
+    ELIGIBILITY,
+    SECURITIES,
+    AuditStep,
+    Objection,
+    Objections,
+    Rule,
+)
+from nodes.ledger.transactions import SeriesRestrict
+from nodes.ledger.values.records import UNKNOWN_COUNTRY, Series
+
+
+def may_pass(books: Books, security: Security, seller: str, buyer: str, amount: int) -> Objections:
+    """Yield an objection for each limit that a delivery to another owner breaks."""
+    before = security.census
+    if before is None:
+        return
+    after = before.trial()
+    after.add(books.party(seller), -amount)
+    after.add(books.party(buyer), amount)
+    series = security.terms
+    yield from _worsened(books, series, before, after, buyer, books.supply[series.id])
+
+
+def may_part_with(books: Books, security: Security, seller: str, amount: int) -> Objections:
+    """Yield an objection if an investor would keep less than it is still bound to keep."""
+    if security.census is None:
+        return
+    bound = sum(books.running_periods(security, seller).values())
+    if bound and security.census.owned.get(seller, 0) - amount < bound:
+        what = "{} must keep {} until the end of its holding period"
+        yield Objection(ELIGIBILITY, what, seller, books.shown(bound, security.terms.id))
+
+
+class Issue:
+    """Judges the allotments of one transaction in turn, each after those that were delivered."""
+
+    def __init__(self, books: Books, security: Security, whole: int) -> None:
+        """``whole`` is the amount that counts as 100 %."""
+        self._books: Final = books
+        self._series: Final = security.terms
+        self._whole: Final = whole
+        self._census: Final = security.census.trial() if security.census else None
+
+    def objections(self, account: str, amount: int) -> Objections:
+        """Yield an objection for each limit that an allotment to ``account`` breaks."""
+        if self._census is None:
+            return
+        buyer, after = self._books.owner_of(account), self._census.trial()
+        after.add(buyer, amount)
+        yield from _worsened(self._books, self._series, self._census, after, buyer.id, self._whole)
+
+    def deliver(self, account: str, amount: int) -> None:
+        """Let an allotment use up headroom."""
+        if self._census is not None:
+            self._census.add(self._books.owner_of(account), amount)
+
+
+def _worsened(
+    books: Books, series: Series, before: Census, after: Census, buyer: str, whole: int
+) -> Objections:
+    rules = series.rules
+
+    def exceeds(amount: int, limit_e4: int | UnsetType) -> bool:
+        if limit_e4 is UNSET:
+            return False
+        # An offer keeps its ``whole`` while other sales go on, but 100 % must still allow all.
+        return limit_e4 < terms.PAR_E4 and amount > whole * Fraction(limit_e4, terms.PAR_E4)
+
+    def part(amount: int) -> str:
+        return f"{books.shown(amount, series.id)} of {books.shown(whole, series.id)}"
+
+    if after.abroad > before.abroad and exceeds(after.abroad, rules.max_abroad_e4):
+        yield Objection(ELIGIBILITY, "leaves {} abroad, above max_abroad", part(after.abroad))
+    if books.party(buyer).role == "investor" and exceeds(after.owned[buyer], rules.max_share_e4):
+        what = "leaves {} with {}, above max_share"
+        yield Objection(ELIGIBILITY, what, buyer, part(after.owned[buyer]))
+    adds_investor = after.investors > before.investors
+    if adds_investor and rules.max_investors is not UNSET and after.investors > rules.max_investors:
+        what = "makes {} investor number {} of {}, above max_investors"
+        yield Objection(ELIGIBILITY, what, buyer, after.investors, series.id)
+
+
+def has_home(books: Books, series: Series) -> Objections:
+    """Yield an objection to a limit on foreign holdings if the issuer's country is unknown."""
+    home = books.owner_of(series.issuer_account).country
+    if series.rules.max_abroad_e4 is not UNSET and home == UNKNOWN_COUNTRY:
+        yield Objection(SECURITIES, "{} has max_abroad, but its issuer has no country", series.id)
+
+
+def _restrict(step: AuditStep, body: SeriesRestrict) -> Objections:
+    books = step.books
+    security = books.security(body.series)
+    if security.redeemed:
+        yield Objection(SECURITIES, "{} is redeemed", body.series)
+    rules = security.terms.rules
+    for name in LIMIT_FIELDS:
+        stated = getattr(body, name)
+        if stated is None:
+            rules = replace(rules, **{name: UNSET})
+        elif stated is not UNSET:
+            rules = replace(rules, **{name: stated})
+    series = replace(security.terms, rules=rules)
+    if not terms.are_valid_limits(rules):
+        yield Objection(SECURITIES, "a limit on the holders of {} is out of range", series.id)
+    yield from has_home(books, series)
+    if step.succeeded:
+        security.terms = series
+        books.take_census(security)
+        if not rules.hold_days:  # Lifting it ends all periods, and a later limit revives nothing.
+            security.holding_periods.clear()
+
+
+RULES: Final[dict[type, Rule]] = {SeriesRestrict: _restrict}
