@@ -24,10 +24,20 @@ from nodes.ledger.values.records import OPEN_ENDED, InstrumentName, Rules, Serie
 from scenarios.support.rng import Stream
 from scenarios.workload.market import taxes
 from scenarios.workload.market.cycle import Cycle
-from scenarios.workload.market.plan import UNKNOWN
+from scenarios.workload.market.plan import UNKNOWN, Plan
 
 Terms = Callable[[Cycle, tx.SeriesDefine, date], tx.SeriesDefine]
 """A function that completes a new series' terms so that it pays on the given date."""
+
+SHARES_E4: Final = (0, 50_000, 100_000, 200_000, 250_000, 333_333, 500_000, 1_000_000)
+"""Mostly simple fractions, so that deals of a few units reach a limit exactly."""
+LIMIT_VALUES: Final = {
+    "max_abroad_e4": SHARES_E4,
+    "max_share_e4": SHARES_E4,
+    "max_investors": (0, 1, 1, 2),
+    "hold_days": (1, 1, 2, 3),
+}
+"""The values that are drawn for each limit on holders. Markets have few investors and days."""
 
 
 def _bond(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDefine:
@@ -218,7 +228,16 @@ def _isin(cycle: Cycle) -> str:
     return next(isin for digit in range(10) if valid_isin(isin := f"{body}{digit}"))
 
 
+def draw_limits(plan: Plan) -> dict[str, int]:
+    """Draw limits on holders by field; mostly one, so that no other hides its refusals."""
+    names = plan.stream.sample(list(LIMIT_VALUES), plan.pick(1, 1, 1, 2, 4))
+    return {name: plan.stream.pick(LIMIT_VALUES[name]) for name in names}
+
+
 def _rules(cycle: Cycle, unit: int) -> Rules:
+    # Markets under earlier rules keep their draws.
+    if cycle.plan.genesis.rules.holder_limits and cycle.plan.one_in(4):
+        return replace(Rules(), **draw_limits(cycle.plan))
     limit = unit * cycle.plan.stream.between(2, 8)
     restricted = (
         Rules(max_balance=limit),

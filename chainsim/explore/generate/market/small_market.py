@@ -37,7 +37,10 @@ from scenarios.workload.market.plan import Draft, Plan
 MAX_UNITS: Final = 9
 """The largest opening holding of a series, in units of its denomination."""
 _FEATURES: Final = [
-    name for name, it in FEATURES.items() for _ in range(min(it.rounds, 12) ** 2 // 12)
+    name
+    for name, feature in FEATURES.items()
+    if name != "limits"  # See ``_with_limits``.
+    for _ in range(min(feature.rounds, 12) ** 2 // 12)
 ]
 """The kinds of life cycle. Long ones, which leave deals open, are listed more often."""
 _DEALS: Final = (
@@ -55,6 +58,7 @@ def small_market(scenario: Scenario) -> Scenario:
     reduced too, unless that makes it invalid."""
     stream = Stream(scenario.seed, "explore/small-market")
     market = next(each for each in scenario.workload if isinstance(each, Market))
+    is_drawn = not market.features
     market = replace(
         market,
         features=market.features or (*stream.sample(_FEATURES, stream.pick((2, 4))), "servicing"),
@@ -64,7 +68,8 @@ def small_market(scenario: Scenario) -> Scenario:
     )
     scenario = _with_earlier_rules(replace(scenario, workload=(market,)))
     moved = at_end_of_month(scenario)
-    return _if_valid(moved, _small_genesis(moved, stream), stream) or scenario
+    small = _if_valid(moved, _small_genesis(moved, stream), stream) or scenario
+    return _with_limits(small) if is_drawn else small
 
 
 def few_deals(scenario: Scenario) -> Scenario:
@@ -95,6 +100,17 @@ def with_rules(draft: Draft, plan: Plan) -> Draft:
     rules = Rules() if body.underlying else rules  # its asset is the limit
     rules = replace(rules, topics=plan.pick((), ("accredited",)), countries=body.rules.countries)
     return replace(draft, body=replace(body, rules=rules))
+
+
+def _with_limits(scenario: Scenario) -> Scenario:
+    """Add limits on holders to one in three small markets whose rules have them. A stream of its
+    own leaves the deals of all other markets as they are."""
+    stream = Stream(scenario.seed, "explore/limits")
+    if rules_version(scenario) < FEATURES["limits"].since or stream.below(3):
+        return scenario
+    [market] = scenario.workload
+    assert isinstance(market, Market)
+    return replace(scenario, workload=(replace(market, features=(*market.features, "limits")),))
 
 
 def _with_earlier_rules(scenario: Scenario) -> Scenario:

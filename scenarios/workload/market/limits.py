@@ -1,0 +1,103 @@
+"""The life cycle of limits on holders: deals and orders while the limits are set and changed."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.instruments.pricing import PER_100_E4
+from nodes.ledger.rules import RuleSet
+from nodes.ledger.values.records import LIMITS, MAX_HOLD_DAYS, Series
+from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
+from scenarios.workload.market.offers import buy_back, sell
+from scenarios.workload.market.orders import seize
+from scenarios.workload.market.participants import Lot, Trader
+from scenarios.workload.market.payments import trade
+from scenarios.workload.market.plan import Plan
+from scenarios.workload.market.queues import matched_trade
+from scenarios.workload.market.terms import define, draw_limits
+
+
+def limits(cycle: Cycle) -> None:
+    """Plan that a series gets limits, which investors then meet in deals of every kind."""
+    plan = cycle.plan
+    last = plan.date_of(plan.days)
+    lasting = [item for item in plan.genesis.series if item.maturity_date > last]
+    lot = cycle.lot(plan.stream.pick(lasting)) if lasting else None
+    lot = lot or cycle.lot()
+    if lot is None:
+        series = define(cycle, "bond")
+        _restrict(cycle, series)
+        sell(cycle, series)
+        return
+    _restrict(cycle, lot.series)
+    for _ in range(plan.pick(2, 3, 4)):
+        _circulate(cycle.branch(), lot)
+        plan.pick(trade, matched_trade, matched_trade, _reopen, _tender, _seize)(
+            cycle.branch(), lot
+        )
+        cycle.wait(plan.pick(1, 2, 4))
+        if plan.one_in(2):
+            _restrict(cycle, lot.series)
+
+
+def _restrict(cycle: Cycle, series: Series) -> None:
+    """Set some limits, and perhaps lift others."""
+    plan, participants = cycle.plan, cycle.plan.participants
+    lifted = dict.fromkeys(plan.stream.sample(LIMITS, plan.pick(0, 0, 1, len(LIMITS))))
+    drawn = {} if len(lifted) == len(LIMITS) else draw_limits(plan)
+    body = tx.SeriesRestrict(series=series.id, **(lifted | drawn))
+    wrong = [
+        replace(body, max_abroad_e4=plan.pick(-1, PER_100_E4 + 1)),
+        replace(body, max_share_e4=plan.pick(-1, PER_100_E4 + 1)),
+        replace(body, max_investors=-1),
+        replace(body, hold_days=plan.pick(-1, 0, MAX_HOLD_DAYS + 1)),
+    ]
+    cycle.wrong(participants.mof, wrong, participants.sbp)
+    cycle.send(participants.mof, body, participants.sbp)
+
+
+def _buyer(plan: Plan, seller: Trader) -> Trader:
+    """Mostly an investor, because three of the limits spare all other parties."""
+    investors = () if plan.one_in(4) else plan.participants.trading("investor")
+    return plan.trader(seller, among=investors)
+
+
+def _circulate(cycle: Cycle, lot: Lot) -> None:
+    """Plan that a few units pass from hand to hand, at once or days later, and then return."""
+    plan, holder, unit = cycle.plan, lot.holder, lot.series.denomination
+    amount = tx.Money(lot.series.id, min(lot.amount, unit * plan.pick(1, 1, 2)))
+    for is_last in (False, False, True):
+        buyer = lot.holder if is_last else _buyer(plan, holder)
+        body = tx.Transfer(source=holder.securities, target=buyer.securities, amount=amount)
+        cycle.send(holder.id, body)
+        if plan.one_in(4):  # No limit binds a move between one owner's accounts.
+            account = plan.account_name(buyer.id, "second")
+            cycle.send(buyer.custodian or buyer.id, tx.AccountOpen(id=account, owner=buyer.id))
+            cycle.send(buyer.id, replace(body, source=buyer.securities, target=account))
+            buyer = replace(buyer, securities=account)
+        cycle.wait(plan.pick(0, 0, 3, 4))
+        holder = buyer
+
+
+def _reopen(cycle: Cycle, lot: Lot) -> None:
+    sell(cycle, lot.series)
+
+
+def _tender(cycle: Cycle, lot: Lot) -> None:
+    buy_back(cycle, lot.series, [lot])
+
+
+def _seize(cycle: Cycle, lot: Lot) -> None:
+    source = cycle.plan.pick(lot.holder, _buyer(cycle.plan, lot.holder)).securities
+    unit = tx.Money(lot.series.id, lot.series.denomination)
+    seize(cycle, source, unit, cycle.plan.name("order"))
+
+
+FEATURES: Final = {
+    "limits": Feature(
+        limits, "SERIES_RESTRICT", 16, ISSUER, weight=4, since=RuleSet.holder_limits.since
+    )
+}
