@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
 from chainsim.cli import output
+from chainsim.cli.by_hand import with_options
 from chainsim.cli.run_request import Request
 from chainsim.cli.scenario_argument import load
 from chainsim.runs.memory import require_memory, steady_transactions
@@ -26,9 +27,11 @@ _THOUSANDS: Final = re.compile(r"[0-9],0[0-9]")
 """Matches a number such as 3,000, whose second part can't be meant as a further rate."""
 
 
-def applied(request: Request, rate: str | None, duration: str | None) -> Request:
+def applied(
+    request: Request, rate: str | None, duration: str | None, sizes: Sequence[str]
+) -> Request:
     """The request with the two options among its overrides. Several rates, or a range, also become
-    the last varied setting. Raises ``Refused``."""
+    the last varied setting. ``sizes`` are those of ``--validators``. Raises ``Refused``."""
     if rate is None and duration is None:
         return request
     values, separator = _rates(rate)
@@ -46,6 +49,8 @@ def applied(request: Request, rate: str | None, duration: str | None) -> Request
             f"{RATE} {rate} searches for the highest rate that meets a limit: "
             'add --limit "p99 < 1s", or list the rates with commas'
         )
+    if request.resizes:  # a fault may name one of the added validators
+        choices = [with_options(overrides, sizes[:1], ()) for overrides in choices]
     scenarios = [load(request.sources[0], overrides, request.seed) for overrides in choices]
     first = first_load(scenarios[0])
     assert first is not None, "the loader refuses the option without a load"

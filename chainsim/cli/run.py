@@ -206,7 +206,7 @@ def command(
             overrides = ("stop_early=true", *overrides)
         overrides = by_hand.with_options(overrides, sizes, faults)
         request = replace(request, overrides=overrides, vary=vary, resizes=len(sizes) > 1)
-        request = load_options.applied(request, rate, duration)
+        request = load_options.applied(request, rate, duration, sizes)
         several = len(sources) > 1 or batch.is_folder(sources[0])
         if (request.burst or request.time is not None) and not (request.limits and request.vary):
             raise Refused(f"{'--burst' if request.burst else '--time'} requires --limit and --vary")

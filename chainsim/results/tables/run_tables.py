@@ -67,7 +67,7 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @lazy
     def of_load(self) -> Tables:
         """A copy of the tables with one request for each arrival of the first of the ``loads``."""
-        rows = arrivals_of(self.requests, self.loads[0].workload) if self.loads else []
+        rows = arrivals_of(self.requests.rows, self.loads[0].workload) if self.loads else []
         return replace(self, requests=replace(self.requests, rows=rows))
 
     @lazy

@@ -163,6 +163,27 @@ def test_range_is_searched_once_for_each_size(chainsim: Chainsim):
     assert all(40 <= float(rate.removesuffix("/s")) <= 80 for rate in found.values())
 
 
+@pytest.mark.slow
+def test_fault_can_name_a_validator_that_only_the_list_of_sizes_adds(chainsim: Chainsim):
+    lists = ("--rate", "2,3", "--validators", "5,6", "--jobs", "1", "--duration", "2s")
+    done = chainsim("run", *lists, "--fault", "crash node=v4 at=1s", *CHEAP, "--csv")
+    assert [row["keeps_up"] for row in csv.DictReader(done.stdout.splitlines())] == ["True"] * 4
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore")
+def test_each_day_of_opening_hours_is_judged_by_itself():
+    days = ["calendar.hours=00:00-00:01", "duration=25h", "workload[0].within_hours=true"]
+    settings = [*CHEAP[1::2], *days, "workload[0].start=0s", "workload[0].stop=25h"]
+    calm = api.run("sandbox", settings).summary.load.steady[0]
+    assert (calm.length_us, calm.served_per_hour, calm.keeps_up) == (120 * SECOND, 3600, True)
+    # The night drains the backlog, so all results arrive.
+    slow = api.run("sandbox", [*settings, "cpu.execute=1500ms", "consensus.request_timeout=5m"])
+    load = slow.summary.load.steady[0]
+    assert (load.results, load.keeps_up) == (120, False)
+    assert load.served_per_hour == pytest.approx(3600 / 1.5, rel=0.25)
+
+
 def test_long_load_is_announced_before_it_runs(chainsim: Chainsim, monkeypatch):
     def interrupt(*_arguments, **_options):
         raise KeyboardInterrupt

@@ -152,8 +152,9 @@ def _observers(scenario: Scenario, _facts: Facts) -> str:
 
 
 def _steady_load(scenario: Scenario, _facts: Facts) -> str:
-    index = next(n for n, workload in enumerate(scenario.workload) if isinstance(workload, Steady))
-    return f"the load of workload[{index}]"
+    loads = (n for n, workload in enumerate(scenario.workload) if isinstance(workload, Steady))
+    index = next(loads, None)
+    return "no steady load" if index is None else f"the load of workload[{index}]"
 
 
 def _baseline(scenario: Scenario, _facts: Facts) -> str:

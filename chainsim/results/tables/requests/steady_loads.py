@@ -16,12 +16,15 @@ from collections.abc import Iterator, Sequence
 from fractions import Fraction
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.backlog import backlog_of
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.spans import Spans
 from chainsim.results.values.steady_load import Delay, ServedLoad
 from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS, OK
+from scenarios.calendar.opening_hours import total_us
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.values.units import HOUR_US
@@ -44,9 +47,9 @@ class Period(NamedTuple):
     is_behind: bool
 
 
-def arrivals_of(requests: Requests, index: int) -> list[RequestRow]:
-    """The last transaction of each arrival of the workload ``index`` that has become due."""
-    own = (row for row in requests.rows if row.workload == index and not row.is_credit)
+def arrivals_of(rows: Sequence[RequestRow], index: int) -> list[RequestRow]:
+    """The last transaction of each arrival of the workload ``index``."""
+    own = (row for row in rows if row.workload == index and not row.is_credit)
     return [row for row in own if row.type not in OPENING_STEPS and not row.is_superseded]
 
 
@@ -54,10 +57,14 @@ def served_loads(scenario: Scenario, requests: Requests, end_us: int) -> Iterato
     """The outcome of each workload with a rate, as far as it was offered up to ``end_us``."""
     for index, workload in enumerate(scenario.workload):
         if isinstance(workload, Steady):
-            rows = arrivals_of(requests, index)
+            rows = arrivals_of(requests.rows, index)
             planned = workload.periods(hours_of(scenario), real_weeks_of(scenario))
             periods = list(_periods(requests, workload, rows, planned, end_us))
-            yield _served(requests, index, workload, periods)
+            unplanned = 0
+            if workload.SKIPS:
+                wanted = workload.rate * total_us(planned) // HOUR_US
+                unplanned = max(0, wanted - len(arrivals_of(requests.planned, index)))
+            yield replace(_served(requests, index, workload, periods), unplanned=unplanned)
 
 
 def _periods(
@@ -118,7 +125,6 @@ def _served(
         dropped=len(rows) - results - still_open,
         refused=results - codes[OK] - codes["REPEAT"],
         lacked_funds=codes[E_FREE_BAL] + codes[E_FUNDS],
-        unplanned=max(0, workload.rate * length_us // HOUR_US - len(rows)) if workload.SKIPS else 0,
         behind_us=behind[0].planned_us if behind else None,
         outage_us=requests.outages.within(*behind[0].planned_us) if behind else 0,
         delay=_main_delay(requests, index, behind[0]) if behind else None,
