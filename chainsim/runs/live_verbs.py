@@ -22,7 +22,9 @@ from scenarios.plan.opposition import as_signed
 from scenarios.plan.submissions import context_of, price_days
 from scenarios.verbs.outcome import MAY_LAPSE, VerbOutcome, judge, with_changes, with_seat
 from scenarios.verbs.spec import PlannedVerb, Verb, VerbError
+from scenarios.verbs.table import VERBS
 from scenarios.verbs.typed import amounts_of, plain_verb, price_warning
+from scenarios.verbs.upgrades import upgrade_warning
 from scenarios.workload.base import Submission
 from scenarios.workload.verbs import Verbs, planner_after, submissions_of
 
@@ -82,7 +84,11 @@ class LiveVerbs:
         return plain_verb(self._amounts, verb)
 
     def warning(self, verb: Verb) -> str:
-        """A doubt about the price of a ``plain`` verb; empty if there is none."""
+        """A doubt about the price or the side effects of a ``plain`` verb; empty without any."""
+        if verb.restrict and verb.at is not None:
+            later = {step.type for step in self._simulation.plan if step.at_us >= verb.at}
+            version = self.planner.governance.rules_before(verb.at)
+            return upgrade_warning(version, VERBS[verb.kind].rules_needed, later)
         return price_warning(self.planner.names, verb)
 
     def add(self, verb: Verb, on_done: Callable[[VerbOutcome], None] | None = None) -> SentVerb:

@@ -43,8 +43,8 @@ OPERATOR_TYPES: Final = frozenset({
     "KEY_ROTATE", "LICENCE_SET", "MINTER_AUTHORISE", "MINTER_REVOKE", "OFFER_CLOSE", "OFFER_OPEN",
     "OFFER_SETTLE", "PARTY_BAR", "PARTY_READMIT", "PARTY_REGISTER", "PAUSE", "PRICE_FIX",
     "RATE_FIX", "REDEEM", "REGULATIONS_COMMENCE", "RULES_UPGRADE", "SECP_INCORPORATE",
-    "SECURITIES_CANCEL", "SERIES_DEFINE", "TAX_RATE_SET", "UNFREEZE", "UNPAUSE", "VALIDATOR_UPDATE",
-    "VAULT_ATTEST",
+    "SECURITIES_CANCEL", "SERIES_DEFINE", "SERIES_RESTRICT", "TAX_RATE_SET", "UNFREEZE", "UNPAUSE",
+    "VALIDATOR_UPDATE", "VAULT_ATTEST",
 })  # fmt: skip
 """The types of operators' steps, for which all later steps wait. Every other type is business, and
 has legs or a case in ``subjects_of``. A repayment is here because it frees securities in accounts
@@ -59,7 +59,7 @@ _UNDOES: Final = {
     "UNPAUSE": "PAUSE",
 }
 """The type of restrictive order that each of these types may undo."""
-_RESTRICTIONS: Final = frozenset({*_UNDOES.values(), "FORCED_TRANSFER"})
+_RESTRICTIONS: Final = frozenset({*_UNDOES.values(), "FORCED_TRANSFER", "SERIES_RESTRICT"})
 ALL_ORDERS: Final = "all orders"
 """The group to which every unannounced order belongs."""
 ALL_MOVES: Final = "all moves"

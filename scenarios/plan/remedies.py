@@ -24,8 +24,11 @@ transaction type)."""
 
 UNFUNDED: Final = (codes.E_FREE_BAL, codes.E_FUNDS)
 """The receipt codes of a step that lacked money or securities."""
+OVER_LIMIT: Final = (codes.E_ABROAD, codes.E_MAXBAL, codes.E_HOLDERS, codes.E_LOCKED)
+"""The receipt codes of a step that a limit on holders forbade."""
 REMEDIES: Final = {
     **dict.fromkeys(UNFUNDED, tuple(sorted(tx.types_with("meets obligations")))),
+    **dict.fromkeys(OVER_LIMIT, ("SERIES_RESTRICT",)),
     codes.E_BACKING: ("VAULT_ATTEST", "ASSET_REGISTER"),
     codes.E_FX_STALE: ("FX_FIX", "PRICE_FIX"),
     codes.E_NO_REGULATION: ("REGULATIONS_COMMENCE",),

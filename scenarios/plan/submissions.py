@@ -20,6 +20,7 @@ from scenarios.market.genesis import cheap_keys, make_genesis
 from scenarios.market.genesis_spec import plain_role
 from scenarios.plan.context import context_of as context_of  # noqa: PLC0414
 from scenarios.plan.context import fault_changes
+from scenarios.plan.easing import with_easings_announced
 from scenarios.plan.fallback import paid_by_fallback
 from scenarios.plan.membership import membership_changes
 from scenarios.plan.newcomers import newcomers
@@ -46,7 +47,8 @@ def submissions(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Su
         if isinstance(workload, Script | Verbs):
             plans[index] = (as_signed(scenario, step, validators) for step in plans[index])
     plans += membership_changes(scenario, keys), revocations(scenario, genesis)
-    for _, instant in groupby(heapq.merge(*plans, key=_AT), _AT):
+    merged = with_easings_announced(heapq.merge(*plans, key=_AT), genesis)
+    for _, instant in groupby(merged, _AT):
         yield from sorted(instant, key=phase_of)
 
 

@@ -18,6 +18,7 @@ Bandwidth       "100Mbit" "1Gbit" "64kbit/s"         bits per second
 Probability     0.05 "5%"                            parts per million, 0 to 10**6
 Factor          2.5                                  parts per million, 0 or more
 Percent         8.5 "8.5%"                           the number of percent
+ShareLimit      20 "20%" "none"                      the text "20%" or "none"
 Price           98.5 "98.5%"                         the number, per 100 of face value
 Money           "1000000.00 PKR"                     the same text in canonical form
                 or "1000.00 PHP RTB-31"
@@ -354,6 +355,22 @@ def ten_thousandths(value: str | int | Decimal) -> int:
     return int(scaled)
 
 
+LIFTED: Final = "none"
+"""The value with which ``restrict`` lifts a limit."""
+_SHARE_LIMIT_WANTED: Final = f'a share from 0% to 100%, like "20%", or "{LIFTED}"'
+
+
+def _parse_share_limit(value: Any) -> str:
+    if value == LIFTED:
+        return LIFTED
+    percent = without_percent_sign(value)
+    if not 0 <= _number(percent, _SHARE_LIMIT_WANTED) <= 100:
+        raise UnitError(f"expected {_SHARE_LIMIT_WANTED}")
+    if percent is value and 0 < percent < 1:  # 0.3 may be meant as 30%
+        raise UnitError('expected a percent sign on a share below 1, as in "0.3%" or "30%"')
+    return f"{Decimal(ten_thousandths(percent)).scaleb(-4).normalize():f}%"
+
+
 def show_ppm(ppm: int) -> Decimal:
     """Convert parts per million to a decimal number."""
     text = f"{ppm // PPM}.{ppm % PPM:06d}".rstrip("0")
@@ -383,6 +400,7 @@ UNITS: Final[dict[str, Unit]] = {
     "probability": Unit(_PROBABILITY_WANTED, parse_probability, show_ppm),
     "factor": Unit(_FACTOR_WANTED, parse_factor, show_ppm),
     "percent": Unit(_PERCENT_WANTED, _parse_percent, Decimal),
+    "share-limit": Unit(_SHARE_LIMIT_WANTED, _parse_share_limit, str),
     "price": Unit(_PRICE_WANTED, _parse_price, Decimal),
     "quantity": Unit(_QUANTITY_WANTED, _parse_quantity, int),
     "money": Unit(MONEY_WANTED, lambda value: show_amount(parse_amount(value)), str),
@@ -416,6 +434,16 @@ Rate = Annotated[int, _text("rate", _RATE, "50/s")]
 Bandwidth = Annotated[int, _text("bandwidth", _BANDWIDTH, "100Mbit")]
 Probability = Annotated[int, _number_or_percentage("probability", minimum=0, maximum=1)]
 Percent = Annotated[Decimal, _number_or_percentage("percent")]
+ShareLimit = Annotated[
+    str,
+    msgspec.Meta(
+        extra={"unit": "share-limit"},
+        extra_json_schema={
+            "x-unit": ["number", "string"],
+            "pattern": f"^({_PERCENT.pattern}|{LIFTED})$",
+        },
+    ),
+]
 Price = Annotated[Decimal, _number_or_percentage("price")]
 Factor = Annotated[
     int,

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from scenarios.verbs.parts import Part
     from scenarios.verbs.surroundings import Surroundings
 
-Subject = Literal["AMOUNT", "PARTY", "EXCHANGE", "NAME", "CANDIDATE", "VALIDATOR"]
+Subject = Literal["AMOUNT", "PARTY", "EXCHANGE", "NAME", "CANDIDATE", "VALIDATOR", "SERIES"]
 """The kind of a verb's argument, as the prompt's help names it. ``PARTY`` includes accounts."""
 
 _AMOUNT_FIELDS: Final = ("for_",)

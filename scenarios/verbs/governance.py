@@ -145,6 +145,19 @@ class Governance:
             raise VerbError(verb.kind, problem + remedy)
         return firm
 
+    # Rules
+
+    def rules_before(self, at_us: int) -> int:
+        """The version of the ledger's rules that the steps before a time are to put in force."""
+        return self._predict(at_us - 1).rules_version
+
+    def upgrade(self, version: int, party: str, at_us: int) -> Part:
+        """The upgrade that a party needs, with every co-signer that may have a seat. The party
+        proposes it if it is a validator."""
+        register = self._predict(at_us)
+        proposer = party if party in register.members else register.members[0]
+        return Part(proposer, tx.RulesUpgrade(version=version), tuple(register.keys_used))
+
     # Seats
 
     def seats_at(self, verb: Verb, at_us: int) -> Register:

@@ -7,6 +7,8 @@ Verbs keep their order by three rules:
 - Two verbs with ``at`` follow the plan's order, which goes on past an absent party.
 - A verb with ``wait = false`` waits for no other verb.
 
+For these rules, a ``restrict`` shares a party with every verb that moves its series.
+
 Under each rule, a verb also waits for the onboarding and licensing of its parties, and changes of
 one licence or of the seats keep their order (``chainsim.simulation.dispatch.verb_order``).
 """
@@ -34,7 +36,7 @@ from scenarios.verbs.spec import PlannedVerb, Purchase, Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
 from scenarios.verbs.table import GOVERNANCE, VERBS
 
-_PREPARATIONS: Final = (tx.VaultAttest, tx.PriceFixing)
+_PREPARATIONS: Final = (tx.VaultAttest, tx.PriceFixing, tx.RulesUpgrade)
 
 
 class Expansion(NamedTuple):
@@ -148,6 +150,7 @@ class Planner:
             binding=_binding(untimed),
             parties=self._parties(verb),
             commodity=self._commodity(untimed),
+            series=self._series(verb),
             purchase=self._purchase(verb, untimed),
             lanes=tuple(dict.fromkeys(part.lane for part in untimed if part.lane)),
         )
@@ -160,7 +163,7 @@ class Planner:
             timed[0] = replace(timed[0], body=proposal, priced_on=day)
         if self.names.joins_us:
             planned = replace(planned, newcomers=self._newcomers(verb, timed))
-        if planned.is_governance:
+        if planned.is_governance or verb.restrict:  # which may upgrade the rules
             self.governance.on_planned(verb, timed, at_us)
         for part in timed:
             self.cash_accounts.note(PlannedChange(at_us, part.sender, part.body))
@@ -185,6 +188,8 @@ class Planner:
     def _terms(self, verb: Verb) -> tuple[object, ...]:
         """The business of a verb, however its amounts and accounts are spelt."""
         names = self.names
+        if verb.restrict:
+            return verb.kind, verb.subject, verb.limits
         if VERBS[verb.kind].subject != "AMOUNT":
             names.owner(verb.subject, verb.kind)  # An unknown name is an error, and no conflict.
             return verb.kind, verb.subject
@@ -213,7 +218,7 @@ class Planner:
         """The newcomers that a verb needs. Raises ``VerbError`` if one of them can't take part."""
         joins_us = self.names.joins_us
         signers = [part.sender for part in expanded]
-        if not (verb.admit or verb.expel):  # whose co-signers are only candidates
+        if not (verb.is_about_seat or verb.restrict):  # whose co-signers are only candidates
             signers += (party for part in expanded for party in part.cosigners)
         needed = dict.fromkeys(it for it in (*self._parties(verb), *signers) if it in joins_us)
         if isinstance(first := expanded[0].body, tx.PartyRegister):
@@ -229,6 +234,12 @@ class Planner:
     def _commodity(self, expanded: list[Part]) -> str:
         body = expanded[-1].body
         return self.names.series[body.series].metal if isinstance(body, tx.CommodityMint) else ""
+
+    def _series(self, verb: Verb) -> str:
+        if VERBS[verb.kind].subject != "AMOUNT":
+            return verb.restrict or ""
+        asset = self.names.money(verb.subject, verb.kind).asset
+        return asset if asset in self.names.series else ""
 
     def _purchase(self, verb: Verb, expanded: list[Part]) -> Purchase | None:
         for part in expanded:

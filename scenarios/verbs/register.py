@@ -26,6 +26,7 @@ _BODIES: Final = (
     tx.GoamlAttest,
     tx.SecpIncorporate,
     tx.ValidatorUpdate,
+    tx.RulesUpgrade,
 )
 REGISTERED_TYPES: Final = frozenset(tx.TYPES[body] for body in _BODIES)
 """The types of the transactions that change the register."""
@@ -60,7 +61,7 @@ def withdrawal(firm: str) -> tuple[tx.LicenceSet, tx.LicenceSet]:
 
 
 class Register:
-    """The parties, licences and seats, once all changes that were entered are in force."""
+    """The parties, licences, seats and rules, once all changes that were entered are in force."""
 
     def __init__(
         self, members: Iterable[str], genesis: Genesis | None = None, fewest: int = FEWEST
@@ -71,6 +72,7 @@ class Register:
         """The validators, in the order in which they lead."""
         self.keys_used: Final = Counter(self.members)
         """The number of voting keys of each node that has had a seat, or was proposed for one."""
+        self.rules_version = genesis.rules_version if genesis else 0
         self._genesis: Final = genesis
         self._fewest: Final = fewest
         self._is_regulated = bool(genesis and genesis.regulations_commenced)
@@ -111,6 +113,8 @@ class Register:
                 self._set_licence(body.party, body.state)
             case tx.ValidatorUpdate():
                 self._update(body.change, body.validator)
+            case tx.RulesUpgrade():
+                self.rules_version = max(self.rules_version, body.version)
         self._remove_revoked()
 
     def reseat(self, members: Iterable[str]) -> None:
@@ -140,7 +144,7 @@ class Register:
             self.members.append(node)
 
     def has_passed(self, stage: tx.Body) -> bool:
-        """Whether a stage of onboarding or licensing is done, or no longer applies."""
+        """Whether a stage of a verb, such as `license`, is done, or no longer applies."""
         match stage:
             case tx.PartyRegister():
                 return self.has_party(stage.id)
@@ -156,6 +160,8 @@ class Register:
                 return stage.party in self._incorporated or not self.may_apply(stage.party)
             case tx.LicenceSet(state="APPLIED"):
                 return not self.may_apply(stage.party)
+            case tx.RulesUpgrade():
+                return self.rules_version >= stage.version
         return False
 
     def may_apply(self, firm: str) -> bool:

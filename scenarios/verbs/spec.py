@@ -7,9 +7,9 @@ from typing import Annotated, Final, Literal, NamedTuple
 import msgspec
 
 from nodes.ledger.transactions import Reference
-from nodes.ledger.values.records import Role
+from nodes.ledger.values.records import MAX_HOLD_DAYS, MAX_INVESTORS, Role
 from scenarios.tables.table import Name, Table
-from scenarios.values.units import Percent, Price, Time
+from scenarios.values.units import Percent, Price, ShareLimit, Time
 
 ANY_CODE: Final = "any"
 """The ``expect_code`` that accepts every outcome."""
@@ -38,6 +38,9 @@ Seat = Literal["taken", "unused", "lost", "kept", "untouched", "none", "withdraw
 has not caught up; it is ``kept`` against the verb's aim, and ``untouched`` by the lapse of a
 no-objection certificate. It is ``withdrawn``, for both verbs, if an ``expel`` has ended an
 ``admit`` before the vote."""
+
+LIMIT_FIELDS: Final = ("max_abroad", "max_share", "max_investors", "hold_days")
+"""The fields of ``restrict`` that are limits on holders."""
 
 Country = Annotated[
     str, msgspec.Meta(pattern="^[A-Z]{2}$", description='two capital letters, like "AE"')
@@ -74,6 +77,8 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     """The party or account to freeze."""
     unfreeze: str | None = None
     """The party or account to release from a ``freeze``."""
+    restrict: str | None = None
+    """The series whose limits on holders change. A limit that is left out stays."""
     onboard: Name | None = None
     """The id of the party to register."""
     license: str | None = None
@@ -106,6 +111,16 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     or else the face value of debt."""
     rate: Percent | None = None
     """In place of ``price``, for a series that is bid in yields or coupon rates."""
+    max_abroad: ShareLimit | None = None
+    """The most that owners abroad may hold."""
+    max_share: ShareLimit | None = None
+    """The most that one investor may hold."""
+    max_investors: Annotated[int, msgspec.Meta(ge=0, le=MAX_INVESTORS)] | Literal["none"] | None = (
+        None
+    )
+    """The most investors."""
+    hold_days: Annotated[int, msgspec.Meta(ge=1, le=MAX_HOLD_DAYS)] | Literal["none"] | None = None
+    """The calendar days before an investor may resell."""
     by: str | None = None
     """The authority, custodian or validator that acts. Left out: the first that may."""
     as_: str | None = None
@@ -151,9 +166,16 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
         """Whether the verb is ``admit`` or ``expel``."""
         return bool(self.admit or self.expel)
 
+    @property
+    def limits(self) -> dict[str, str | int]:
+        """The ``LIMIT_FIELDS`` that are given, with their values."""
+        values = {field: getattr(self, field) for field in LIMIT_FIELDS}
+        return {field: value for field, value in values.items() if value is not None}
+
     def __str__(self) -> str:
         parts = {self.kind: self.subject, "from": self.from_, "to": self.to, "for": self.for_}
         parts["as"] = self.as_
+        parts |= {field: str(value) for field, value in self.limits.items()}
         return " ".join(f"{word} {value}" for word, value in parts.items() if value)
 
 
@@ -254,6 +276,8 @@ class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):
     """The parties outside genesis that it needs, and doesn't register itself."""
     commodity: str = ""
     """The commodity that it issues, if any."""
+    series: str = ""
+    """The series that it moves or restricts, if any."""
     purchase: Purchase | None = None
     """The debt that it issues, if any."""
     lanes: tuple[Lane, ...] = ()

@@ -14,6 +14,7 @@ from scenarios.verbs.kinds.move import MOVE
 from scenarios.verbs.kinds.onboard import ONBOARD
 from scenarios.verbs.kinds.pay import PAY
 from scenarios.verbs.kinds.redeem import REDEEM
+from scenarios.verbs.kinds.restrict import RESTRICT
 from scenarios.verbs.kinds.revoke import REVOKE
 from scenarios.verbs.kinds.sell import SELL
 from scenarios.verbs.kinds.suspend import SUSPEND
@@ -26,6 +27,7 @@ _KINDS: Final[tuple[VerbKind, ...]] = (
     REDEEM,
     FREEZE,
     UNFREEZE,
+    RESTRICT,
     ONBOARD,
     LICENSE,
     SUSPEND,

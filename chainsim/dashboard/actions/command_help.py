@@ -25,6 +25,8 @@ _PLACEHOLDERS: Final = {
     **dict.fromkeys(("from", "to", "by"), "PARTY"),
     **dict.fromkeys(("pay_from", "proceeds_to"), "ACCOUNT"),
     **dict.fromkeys(("reference", "travel_data"), "TEXT"),
+    **dict.fromkeys(("max_abroad", "max_share"), "PERCENT|none"),
+    **dict.fromkeys(("max_investors", "hold_days"), "NUMBER|none"),
 }
 """The word that stands for a field's value in the form of a verb, unless it is the field's name."""
 
@@ -48,6 +50,7 @@ def _values(run: LiveRun) -> dict[str, list[str]]:
     new_accounts = filter(names.is_taken, (f"{party}/cash" for party in names.joins_us))
     return {
         "ASSET": [*names.currencies, *names.series],
+        "SERIES": list(names.series),
         "PARTY": list(names.roles),
         "ACCOUNT": [*(account.id for account in genesis.accounts), *new_accounts],
         "EXCHANGE": [party for party, role in names.roles.items() if role == "vasp"],

@@ -15,7 +15,7 @@ from scenarios.syntax.conversion import Converter
 from scenarios.syntax.field_remedies import for_kind
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.typed_line import split_line, unquoted
-from scenarios.verbs.spec import OWN_FIELDS, Verb
+from scenarios.verbs.spec import LIMIT_FIELDS, OWN_FIELDS, Verb
 from scenarios.verbs.table import BUSINESS, GOVERNANCE
 
 _GROUPS: Final = {
@@ -79,8 +79,8 @@ def read_verb(kind: str, words: list[str]) -> Verb:
     for field, value in table.items():
         if not value:
             raise Refused(f"expected one value after `{field}`")
-    if "price" in table:
-        table["price"] = parse_value(table["price"])
+    for field in table.keys() & {"price", *LIMIT_FIELDS}:
+        table[field] = parse_value(table[field])
     return verb_from(table)
 
 

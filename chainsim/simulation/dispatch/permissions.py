@@ -89,6 +89,6 @@ class Permissions:
 
     def cosigners(self, step: DispatchStep) -> tuple[str, ...]:
         """The co-signers of a step. Of a verb's candidates, those sign that have a seat now."""
-        if not changes_seats(step):
+        if step.plan.verb is None or step.plan.type not in ("VALIDATOR_UPDATE", "RULES_UPGRADE"):
             return step.plan.cosigners
         return tuple(it for it in step.plan.cosigners if it in self.seated)[:MAX_COSIGNATURES]

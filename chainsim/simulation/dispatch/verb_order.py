@@ -6,6 +6,7 @@ The queues of the plan go on past such verbs. ``scenarios.verbs.planner`` states
 from __future__ import annotations
 
 from collections import defaultdict
+from itertools import takewhile
 from typing import Final
 
 from chainsim.simulation.dispatch.steps import DispatchStep
@@ -24,6 +25,10 @@ class VerbOrder:
         """By commodity: its last ordered issue."""
         self._attestations: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
         """By commodity: the last attestation of any verb."""
+        self._restrictions: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
+        """By series: its ``restrict`` verbs, unless they are over."""
+        self._dealings: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
+        """By series: the other ordered verbs that move it, unless they are over."""
         self._payments: Final[dict[tuple[str, str], tuple[VerbRun, DispatchStep]]] = {}
         """By owner and reference: the first payment, unless it is over."""
 
@@ -46,6 +51,8 @@ class VerbOrder:
             first, payment = self._payments.setdefault(key, (run, step))
             if first is not run and payment.state == "held":
                 earlier[first] = payment
+        if verb.series:
+            earlier |= self._enter_series(run, step)
         if step.place is None:
             return list(earlier.items())
         for party in verb.parties:
@@ -64,10 +71,34 @@ class VerbOrder:
         earlier.pop(run, None)
         return list(earlier.items())
 
+    def _enter_series(self, run: VerbRun, step: DispatchStep) -> dict[VerbRun, DispatchStep]:
+        """Order a verb among the changes of its series' limits."""
+        verb = run.verb
+        restrictions, dealings = self._restrictions[verb.series], self._dealings[verb.series]
+        # A verb that has begun takes no new turn, or two verbs could wait for each other.
+        is_first_step = step is run.steps[0]
+        earlier: dict[VerbRun, DispatchStep] = {}
+        if verb.spec.restrict:
+            restrictions[run] = step
+            # The last change must prevail, even among those that otherwise wait for nothing.
+            for other, last in takewhile(lambda item: item[0] is not run, restrictions.items()):
+                if (last.place is None) == (step.place is None):
+                    earlier[other] = last
+            if verb.wait:
+                earlier |= dealings
+        elif step.place is not None:
+            dealings[run] = step
+            for other, last in restrictions.items():
+                if is_first_step and last.place and (verb.wait or other.verb.wait):
+                    earlier[other] = last
+        return earlier
+
     def leave(self, run: VerbRun) -> None:
         """Forget a verb that is over."""
         key = run.verb.owner, run.verb.spec.reference or ""
         if key in self._payments and self._payments[key][0] is run:
             del self._payments[key]
+        self._restrictions[run.verb.series].pop(run, None)
+        self._dealings[run.verb.series].pop(run, None)
         for party in run.verb.parties:
             self._timed[party].pop(run, None)

@@ -154,6 +154,8 @@ def _change(body: tx.Body) -> str:
             return f"the goAML attestation of {body.party}"
         case tx.SecpIncorporate():
             return f"the incorporation of {body.party}"
+        case tx.RulesUpgrade():
+            return f"the upgrade to rules version {body.version}"
     assert isinstance(body, tx.RegulationsCommence)
     return "the commencement of the regulations"
 

@@ -44,6 +44,7 @@ VERBS = (
     "redeem 5 tonnes WHEAT from asia-fund",
     "freeze mallory",
     "unfreeze mallory",
+    "restrict BOND max_abroad 20% hold_days 7 max_share none",
     "license exchange-c",
     "onboard ann by exchange-c country AE",
     "admit exchange-c",
@@ -62,14 +63,14 @@ def saved(run: LiveRun, folder: Path) -> RunResult:
 
 
 @pytest.mark.parametrize("protocol", sized(["pbft"], ["pbft", "qbft"]))
-def test_all_twelve_verbs_succeed_in_the_programme_and_repeat(protocol: str) -> None:
+def test_all_verbs_succeed_in_the_programme_and_repeat(protocol: str) -> None:
     app = App(live(market(f"consensus.protocol={protocol}")), 1_000)
     for number, line in enumerate(VERBS):
         until(app.run, (10 + 2 * number) * SECOND_US)
         press(app, ":", *line, "enter")
     watched, again = finish(app.run), unwatched(app.run.scenario)
     results = [row.got for row in again.expectations if row.subject == "verb"]
-    assert results[7:] == ["OK"] * 12
+    assert results[7:] == ["OK"] * len(VERBS)
     assert (watched.digest, watched.exit_code, again.exit_code) == (again.digest, 0, 0)
 
 

@@ -121,6 +121,7 @@ NEARLY_VALID = {
     "probability": r"[01](\.[0-9]{1,7})?%?",
     "factor": NUMBER,
     "percent": NUMBER + "%?",
+    "share-limit": r"[0-9]{1,2}(\.[0-9]{1,5})?%|none",
     "price": NUMBER + "%?",
     "money": NUMBER + " (PKR|EUR|JPY)",
     "quantity": NUMBER + " oz",

@@ -1,0 +1,47 @@
+"""Makes later steps wait for a step that eases a limit on holders.
+
+A stricter limit comes unannounced, like a freeze. But the purchases that follow a looser one may
+need it, and only the limits before it tell the two apart.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.records import LIMITS
+from scenarios.plan.order import body_of
+from scenarios.workload.base import Submission
+
+
+def with_easings_announced(plan: Iterable[Submission], genesis: Genesis) -> Iterator[Submission]:
+    """Yield the steps of a plan. An ordered one that eases a limit gets a round of its own."""
+    limits = {series.id: series.rules.limits for series in genesis.series}
+    for step in plan:
+        is_easing = False
+        if step.type in ("SERIES_DEFINE", "SERIES_RESTRICT") and step.expect_code in ("", OK):
+            match body_of(step):
+                case tx.SeriesDefine() as definition:
+                    limits.setdefault(definition.id, definition.rules.limits)
+                case tx.SeriesRestrict() as order:
+                    is_easing = _apply(order, limits.setdefault(order.series, {}))
+        yield replace(step, ordering="round") if is_easing and step.ordering != "none" else step
+
+
+def _apply(order: tx.SeriesRestrict, limits: dict[str, int]) -> bool:
+    """Change the limits of a series, and return whether the order eases any of them."""
+    is_easing = False
+    for name in LIMITS:
+        new = getattr(order, name)
+        if new is None:
+            is_easing |= limits.pop(name, None) is not None
+        elif new is not UNSET:
+            old = limits.get(name, new)
+            is_easing |= new < old if name == "hold_days" else new > old
+            limits[name] = new
+    return is_easing

@@ -1,0 +1,80 @@
+"""``restrict``: sets or lifts the limits on the holders of a series."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.values.records import UNKNOWN_COUNTRY
+from scenarios.errors import did_you_mean, quoted
+from scenarios.values.units import LIFTED, ten_thousandths, without_percent_sign
+from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind
+from scenarios.verbs.parts import Part
+from scenarios.verbs.spec import LIMIT_FIELDS, Verb, VerbError
+
+_VERSION: Final = tx.SeriesRestrict.SINCE
+
+
+def _issuer(planning: Planning, verb: Verb) -> str:
+    names = planning.names
+    if verb.subject not in names.series:
+        hint = did_you_mean(verb.subject, names.series)
+        raise VerbError("restrict", f"unknown series {quoted(verb.subject)}{hint}")
+    return names.owner(names.series[verb.subject].issuer_account, "")
+
+
+def _sender(planning: Planning, verb: Verb) -> str:
+    return _issuer(planning, verb) if verb.by is None else planning.names.owner(verb.by, "by")
+
+
+def _parts(planning: Planning, request: Request) -> list[Part]:
+    verb, genesis = request.verb, planning.surroundings.genesis
+    issuer, sender = _issuer(planning, verb), _sender(planning, verb)
+    is_stateless = any(
+        party.id == issuer and party.country == UNKNOWN_COUNTRY for party in genesis.parties
+    )
+    if is_stateless and verb.max_abroad not in (None, LIFTED):
+        problem = f"the issuer {issuer} has no country, so no holder counts as abroad"
+        raise VerbError("max_abroad", f"{problem}; give it a `country`, or set genesis.country")
+    order = Part(sender, _body(verb), (planning.names.with_role("sbp"),))
+    if genesis.rules_version >= _VERSION:
+        return [order]
+    if verb.typed:
+        # The chain has begun, so its genesis can't change. An earlier upgrade may fail, so every
+        # such verb plans one, and the dispatcher drops it if it is needless.
+        return [planning.governance.upgrade(_VERSION, sender, request.at_us), order]
+    if planning.governance.rules_before(request.at_us) < _VERSION:
+        problem = f"restrict needs rules version {_VERSION}"
+        pinned = f"genesis.rules_version is {genesis.rules_version}"
+        remedy = "remove that setting, or send RULES_UPGRADE before this step"
+        raise VerbError("restrict", f"{problem}, but {pinned}; {remedy}")
+    return [order]
+
+
+def _body(verb: Verb) -> tx.SeriesRestrict:
+    if not verb.limits:
+        fields = ", ".join(LIMIT_FIELDS)
+        raise VerbError("", f"restrict has no valid limit; give one or more of {fields}")
+    changes: dict[str, int | None] = {}
+    for field, value in verb.limits.items():
+        name = f"{field}_e4" if field in ("max_abroad", "max_share") else field
+        if value == LIFTED:
+            changes[name] = None
+        elif isinstance(value, str):
+            changes[name] = ten_thousandths(without_percent_sign(value))
+        else:
+            changes[name] = value
+    return tx.SeriesRestrict(series=verb.subject, **changes)
+
+
+RESTRICT: Final = VerbKind(
+    name="restrict",
+    noun="change of limits",
+    subject="SERIES",
+    required=(),
+    optional=(*LIMIT_FIELDS, "by", "reference"),
+    example="{goods} max_abroad 20%",
+    transactions=(Sent(tx.SeriesRestrict),),
+    owner=_sender,
+    parts=_parts,
+)
