@@ -175,6 +175,9 @@ def escapes(story: Story) -> Iterator[str]:
         if fate == "lifted":
             yield f"{value} settled after {escape.order} had been lifted"
             yield f"{value} counts as escaped, because the order blocks it without the faults"
+        elif escape.buyers:
+            purchases = f"{plural(escape.count, 'purchase')} by {listed(first_few(escape.buyers))}"
+            yield f"{value} escaped {escape.order}, in {purchases}"
         else:
             yield f"{value} escaped {escape.order}"
         if fate == "unsent":
@@ -195,7 +198,8 @@ def held_back(summary: RunSummary, names: Names) -> Iterator[str]:
         return
     if step.blocked == "overtook":
         order = f"the {ORDER_NOUNS[step.censored_type]} by {step.censored_party}"
-        yield f"{step.party} still paid when {order} was {long_duration(step.wait_us)} overdue"
+        act = "bought" if step.censored_type == "SERIES_RESTRICT" else "paid"
+        yield f"{step.party} still {act} when {order} was {long_duration(step.wait_us)} overdue"
         yield "a run with --set expect.beside=undisturbed measures what escaped"
         return
     if step.blocked:
@@ -321,10 +325,11 @@ def _because(story: Story, group: Sequence[Setback]) -> str:
     is_unsold = group[0].result == "unsold"
     if cause and is_absence and is_unsold and set(cause.parties) <= set(story.late_bidders):
         return f"because {listed(first_few(cause.parties))} missed the auction"
-    return _because_of(cause)
+    return because_of(cause)
 
 
-def _because_of(cause: Cause | None) -> str:
+def because_of(cause: Cause | None) -> str:
+    """A clause that begins with "because"."""
     if cause is None:
         return "because of the faults"
     if (cause.kind, cause.type) == ("fault", "LICENCE_SET"):

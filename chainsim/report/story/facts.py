@@ -78,7 +78,10 @@ def _named_money(summary: RunSummary, names: Names) -> Settlements:
         # Older releases counted these rows towards the extension that the faults needed.
         money = replace(money, extension=msgspec.UNSET)
     breaches = tuple(total for total in money.details.totals if total.outcome in BREACHES)
-    escapes = (replace(each, order=names.in_order(each.order)) for each in money.escapes or ())
+    escapes = []
+    for escape in money.escapes or ():
+        buyers = tuple(map(names.party, escape.buyers or ())) or msgspec.UNSET
+        escapes.append(replace(escape, order=names.in_order(escape.order), buyers=buyers))
     return replace(
         money,
         payers=(),

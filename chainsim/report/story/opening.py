@@ -20,6 +20,7 @@ from chainsim.report.wording import money as wording
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.verdict import Phrase, business_wait, concerns, on_branch
 from chainsim.results.judging.outcome import outcome_of, untested_faults
+from chainsim.results.values.changes import Race
 from chainsim.results.values.money.orders import Escape
 from chainsim.results.values.money.setbacks import Setback
 from chainsim.results.values.summary import RunSummary
@@ -51,6 +52,13 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
     if any(fault.began for fault in summary.effective_faults) or story.recovery.outages:
         is_worse = is_long and phrases and phrases[0].topic == "unserved"
         phrases.insert(0 if is_worse else len(phrases), _service(summary, story))
+    if summary.changes and (races := summary.changes.races):
+        # Races explain the changed balances, and the failures too if only their losers have failed.
+        failures = sum(setback.count for setback in cost.breaches(story, "failed"))
+        explained = ("changed", "failed") if failures <= len(races) else ("changed",)
+        phrases = [phrase for phrase in phrases if phrase.topic not in explained]
+        position = 1 if phrases and phrases[0].topic in _FAILURES else 0
+        phrases.insert(position, _race(summary, races, names))
     phrases.append(_business(summary, story, is_calm=not (full_text or story.outcome.concerns)))
     full_text = [phrase for phrase in full_text if phrase.text]
     room = max(0, MAX_SENTENCES - len(full_text))
@@ -82,6 +90,17 @@ def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
         clause = cost.explained(story, late) or wording.late(summary.money)
         add(Phrase("late", clause), late)
     return [phrase for _, phrase in sorted(losses, key=lambda loss: loss[0])]
+
+
+def _race(summary: RunSummary, races: Sequence[Race], names: Names) -> Phrase:
+    """Name winner, loser and cause of the first race for headroom that the faults decided."""
+    race, *others = races
+    winner, loser = names.party(race.winner), names.party(race.loser)
+    words = f"{winner} got the last headroom in {race.series} instead of {loser}"
+    words += f", {cost.because_of(names.in_cause(race.cause))}"
+    if others:
+        words += f"; {plural(len(others), 'other purchase')} lost such a race"
+    return Phrase("changed", on_branch(summary, words))
 
 
 def _stranded(summary: RunSummary, story: Story, names: Names) -> Phrase | None:

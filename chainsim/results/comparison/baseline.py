@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from fractions import Fraction
@@ -18,6 +19,8 @@ from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.changes import Cause, joint
 from chainsim.results.values.money.ending import Ending
 from chainsim.results.values.money.obligations import BREACHES, Comparison, Effect
+from chainsim.results.values.money.orders import AuthorityOrder
+from chainsim.results.values.spans import NEVER_US
 
 Holding = tuple[str, str]
 """(party, asset)."""
@@ -37,6 +40,8 @@ class Join:
         self._causes: Final = causes
         self._tolerance_us: Final = table.tolerance_us
         self._owner: Final = table.owner
+        self._restrictions_us: Final = table.restrictions_us
+        self._baseline_restrictions_us: Final = baseline.restrictions_us
         self.holding_causes: Final = causes.of_holdings() if causes else {}
         self.received_later: Final = Counter[Holding]()
         """The net amounts that parties received in both runs, but later in this one."""
@@ -93,8 +98,9 @@ class Join:
         if twin:
             value = twin.value(account)
             other = replace(other, outcome=twin.outcome, value=value, settled_us=twin.settled_us)
-            if effect == "extra" and account in twin.blocked_by:
-                other = replace(other, escaped=twin.blocked_by[account])
+            order = twin.blocked_by.get(account)
+            if effect == "extra" and order and not self._met_same_limits(row, twin, order):
+                other = replace(other, escaped=order)
         if share:
             value = row.value(account) or other.value
             other = replace(other, harm=value and round(value * share))
@@ -110,6 +116,16 @@ class Join:
         if cause and row.cause and not cause.move and row.settled_us is not None:
             cause = replace(row.cause, delay=UNSET if cause.kind == "unknown" else cause)
         return replace(other, cause=cause)
+
+    def _met_same_limits(self, row: Movement, twin: Movement, order: AuthorityOrder) -> bool:
+        """Whether a row settled under the very limits on holders that stopped its twin. It then
+        found headroom, as the winner of a race does, and escaped nothing."""
+        if order.type != "SERIES_RESTRICT":
+            return False
+        series, stopped_us = order.reference, twin.ended_us or twin.plan.at_us or NEVER_US
+        # Within a block, the order came before the twin, and is taken to have come after the row.
+        actual = bisect_left(self._restrictions_us.get(series, ()), row.settled_us or 0)
+        return actual == bisect_right(self._baseline_restrictions_us[series], stopped_us)
 
     def _effect(self, row: Movement, account: str, twin: Movement | None) -> Effect | None:
         """The effect of the faults on a row. Also counts what its parties received later."""

@@ -8,15 +8,16 @@ that it depends on (``relations``).
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from functools import cached_property
+from itertools import product
 from typing import Final
 
 from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.checks.context import CheckContext
-from chainsim.results.comparison import relations
+from chainsim.results.comparison import headroom, relations
 from chainsim.results.comparison.delays import Delays
 from chainsim.results.comparison.outcomes import NEVER, Outcomes
 from chainsim.results.comparison.overtaking import Overtaking, swapped_by_leader, swapped_by_split
@@ -74,6 +75,12 @@ class Causes:
             self._note(keys, cause)
             if isinstance(body := body_of(step), LicenceSet):
                 self._revocations[body.party, body.state] = cause
+        self._limited: Final = headroom.limited_series(context.genesis, self.pairs)
+        self.races: Final = list(self._races()) if self._limited else []
+        """The winner, the loser and the cause of each race for the headroom under a limit."""
+        race_causes: dict[Key, Cause] = {}
+        for winner, loser, cause in self.races:
+            race_causes[winner.pairs[0].deal] = race_causes[loser.pairs[0].deal] = cause
         for pair in self.pairs:
             if pair.disturbed.succeeded:
                 self._books.enter(pair.step.party, pair.step.type, pair.step.operation)
@@ -82,7 +89,8 @@ class Causes:
                 self._note_if_uncounted(pair)
                 continue
             parts = self._parts(pair)
-            cause = joint(parts.values()) or self._own_cause(pair) or self._cause_elsewhere(pair)
+            known = joint(parts.values()) or race_causes.get(pair.deal)
+            cause = known or self._own_cause(pair) or self._cause_elsewhere(pair)
             self.differences.append((pair, cause))
             self._delays.known[pair.key] = cause
             if pair.undisturbed.succeeded and not pair.disturbed.succeeded:
@@ -169,6 +177,21 @@ class Causes:
     @cached_property
     def _first_causes(self) -> dict[Key, Cause]:
         return {pair.deal: cause for pair, cause in reversed(self.differences)}
+
+    def _races(self) -> Iterator[tuple[headroom.Purchase, headroom.Purchase, Cause]]:
+        """Yield the rivals for a series' headroom whose steps changed places, with the cause."""
+        for winner, loser in headroom.rivals(self._deals.values(), self._limited):
+            waiting = [rival.pairs[-1] for rival in (winner, loser) if not rival.is_refused]
+            if any(map(self._lack_of_funds, waiting)):
+                continue
+            swaps = []
+            for slow, fast in product(loser.pairs, winner.pairs):
+                was_first = slow.undisturbed.position < fast.undisturbed.position
+                is_last = fast.disturbed.position < slow.disturbed.position
+                if was_first and is_last:
+                    swaps.append((slow, fast))
+            if swaps and (cause := self._cause_of_swaps(swaps[0][0], swaps)):
+                yield winner, loser, cause
 
     def _note(self, keys: Iterable[Key], cause: Cause) -> None:
         self._changed.update(dict.fromkeys(keys, (len(self.differences), cause)))
@@ -258,6 +281,7 @@ class Causes:
         root = self._delays.root(pair, min(until_us, self._end_of_bidding_us(pair)))
         if pair.is_deal and not root:
             found = self._lack_of_funds(pair) or self._through(pair, relations.named(pair))
+            found = found or self._through(pair, relations.holders(pair, self._limited))
         kind: Kind = "race" if close else "deadline" if code or is_given_up else "unfinished"
         cause = found or _cause(kind, pair, root)
         if cause == Cause("unfinished", pair.step.party, pair.step.type) and pair.row.is_faked:
@@ -335,7 +359,7 @@ class Causes:
     def _cause_elsewhere(self, pair: Pair) -> Cause:
         """The cause of a difference that other steps explain, or else the root of its delay."""
         found = self._lack_of_funds(pair)
-        for keys in relations.circles(pair):
+        for keys in relations.circles(pair, self._limited):
             found = found or self._through(pair, keys)
         root = self._delays.root(pair) if pair.is_late else None
         return found or root or _cause("unknown", pair)
@@ -367,6 +391,10 @@ class Causes:
         shortfall that delayed the slower of the two, or else a race. None if no such step did."""
         swaps = [(it, pair) for it in index.fell_behind(pair, needs.missing)]
         swaps += [(pair, it) for it in index.got_ahead(pair, needs.extra)]
+        return self._cause_of_swaps(pair, swaps)
+
+    def _cause_of_swaps(self, pair: Pair, swaps: list[tuple[Pair, Pair]]) -> Cause | None:
+        """``swaps`` has the step that fell behind, and the one that got ahead, for each swap."""
         if leader := joint(self._by_leader(slow, fast) for slow, fast in swaps):
             return leader
         roots = (self._delays.root(slow, fast.disturbed.at_us or NEVER) for slow, fast in swaps)

@@ -80,13 +80,24 @@ def affected(pair: Pair) -> list[Key]:
     """The keys of the deal, names and accounts that a step or deal changed in either run."""
     has_effect = pair.is_deal or pair.undisturbed.succeeded or pair.disturbed.succeeded
     keys = [pair.deal, *provided(pair.step, pair.place), *pair.accounts()]
+    keys += (("holders", asset) for asset in _assets(pair))
     return [*keys, *shares(pair.step, keys)] if has_effect else []
 
 
-def circles(pair: Pair) -> Iterator[list[Key]]:
+def holders(pair: Pair, limited: set[str]) -> list[Key]:
+    """The keys that relate a step to all others that move a series with a limit on holders."""
+    return [("holders", asset) for asset in _assets(pair) if asset in limited]
+
+
+def _assets(pair: Pair) -> list[str]:
+    postings = (*pair.undisturbed.postings, *pair.disturbed.postings)
+    return list(dict.fromkeys(posting.asset for posting in postings))
+
+
+def circles(pair: Pair, limited: set[str]) -> Iterator[list[Key]]:
     """The keys that a step depends on, apart from funds; the closest relation comes first."""
     yield shares(pair.step, [("account", it.account) for it in pair.undisturbed.postings])
-    yield from (sale_of(pair.step), named(pair), _accounts(pair), _OF_ALL)
+    yield from (sale_of(pair.step), named(pair), holders(pair, limited), _accounts(pair), _OF_ALL)
 
 
 def shares(step: Submission, keys: list[Key]) -> list[Key]:

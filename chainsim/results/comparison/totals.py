@@ -6,6 +6,8 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from typing import TypeVar
 
+from msgspec import UNSET
+
 from chainsim.checks.context import CheckContext
 from chainsim.results.comparison.baseline import Holding, Join
 from chainsim.results.comparison.causes import Causes
@@ -18,6 +20,7 @@ from chainsim.results.values.changes import (
     ChangedReceipt,
     Changes,
     Cost,
+    Race,
 )
 
 Row = TypeVar("Row", ChangedBalance, Cost)
@@ -43,6 +46,15 @@ def compare(
     ]
     costs = _costs(balances, join)
     assets = {it.asset for it in costs} | {it.asset for it in balances}
+    races = [
+        Race(
+            series=winner.series,
+            winner=table.owner(winner.account),
+            loser=table.owner(loser.account),
+            cause=cause,
+        )
+        for winner, loser, cause in found.races[:MAX_ROWS]
+    ]
     return Changes(
         receipts=tuple(_receipt(pair, cause) for pair, cause in differences[:MAX_ROWS]),
         balances=_largest(balances, lambda it: (abs(it.disturbed - it.undisturbed), 0)),
@@ -52,6 +64,7 @@ def compare(
         cost_count=len(costs),
         units={id_: unit for id_, unit in table.units.items() if id_ in assets},
         decimals=dict(table.decimals),
+        races=tuple(races) or UNSET,
     )
 
 

@@ -167,6 +167,18 @@ class Cost(msgspec.Struct, frozen=True, kw_only=True):
     longest_delay_us: int = 0
 
 
+class Race(msgspec.Struct, frozen=True, kw_only=True):
+    """Two purchases that wanted the last headroom under a limit on holders, and changed places."""
+
+    series: str
+    winner: str
+    """The party whose purchase settled only with the faults."""
+    loser: str
+    """The party whose purchase settled only without them."""
+    cause: Cause
+    """If its kind is ``reordered``, its party is the leader."""
+
+
 class Changes(msgspec.Struct, frozen=True, kw_only=True):
     """The differences from the run without faults. Each list has at most ``MAX_ROWS`` rows."""
 
@@ -184,6 +196,8 @@ class Changes(msgspec.Struct, frozen=True, kw_only=True):
     """For each series in the lists: the currency of its face value, or a commodity's unit."""
     decimals: dict[str, int] = {}
     """The decimal places of the chain's tokens."""
+    races: tuple[Race, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The races for headroom that had another winner; set if there are any."""
 
     @property
     def receipt_count(self) -> int:

@@ -104,12 +104,16 @@ def escaped_rows(table: SettlementTable) -> Iterator[tuple[Movement, str, Author
 def _escapes(table: SettlementTable) -> Iterator[Escape]:
     orders = defaultdict[tuple[str, AuthorityOrder], list[AuthorityOrder]](list)
     values = Counter[tuple[str, AuthorityOrder]]()
+    buyers = defaultdict[tuple[str, AuthorityOrder], set[str]](set)
     for row, account, order in escaped_rows(table):
+        if order.type == "SERIES_RESTRICT" and (delivery := row.delivery(account)):
+            buyers[row.asset, order.family].add(table.owner(delivery.target))
         orders[row.asset, order.family].append(order)
         values[row.asset, order.family] += row.value(account) or 0
     for (asset, family), value in values.most_common():
         group = orders[asset, family]
-        yield Escape(joint_order(group), asset, len(group), value)
+        named = tuple(sorted(buyers[asset, family])) or msgspec.UNSET
+        yield Escape(joint_order(group), asset, len(group), value, named)
 
 
 def _line(asset: str, party: str, entries: Sequence[_Entry]) -> Line:

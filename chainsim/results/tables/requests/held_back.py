@@ -20,6 +20,7 @@ from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.highlights import HeldBack
 from chainsim.results.values.money.orders import ORDER_NOUNS
 from chainsim.results.values.spans import NEVER_US
+from nodes.ledger.transactions import SeriesRestrict
 from nodes.ledger.values.codes import OK
 from scenarios.plan.order import body_of, restricts
 from scenarios.schema import Scenario
@@ -95,12 +96,12 @@ def _debited_account(step: Submission) -> str:
 
 
 def _overtaking_payment(requests: Requests, table: SettlementTable) -> HeldBack | None:
-    """The first payment by the target of a freeze or ban that was planned after that order, but
-    settled before it. None in a compared run, which measures what escaped."""
+    """The first payment or purchase by the target of a freeze, ban or restriction that was planned
+    after that order, but settled before it. None in a compared run, which measures what escaped."""
     if table.baseline_liquidity is not None:
         return None
     for order in requests.planned:
-        if order.type not in ("FREEZE", "PARTY_BAR") or not order.plan:
+        if order.type not in ("FREEZE", "PARTY_BAR", "SERIES_RESTRICT") or not order.plan:
             continue
         if order.executed_us and not _was_delayed(order, requests, table):
             continue
@@ -110,9 +111,14 @@ def _overtaking_payment(requests: Requests, table: SettlementTable) -> HeldBack 
             is_ahead = row.settled_us and row.settled_us < (order.executed_us or NEVER_US)
             if not is_ahead or (row.plan.at_us or 0) <= order.due_us:
                 continue
-            if target and any(table.owner(row.sides(it)[0]) == target for it in row.amounts):
+            if isinstance(body, SeriesRestrict):
+                party = _bound_buyer(body, order.plan.party, row, table)
+            else:
+                has_paid = any(table.owner(row.sides(it)[0]) == target for it in row.amounts)
+                party = target if has_paid else ""
+            if party:
                 return HeldBack(
-                    party=target,
+                    party=party,
                     type="",
                     censored_party=order.plan.party,
                     censored_type=order.type,
@@ -122,6 +128,23 @@ def _overtaking_payment(requests: Requests, table: SettlementTable) -> HeldBack 
                     blocked="overtook",
                 )
     return None
+
+
+def _bound_buyer(order: SeriesRestrict, issuer: str, row: Movement, table: SettlementTable) -> str:
+    """A party that got the series in a row, and that a limit of the order binds; else empty."""
+    for account in row.amounts:
+        leg = row.delivery(account)
+        buyer = table.parties.get(table.owner(leg.target)) if leg else None
+        if not (leg and buyer) or leg.asset != order.series or table.owner(leg.source) == buyer.id:
+            continue
+        limits = []
+        if issuer in table.parties and buyer.country != table.parties[issuer].country:
+            limits.append(order.max_abroad_e4)
+        if buyer.role == "investor":
+            limits += order.max_share_e4, order.max_investors
+        if any(isinstance(limit, int) for limit in limits):
+            return buyer.id
+    return ""
 
 
 def is_expected(step: RequestRow, row: Movement) -> bool:

@@ -74,6 +74,8 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     accounts: Mapping[str, Account] = {}
     planned_accounts: Mapping[str, Account] = {}
     """The accounts that moves were to open, even if they did not."""
+    restrictions_us: Mapping[str, Sequence[int]] = {}
+    """By series: when its limits on holders were changed."""
     parties: Mapping[str, Party] = {}
     currencies: Sequence[str] = ()
     units: Mapping[str, str] = {}
@@ -254,6 +256,7 @@ class SettlementLog:
             sales_us=planned_sales(steps),
             accounts=books.accounts,
             planned_accounts=blocking.planned_accounts,
+            restrictions_us=dict(blocking.restrictions_us),
             parties=books.parties,
             currencies=books.genesis.currencies,
             units={id_: unit_of(security.terms) for id_, security in books.securities.items()},

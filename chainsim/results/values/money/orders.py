@@ -16,6 +16,7 @@ ORDER_NOUNS: Final = {
     "CLAIM_REVOKE": "claim revocation",
     "KEY_RECOVER": "key replacement",
     "PAUSE": "pause",
+    "SERIES_RESTRICT": "restriction",
 }
 """The types of transaction that can stop another party's settlement."""
 
@@ -27,7 +28,8 @@ class AuthorityOrder(msgspec.Struct, frozen=True):
     """A key of ``ORDER_NOUNS``."""
     authority: str
     reference: str = ""
-    """Empty if the order has none, or if this value stands for several orders."""
+    """Empty if the order has none, or if this value stands for several orders. That of a
+    restriction is its series."""
 
     @property
     def family(self) -> AuthorityOrder:
@@ -47,6 +49,8 @@ class Escape(msgspec.Struct, frozen=True):
     asset: str
     count: int
     value: int
+    buyers: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """For a restriction: the parties that got the series."""
 
 
 def joint_order(orders: Iterable[AuthorityOrder]) -> AuthorityOrder:

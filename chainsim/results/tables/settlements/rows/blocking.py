@@ -12,12 +12,15 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
+from itertools import chain
 from typing import Final
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.eligibility import valid_claims
+from chainsim.checks.money.holder_limits import may_part_with, may_pass
 from chainsim.checks.results import body_in
 from chainsim.results.tables.settlements.movement import Leg, Movement
 from chainsim.results.tables.settlements.rows.deals import leg_of
@@ -41,6 +44,12 @@ _REFUSALS: Final = {
     "PAUSE": (codes.E_PAUSED,),
 }
 """The codes with which each type of order makes the ledger refuse a movement."""
+_LIMIT_CODES: Final = {
+    "max_abroad_e4": codes.E_ABROAD,
+    "max_share_e4": codes.E_MAXBAL,
+    "max_investors": codes.E_HOLDERS,
+    "hold_days": codes.E_LOCKED,
+}
 
 
 class Blocking:
@@ -58,6 +67,10 @@ class Blocking:
         """The parties of genesis whose original key, which their client has, is replaced."""
         self._revoked: Final[dict[tuple[str, str, str], AuthorityOrder]] = {}
         """The latest revocation by (subject, topic, scope), unless the claim was made again."""
+        self._limits: Final = defaultdict[str, dict[str, AuthorityOrder]](dict)
+        """By series and code of refusal: the order that has set a limit which is in force."""
+        self.restrictions_us: Final = defaultdict[str, list[int]](list)
+        """By series: when its limits on holders were changed."""
         self._matches: Final = set[Digest]()
         """The requests that put a trade into the queue."""
         self.planned_accounts: Final[dict[str, Account]] = {}
@@ -80,12 +93,14 @@ class Blocking:
 
     @property
     def _has_orders(self) -> bool:
-        return bool(self._latest or self._books.orders or self._books.full_freezes)
+        return bool(self._latest or self._limits or self._books.orders or self._books.full_freezes)
 
     def on_receipt(self, receipt: Receipt, request: Request, at_us: int) -> None:
         """Note an order, or a refusal that an order explains."""
         if receipt.code == codes.OK:
-            if receipt.type in ORDER_NOUNS:
+            if receipt.type == "SERIES_RESTRICT":
+                self._note_limits(receipt, body_in(request), at_us)
+            elif receipt.type in ORDER_NOUNS:
                 self._note_order(receipt, body_in(request))
             elif receipt.type == "CLAIM_ADD" and isinstance(claim := body_in(request), tx.ClaimAdd):
                 self._revoked.pop((claim.subject, claim.topic, claim.scope), None)
@@ -112,6 +127,18 @@ class Blocking:
             if any(party.id == target and party.public_key != body.public_key for party in parties):
                 self._lockouts[target] = order
         self._latest[receipt.type, target] = self._latest[receipt.type, ""] = order
+
+    def _note_limits(self, receipt: Receipt, body: tx.Body | None, at_us: int) -> None:
+        if not isinstance(body, tx.SeriesRestrict):
+            return
+        self.restrictions_us[body.series].append(at_us)
+        orders = self._limits[body.series]
+        for field, code in _LIMIT_CODES.items():
+            value = getattr(body, field)
+            if value is None:
+                orders.pop(code, None)
+            elif value is not UNSET:
+                orders[code] = AuthorityOrder(receipt.type, receipt.client, body.series)
 
     def _note_freezes(self, at_us: int) -> None:
         in_part = {id_: orders for (id_, _), orders in self._books.orders.items() if orders}
@@ -205,7 +232,28 @@ class Blocking:
             for order in (*self._on_funds(leg), *self._on_parties(leg), *self._on_claims(leg)):
                 if order and (is_hidden or not code or code in _REFUSALS[order.type]):
                     return order
+            if order := self._limit_on(leg, code):
+                return order
         return None
+
+    def _limit_on(self, leg: Leg, code: str) -> AuthorityOrder | None:
+        """The order whose limit on holders has refused a leg, or keeps a matched trade waiting."""
+        orders = self._limits.get(leg.asset)
+        if not orders:
+            return None
+        if code:
+            return orders.get(code)
+        books = self._books
+        security = books.securities[leg.asset]
+        seller, buyer = books.accounts.get(leg.source), books.accounts.get(leg.target)
+        # No receipt names the limit, so an order is certain only if none is left from the terms.
+        if not (seller and buyer) or len(orders) < len(security.terms.rules.limits):
+            return None
+        objections = chain(
+            may_pass(books, security, seller.owner, buyer.owner, leg.amount),
+            may_part_with(books, security, seller.owner, leg.amount),
+        )
+        return next(iter(orders.values())) if next(objections, None) else None
 
     def _full_freezes(self, id_: str) -> Iterator[AuthorityOrder]:
         if account := self._account(id_):
