@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 
 import msgspec
 
 from chainsim.chain import queries
+from chainsim.chain.browse.holder_limits import stored_history
 from chainsim.chain.browse.layout import Section
 from chainsim.chain.browse.programme import programme_of
-from chainsim.chain.browse.programme_screen import custody_section, programme_screen
+from chainsim.chain.browse.programme_screen import custody_section, limits_section, programme_screen
 from chainsim.chain.database import Database, Unreadable, opened
 from chainsim.chain.origin import read_origin
 from chainsim.chain.state import LedgerState, NoState, read_state
@@ -41,6 +43,8 @@ class LedgerMeasures(msgspec.Struct, frozen=True):
     """Empty without any series, or if the ledger's state is unknown."""
     custody: Sequence[Section] = ()
     """For a market without any series: the only part of the programme that it needs."""
+    limits: Sequence[Section] = ()
+    """The programme's limits on holders, if it has any."""
 
 
 EMPTY = LedgerMeasures((), (), (), 0)
@@ -55,7 +59,8 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
             rows = list(chain.rows("balances"))
             units = _units(scenario, chain)
             state = _state(chain)
-            programme = programme_of(state) if state else None
+            history = partial(stored_history, chain)
+            programme = programme_of(state, history=history) if state else None
             listed = state.entries(ACCOUNT).values() if state else ()
             owners = {account.id: account.owner for account in listed}
     except Unreadable:
@@ -70,6 +75,7 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
     custody = []
     if programme and not tokens and any(firm.customers for firm in programme.custody):
         custody.append(custody_section(programme.custody, {}, None))
+    limits = limits_section(programme.tokens if programme else (), None)
     return LedgerMeasures(
         receipts=tuple((type_ or "(not executed)", code, count) for type_, code, count in receipts),
         totals=tuple(
@@ -83,6 +89,7 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
         holdings=len(rows),
         programme=programme_screen(programme, None).sections if programme and tokens else (),
         custody=custody,
+        limits=[limits] if limits.rows else (),
     )
 
 

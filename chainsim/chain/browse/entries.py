@@ -126,7 +126,7 @@ class Entries:
         if receipt.code != OK:
             return refusal_line(receipt.code, receipt.detail, receipt.body, subjects)
         if end.code:
-            return refusal_line(end.code, "", None, subjects)
+            return refusal_line(end.code, end.detail, None, subjects)
         if end.outcome == "cancelled":
             is_offer = step_of(end.receipt.type).kind == "offer"
             return "the offer was cancelled" if is_offer else self.line(end.receipt)

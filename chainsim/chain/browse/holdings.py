@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any, Final
 
 import msgspec
@@ -16,6 +16,7 @@ from msgspec.structs import asdict, replace
 
 from chainsim.chain import lookup
 from chainsim.chain.browse.entries import Entries
+from chainsim.chain.browse.holder_limits import limits_in, sellable_of, stored_history
 from chainsim.chain.browse.programme import custody_in
 from chainsim.chain.browse.restrictions import Restrictions
 from chainsim.chain.browse.statements import Statements
@@ -82,6 +83,7 @@ class Holdings:
                 f'The "account {name}" belongs to {owners[name]}, not to the "party {name}".',
             )
         custody = self._custody(name) if is_party else None
+        sellable = sellable_of(source.state, owner, source.amount) if source.state and owner else ()
         return Account(
             (*notes, *self._restrictions.of(owner or name, accounts)),
             id=name,
@@ -92,6 +94,7 @@ class Holdings:
             licence=self._licence(owner or name),
             custody=custody,
             customer_holdings=tuple(self._customer_holdings(name)) if custody else (),
+            sellable=tuple(sellable),
         )
 
     def _custody(self, id_: str) -> Custody[Amount] | None:
@@ -131,6 +134,9 @@ class Holdings:
         elif state and (attestation := state.get(kinds.ATTESTATION, name)):
             reserves = source.amount(attestation.fine_units, name)
             asset = replace(asset, reserves=reserves, attested=attestation.date)
+        if state and (in_force := state.get(kinds.SERIES, name)):
+            history = partial(stored_history, source.database)
+            asset = replace(asset, limits=limits_in(state, in_force, source.amount, history))
         notes = tuple(dict.fromkeys((*source.state_notes, *asset.notes)))
         return replace(asset, notes=notes, terms=self._terms(series))
 

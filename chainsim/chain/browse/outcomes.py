@@ -17,6 +17,7 @@ from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.values import Outcome
 from chainsim.chain.lookup import PostingRow, ReceiptRow
 from nodes.ledger import transactions as tx
+from nodes.ledger.compliance.limits import limit_lapses
 from nodes.ledger.issuance.offer_settlement import lapse_codes
 from nodes.ledger.outcomes import deals
 from nodes.ledger.outcomes.deals import ENDINGS, step_of, types_of
@@ -37,6 +38,8 @@ class Stage(NamedTuple):
     """The minor units and the asset that a bid was allotted, or that a bid or an order gave."""
     code: str = ""
     """The reason why an allotment lapsed."""
+    detail: str = ""
+    """The ledger's detail of that reason, if it is a limit on holders."""
 
 
 def deal_of(receipt: ReceiptRow) -> tuple[str, str]:
@@ -171,7 +174,7 @@ class Outcomes:
                 yield Stage(later, "unfilled")
                 return
             elif isinstance(result, str):
-                yield Stage(later, "lapsed", code=result)
+                yield _lapse(later, result, str(number))
             elif step.effect == "allots":
                 yield Stage(later, "waiting", (result, series))
             else:
@@ -201,7 +204,7 @@ class Outcomes:
             elif any(posting.partition == "reserved" for posting in postings):
                 given = reserved.delta - sum(_released(postings))
                 if code := lapse_codes(later.data.items()).get(account):
-                    yield Stage(later, "lapsed", code=code)
+                    yield _lapse(later, code, account)
                 elif given:
                     yield Stage(later, "settled", (given, reserved.asset))
                 else:
@@ -212,6 +215,12 @@ class Outcomes:
         place = {"height": receipt.height, "position": receipt.position}
         postings = lookup.postings(self._source.database, account=account, **place)
         return [posting for posting in postings if asset in ("", posting.asset)]
+
+
+def _lapse(settlement: ReceiptRow, code: str, name: str) -> Stage:
+    """The lapse of the bid or order that has this name in ``limit_lapses``."""
+    at_limit = limit_lapses(settlement.data.items()).get(name)
+    return Stage(settlement, "lapsed", code=code, detail=at_limit.detail if at_limit else "")
 
 
 def _released(postings: list[PostingRow]) -> Iterator[int]:

@@ -8,11 +8,13 @@ from functools import partial
 
 import msgspec
 
+from chainsim.chain.browse.holder_limits import limits_in
 from chainsim.chain.browse.values import Amount, Shown
 from chainsim.chain.state import LedgerState
 from chainsim.support.text.amounts import unit_of
 from nodes.ledger.conventions.currencies import USD, places_of
 from nodes.ledger.outcomes.custody import Custody, custody_of
+from nodes.ledger.outcomes.holder_limits import History, HolderLimit
 from nodes.ledger.store import kinds
 from nodes.ledger.values.records import UNKNOWN_COUNTRY, Series, Supply
 
@@ -37,6 +39,8 @@ class Token(msgspec.Struct, frozen=True, kw_only=True):
     trades: int
     turnover: tuple[Amount, ...]
     """The cash paid in its settled ``trades``, in each currency."""
+    limits: tuple[HolderLimit[Amount], ...] = ()
+    """Its limits on holders. Unlike ``abroad``, ``max_abroad`` counts ``unknown_country``."""
 
 
 class Exchange(msgspec.Struct, frozen=True):
@@ -70,8 +74,10 @@ class _Sums:
         self.paid: Counter[str] = Counter()
 
 
-def programme_of(state: LedgerState, notes: tuple[str, ...] = ()) -> Programme:
-    """Scans all balances, parties and trades."""
+def programme_of(
+    state: LedgerState, notes: tuple[str, ...] = (), history: History | None = None
+) -> Programme:
+    """Scans all balances, parties and trades. The ``history`` explains any exceeded limits."""
     sums = _sums(state)
     cap = used = unused = None
     if (cap_cents := state.genesis.policies.programme_cap_cents) is not None:
@@ -88,7 +94,7 @@ def programme_of(state: LedgerState, notes: tuple[str, ...] = ()) -> Programme:
         cap=cap,
         cap_used=used,
         cap_unused=unused,
-        tokens=tuple(_token(state, series, sums[series.id]) for series in listed),
+        tokens=tuple(_token(state, series, sums[series.id], history) for series in listed),
         exchanges=tuple(Exchange(firm.id, firm.name, firm.licence) for firm in firms),
         custody=custody_in(state),
     )
@@ -119,7 +125,7 @@ def _sums(state: LedgerState) -> dict[str, _Sums]:
     return by_series
 
 
-def _token(state: LedgerState, series: Series, sums: _Sums) -> Token:
+def _token(state: LedgerState, series: Series, sums: _Sums, history: History | None) -> Token:
     supply = state.get(kinds.SUPPLY, series.id) or Supply()
     outstanding = supply.issued - supply.redeemed
     account = state.get(kinds.ACCOUNT, series.issuer_account)
@@ -140,6 +146,7 @@ def _token(state: LedgerState, series: Series, sums: _Sums) -> Token:
         unknown_country=_amount(state, unknown, series.id),
         trades=sums.trades,
         turnover=tuple(_amount(state, sums.paid[asset], asset) for asset in sorted(sums.paid)),
+        limits=limits_in(state, series, partial(_amount, state), history),
     )
 
 

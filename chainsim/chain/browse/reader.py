@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import filterfalse
 from typing import Final, TypeVar
 
@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from chainsim.chain.browse import values
 from chainsim.chain.browse.blocks import BlockReader
 from chainsim.chain.browse.entries import Entries
+from chainsim.chain.browse.holder_limits import stored_history
 from chainsim.chain.browse.layout import Screen
 from chainsim.chain.browse.life import Lives
 from chainsim.chain.browse.programme import Programme, programme_of
@@ -68,7 +69,8 @@ class Chain:
                 raise NotFound(
                     " ".join((f"{source.name} shows no programme.", *source.state_notes))
                 )
-            return self._drawn(programme_of(source.state, source.notes))
+            history = partial(stored_history, source.database)
+            return self._drawn(programme_of(source.state, source.notes, history))
 
     def find(self, name: int | str = "") -> values.Shown:
         """Whatever ``chainsim show FOLDER NAME`` shows, such as the list ``refused``."""

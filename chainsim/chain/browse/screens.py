@@ -13,7 +13,13 @@ from chainsim.chain.browse.layout import Cell, Link, Screen, Section, TableRow
 from chainsim.chain.browse.life import WAITS
 from chainsim.chain.browse.overview import overview
 from chainsim.chain.browse.programme import Programme
-from chainsim.chain.browse.programme_screen import custody_section, programme_screen
+from chainsim.chain.browse.programme_screen import (
+    LIMIT_COLUMNS,
+    LIMITS_TITLE,
+    custody_section,
+    limit_rows,
+    programme_screen,
+)
 from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.statement_screen import statement_sections
 from chainsim.chain.browse.wording import (
@@ -35,6 +41,7 @@ from chainsim.support.text.quantities import plural, seconds
 from nodes.ledger.conventions.currencies import OUNCES, commodity_unit
 from nodes.ledger.store import kinds
 from nodes.ledger.values.codes import OK
+from nodes.ledger.values.records import UNKNOWN_COUNTRY
 
 
 def screen_of(
@@ -184,7 +191,18 @@ def _account(value: values.Account, source: Source, limit: int | None) -> Screen
     if value.custody:
         totals = custody_section([value.custody], source.subjects.units.series, None)
         sections = [totals, _customer_holdings(value, source, limit), *sections]
-    return Screen(title, [*sections, entry_table("Sent", value.transactions, limit)])
+    periods = _holding_periods(value, source, limit)
+    return Screen(title, [periods, *sections, entry_table("Sent", value.transactions, limit)])
+
+
+def _holding_periods(value: values.Account, source: Source, limit: int | None) -> Section:
+    shown, omitted = cut(value.sellable, limit)
+    rows = []
+    for part in shown:
+        start = f"from {part.first_day}" if part.first_day else "now"
+        rows.append((f"{part.amount.major:,f}", unit(source, part.amount.asset), start))
+    title = f"Holding periods of {value.owner}, in all its accounts"
+    return Section(title, rows, (">amount", "asset", "may be sold"), omitted)
 
 
 def _customer_holdings(value: values.Account, source: Source, limit: int | None) -> Section:
@@ -198,7 +216,11 @@ def _asset(asset: values.Asset, source: Source, limit: int | None) -> Screen:
     rows = []
     for holding in shown:
         share = f"{100 * holding.balance.minor / max(1, asset.supply.minor):.1f} %"
-        remarks = party(source, holding.owner), restricted(holding.partitions)
+        remarks = [party(source, holding.owner), restricted(holding.partitions)]
+        if any(each.name == "max_abroad" for each in asset.limits) and source.state:
+            owner = source.state.get(kinds.PARTY, holding.owner or "")
+            if owner and owner.country == UNKNOWN_COUNTRY:
+                remarks.append("unknown country")
         amount = f"{holding.balance.major:,f}"
         rows.append(
             (link(holding.account, "account"), amount, share, "; ".join(filter(None, remarks)))
@@ -207,7 +229,10 @@ def _asset(asset: values.Asset, source: Source, limit: int | None) -> Screen:
     holders = Section(title, rows, ("account", ">balance", ">share", "owner"), omitted)
     supply = f"{money(source, asset.supply)} in {plural(len(asset.holders), 'account')}"
     terms = facts([("supply", supply), *_terms(asset, source)])
-    return Screen(f"Asset {asset.id}: {asset.terms.get('instrument', 'cash')}", [terms, holders])
+    limit_unit = source.subjects.units.series.get(asset.id, "")
+    limits = Section(LIMITS_TITLE, list(limit_rows(asset.limits, limit_unit)), LIMIT_COLUMNS)
+    instrument = asset.terms.get("instrument", "cash")
+    return Screen(f"Asset {asset.id}: {instrument}", [terms, limits, holders])
 
 
 def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:

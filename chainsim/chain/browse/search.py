@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from difflib import get_close_matches
+from functools import partial
 from typing import Final, get_args
 
 from msgspec.structs import replace
@@ -23,6 +24,7 @@ from chainsim.chain.browse.entries import (
     id_of,
     references_of,
 )
+from chainsim.chain.browse.holder_limits import stored_history
 from chainsim.chain.browse.holdings import Holdings
 from chainsim.chain.browse.programme import class_of, programme_of
 from chainsim.chain.browse.values import Match, Matches, Outcome, Shown, ShownEntry, Transactions
@@ -294,7 +296,8 @@ class Search:
     def _programme(self) -> Found:
         source = self._source
         if source.state:
-            return programme_of(source.state, source.notes)
+            history = partial(stored_history, source.database)
+            return programme_of(source.state, source.notes, history)
         assets = self._assets("assets", source.assets)
         notes = (*source.state_notes, "The programme needs that state, so this lists the assets.")
         return Matches(notes, name="assets", matches=assets.matches if assets else ())

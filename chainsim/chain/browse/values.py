@@ -17,6 +17,7 @@ import msgspec
 from chainsim.chain.browse.layout import Screen, notebook_html, text_lines
 from chainsim.chain.browse.statement_values import Amount, Statement
 from nodes.ledger.outcomes.custody import Custody
+from nodes.ledger.outcomes.holder_limits import HolderLimit
 
 ROWS: Final = 20
 """The number of rows to which a screen cuts a long list."""
@@ -215,6 +216,14 @@ class CustomerHolding(Holding, frozen=True):
     """Whether an order freezes its whole account or its owner, which no partition shows."""
 
 
+class Sellable(msgspec.Struct, frozen=True):
+    """A part of an investor's holding of a series that has a holding period."""
+
+    amount: Amount
+    first_day: datetime.date | None
+    """The first day on which it may be sold; None if no holding period binds it."""
+
+
 class Account(Shown, frozen=True, kw_only=True):
     """The statements of an account, or of all accounts of a party."""
 
@@ -231,6 +240,8 @@ class Account(Shown, frozen=True, kw_only=True):
     """For an exchange, or a bank that keeps anything for investors: the totals."""
     customer_holdings: tuple[CustomerHolding, ...] = ()
     """The holdings that ``custody`` adds up."""
+    sellable: tuple[Sellable, ...] = ()
+    """For an investor: the holdings of all its accounts in series with a holding period."""
 
 
 class Asset(Shown, frozen=True, kw_only=True):
@@ -246,6 +257,7 @@ class Asset(Shown, frozen=True, kw_only=True):
     attested: datetime.date | None = None
     redeemed: bool | None = None
     """Whether debt has been repaid at maturity."""
+    limits: tuple[HolderLimit[Amount], ...] = ()
 
 
 class Balances(Shown, frozen=True, kw_only=True):

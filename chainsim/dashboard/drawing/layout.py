@@ -17,7 +17,7 @@ from chainsim.dashboard.drawing.rows import Row
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.lanes import FRAME_ROWS, picture
 from chainsim.dashboard.panels.market import overdue_height
-from chainsim.dashboard.panels.programme import licences
+from chainsim.dashboard.panels.programme import licences, limits
 from chainsim.dashboard.panels.votes import table_rows, votes
 
 SMALLEST: Final = (40, 10)
@@ -181,7 +181,8 @@ def _narrow_programme(scene: Scene, width: int, lines: range) -> list[Place]:
 
 
 def _tokens_height(scene: Scene, width: int) -> int:
-    return 2 + len(scene.register.groups) + len(licences(scene, width))
+    below = len(limits(scene, width)) + len(licences(scene, width))
+    return 2 + len(scene.register.groups) + below
 
 
 def _programme(scene: Scene, width: int, rows: int) -> list[PanelSize]:

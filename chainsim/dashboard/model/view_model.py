@@ -39,6 +39,7 @@ from chainsim.trace.records import (
 )
 from consensus.types import Committee, NodeId, Sequence
 from nodes.block import Block
+from nodes.ledger.compliance.limits import limit_lapses
 from nodes.ledger.values.codes import E_DUP, OK
 from scenarios.plan.probe import PROBE
 
@@ -212,7 +213,7 @@ class ViewModel:
                 self.receipts.append(notices.Business(at_us, "", receipt))
             elif (receipt.type, receipt.code) == ("PRICE_FIX", E_DUP):
                 continue  # An issue goes on at the day's existing price.
-            elif receipt.postings or receipt.code != OK:
+            elif receipt.postings or receipt.code != OK or limit_lapses(receipt.data):
                 operation = block.batch.requests[receipt.index].operation
                 if operation != PROBE and (receipt.height, receipt.index) not in self._copies:
                     self.receipts.append(notices.Business(at_us, "", receipt, operation))

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import islice
-from typing import Literal, NamedTuple
+from typing import Final, Literal, NamedTuple
 
+from msgspec.structs import asdict
 from rich.cells import cell_len
 
 from chainsim.dashboard.drawing.rows import Row, row, span
@@ -19,6 +20,7 @@ from chainsim.support.text.receipts import explained
 from chainsim.support.text.subjects import Subjects
 from chainsim.support.text.transactions import refusal_line, system_line, transaction_line
 from nodes.ledger import transactions as tx
+from nodes.ledger.compliance.limits import limit_lapses
 from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.outcomes.custody import is_move
 from nodes.ledger.outcomes.refusals import decode_refusal
@@ -27,11 +29,18 @@ from nodes.ledger.values import details
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import DVP_EXPIRE, PAYMENT_EXPIRE
 
+_HOLDER_LIMITS: Final = {
+    details.ABROAD: "max {percent} % abroad",
+    details.SHARE: "max {percent} % each",
+    details.INVESTORS: "max {count} investors",
+    details.LOCKED: "locked until {date}",
+}
+
 
 class Line(NamedTuple):
     """One line of business, which the event log shows in the same words."""
 
-    outcome: Literal["settled", "refused", "expired"]
+    outcome: Literal["settled", "refused", "expired", "lapsed"]
     wordings: list[str]
     """The preferred wording comes first. If none fits, the last one is cut."""
 
@@ -72,6 +81,13 @@ def lines_of(scene: Scene, business: Business) -> Iterator[Line]:
         ):
             plain = deal_line(deal, receipt.client, subjects, scene.info.party)
             yield Line("settled", _purchase(scene, deal) or [plain])
+        for lapse in limit_lapses(receipt.data).values():
+            buyer = scene.info.party(subjects.owners.get(lapse.account, lapse.account))
+            reason = refusal_line(lapse.code, lapse.detail, None, subjects)
+            brief = _at_holder_limit(lapse.detail, subjects)
+            yield Line(
+                "lapsed", [f"the allotment to {buyer} lapses: {reason}", f"{buyer}, {brief}"]
+            )
 
 
 def _purchase(scene: Scene, deal: SettledDeal) -> list[str]:
@@ -92,6 +108,18 @@ def _purchase(scene: Scene, deal: SettledDeal) -> list[str]:
     return [aligned, f"{buyer} buys {quantity} {deal.asset} at {quote} from {seller}"]
 
 
+def _at_holder_limit(detail: str, subjects: Subjects) -> str:
+    """A refusal at a limit on holders, short enough for 80 columns; empty for any other."""
+    refusal = decode_refusal(detail)
+    if not isinstance(refusal, details.Detail) or refusal.template not in _HOLDER_LIMITS:
+        return ""
+    fields = refusal.fields
+    limit = _HOLDER_LIMITS[refusal.template].format_map(asdict(fields))
+    # The amount is exact, since a rounded one may not fit.
+    unit = subjects.units.series.get(fields.asset, "")
+    return f"{fields.asset}: {limit}; {subjects.units.text(fields.amount, unit)} fits"
+
+
 def refusal_of(business: Business, info: RunInfo, subjects: Subjects) -> Line:
     """The line for a refused transaction. The reason matters more than the request."""
     receipt, body = business.receipt, tx.decode_body(business.operation)
@@ -104,6 +132,8 @@ def refusal_of(business: Business, info: RunInfo, subjects: Subjects) -> Line:
             excess = short_amount(fields.amount - fields.other, USD, subjects.units)
             reason = f"{excess} over the cap"
     lines = [f"{request}: {reason}", f"{subject}: {reason}"]
+    if brief := _at_holder_limit(receipt.detail, subjects):
+        return Line("refused", [*lines, f"{sender}, {brief}", brief])
     if detail := explained(receipt.detail, body, subjects):
         lines.append(f"{subject}: {detail} ({receipt.code})")
     return Line("refused", [*lines, lines[1]])

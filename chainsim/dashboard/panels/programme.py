@@ -10,11 +10,15 @@ from rich.cells import cell_len
 
 from chainsim.chain.browse.programme import Token, class_of, percent
 from chainsim.chain.browse.programme_screen import abroad, share
+from chainsim.chain.browse.values import Amount
 from chainsim.dashboard.drawing.rows import Row, cells, heading, row, span, wrapped
+from chainsim.dashboard.model.programme import MAX_SERIES
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.sentences.wording import bar, short_amount, short_number, short_unit
 from chainsim.support.text.columns import column_widths
+from chainsim.support.text.holder_limits import LABELS, usage
 from chainsim.support.text.prose import first_few
+from nodes.ledger.outcomes.holder_limits import HolderLimit
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
 
 LICENCES: Final = {"NONE": "no licence", "NOC_GRANTED": "preliminary approval"}
@@ -41,6 +45,30 @@ def licences(scene: Scene, width: int) -> list[Row]:
     return [row(f" {line}") for line in wrapped(text, width - 1, len(text))]
 
 
+def limits(scene: Scene, width: int) -> list[Row]:
+    """Lists each token's limits on holders; tokens with an excess come first."""
+    tokens = [token for token in scene.register.programme.tokens if token.limits]
+    tokens.sort(key=lambda token: not any(limit.is_above for limit in token.limits))
+    rows = []
+    for token in tokens[:MAX_SERIES]:
+        text = f"{token.id} " + "; ".join(_limit(scene, limit) for limit in token.limits)
+        style = "warn" if any(limit.is_above for limit in token.limits) else ""
+        rows += (row(span(f" {line}", style)) for line in wrapped(text, width - 1, len(text)))
+    if others := len(tokens[MAX_SERIES:]):
+        rows.append(row(span(f" {others} more with limits", "dim")))
+    return rows
+
+
+def _limit(scene: Scene, limit: HolderLimit[Amount]) -> str:
+    text = f"{LABELS[limit.name]} {usage(limit)}"
+    if limit.is_above:
+        return f"{text}, above the limit"
+    if isinstance(limit.headroom, Amount):
+        headroom = short_amount(limit.headroom.minor, limit.series, scene.model.subjects.units)
+        return f"{text}, {headroom} left"
+    return text
+
+
 def programme(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the cap as the title, a row for each token or class, and the exchanges."""
     register, title = scene.register, "Programme"
@@ -55,6 +83,7 @@ def programme(scene: Scene, width: int, height: int) -> list[Row]:
         heading(f"{title}: {cap_gauge(scene)}", width),
         row(span(head if lines else " no series is defined yet", "head")),
         *map(row, lines),
+        *limits(scene, width),
         *licences(scene, width),
     ]
     if 1 < height < 2 + len(lines):  # the tokens matter more than the exchanges
@@ -74,6 +103,9 @@ def _group(scene: Scene, name: str, tokens: list[Token]) -> list[str]:
     if register.can_add(tokens):
         total = sum(token.outstanding.minor for token in tokens)
         outstanding, foreign = short_amount(total, tokens[0].id, units), abroad(tokens)
+    on_abroad = [limit for limit in tokens[0].limits if limit.name == "max_abroad"]
+    if on_abroad and len(tokens) == 1:
+        foreign = usage(on_abroad[0])
     cap_cents = sum(token.cap_used.minor for token in tokens if token.cap_used)
     paid = Counter[str]()
     for token in tokens:

@@ -114,10 +114,14 @@ def _act(act: Act, summary: RunSummary, names: Names) -> _Timed:
     event, what = "move", holdings(act.amounts, summary)
     if act.kind == "ruling":
         event = RULINGS[act.type]
+        if act.series:
+            what = f"{act.series} {act.detail}"
+    elif act.kind == "lapse":
+        event, what = "lapsed allotment", act.detail or ""
     elif act.kind == "refusal":
         noun = VERBS[act.verb].noun if act.verb else STEP_NOUNS.get(act.type, act.type)
         event = f"refused {noun or 'request'}"  # A malformed request has no type.
-        what = refusal(act.code, limit=act.limit)
+        what = refusal(act.code, act.detail or "", act.limit)
     details = ": ".join(filter(None, (", ".join(filter(None, parties)), what)))
     if act.count > 1:
         last = "" if act.last_us is None else f", the last at {_when(act.last_us, summary)}"

@@ -30,6 +30,7 @@ from chainsim.report.wording.verdict import (
     uncounted_wait,
 )
 from chainsim.results.judging.outcome import idle_faults, outcome_of, untested_faults
+from chainsim.results.values.acts import Act
 from chainsim.results.values.highlights import Highlights
 from chainsim.results.values.money.totals import COLUMN_OF, Breach
 from chainsim.results.values.service.periods import OUTAGE_STATES, spans_of
@@ -37,6 +38,7 @@ from chainsim.results.values.summary import OF_WORKLOAD, FaultLine, NodeLine, Ru
 from chainsim.results.values.window import labelled
 from chainsim.results.wording.branches import scope
 from chainsim.results.wording.changes import entry_failure
+from chainsim.support.text.holder_limits import LABELS, above, usage
 from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural, seconds
@@ -96,6 +98,7 @@ def figures(
     yield Row("finality", _finality(summary), "figure")
     yield Row("settled", _settled(summary))
     yield from _losses(summary)
+    yield from _holder_limits(summary)
     # What a pass leaves out comes next, because no other part of the summary shows it.
     yield from (Row("set aside", text, "warning") for text in missed_aside(summary))
     yield from _untested(summary)
@@ -233,6 +236,23 @@ def _losses(summary: RunSummary) -> Iterator[Row]:
             amounts = (spoken(it.amount, it.asset, it.unit, decimals) for it in firm.holdings)
             text = on_branch(summary, f"{listed(first_few(amounts))} at {firm.custodian}")
             yield Row("stranded", text, "amount", "warning")
+
+
+def _holder_limits(summary: RunSummary) -> Iterator[Row]:
+    """The limits that the run ends above, and the first refusal or lapse at each limit."""
+    highlights = summary.highlights or Highlights()
+    for limit in highlights.above_limits or ():
+        text = f"{limit.series}, {LABELS[limit.name]}: {usage(limit)}; {above(limit)}"
+        yield Row("limit", on_branch(summary, text), "amount", "warning")
+    by_limit: dict[object, list[Act]] = {}
+    for act in sorted(highlights.all_acts, key=lambda act: act.first_us or 0):
+        if act.detail and act.kind != "ruling":
+            by_limit.setdefault((act.series, act.code), []).append(act)
+    for first, *others in by_limit.values():
+        text = str(first.detail)
+        if (count := first.count + sum(act.count for act in others)) > 1:
+            text += f" (the first of {count:,} refusals)"
+        yield Row("limit", on_branch(summary, text), "refusal")
 
 
 def _planned(summary: RunSummary, column: Literal[Breach, "open"]) -> str:

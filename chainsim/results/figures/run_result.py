@@ -14,6 +14,7 @@ from chainsim.results.figures.money.totals import condense
 from chainsim.results.tables.log_table import LogLine
 from chainsim.results.tables.requests.held_back import is_expected, overtaker, waits_for_orders
 from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.values.acts import AssetTotal
 from chainsim.results.values.changes import Changes
 from chainsim.results.values.fork import Fork
 from chainsim.results.values.highlights import Divergence, Unserved
@@ -40,6 +41,7 @@ from consensus.rejections import Rejection
 from consensus.types import Committee
 from consensus.types import Sequence as Height
 from nodes.block import Block
+from nodes.ledger.outcomes.holder_limits import HolderLimit
 from scenarios.schema import Scenario
 
 
@@ -86,6 +88,8 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """Warnings that a schedule's steps may no longer fit the protocol."""
     rejected: dict[Rejection, int] | msgspec.UnsetType = msgspec.UNSET
     """The forgeries that nodes rejected, by reason; unset if they were not counted."""
+    above_limits: tuple[HolderLimit[AssetTotal], ...] = ()
+    """The limits on holders that are exceeded after the last block."""
 
     @property
     def has_untested_order(self) -> bool:

@@ -11,6 +11,7 @@ from nodes.ledger.values.codes import E_DUP, E_NONCE
 RULINGS: Final = {
     "RULES_UPGRADE": "rule upgrade",
     "HOLIDAYS_ADD": "holiday announcement",
+    "SERIES_RESTRICT": "change of limits",
     "FREEZE": "freeze",
     "UNFREEZE": "lifted freeze",
     "FORCED_TRANSFER": "seizure",
@@ -48,7 +49,8 @@ class AssetTotal(msgspec.Struct, frozen=True):
 class Act(msgspec.Struct, frozen=True, kw_only=True):
     """``count`` alike transactions of the agreed chain. A party is empty unless they share it."""
 
-    kind: Literal["ruling", "refusal", "move"]
+    kind: Literal["ruling", "refusal", "move", "lapse"]
+    """A lapse is that of an allotment at a limit on holders; its ``subject`` is the buyer."""
     type: str
     code: str
     count: int = 1
@@ -65,3 +67,7 @@ class Act(msgspec.Struct, frozen=True, kw_only=True):
     """The custodian to which the investor moved."""
     amounts: tuple[AssetTotal, ...] = ()
     """The totals that moved or were seized, or that the freezes state."""
+    series: str | msgspec.UnsetType = msgspec.UNSET
+    """Set if the acts change a series' limits on holders, or meet one of them."""
+    detail: str | msgspec.UnsetType = msgspec.UNSET
+    """With ``series``, of the first act: the new limits, or the limit and the amount that fits."""

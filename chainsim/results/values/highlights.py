@@ -11,6 +11,7 @@ from chainsim.results.values.acts import RULINGS, Act, AssetTotal, is_refusal
 from chainsim.results.values.money.obligations import Kind
 from chainsim.results.values.work import Wait
 from nodes.ledger.outcomes.custody import Custody
+from nodes.ledger.outcomes.holder_limits import HolderLimit
 from nodes.ledger.values.codes import OK
 
 OrderFate = Literal["unsent", "lifted", "other"]
@@ -238,6 +239,8 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     stranded_by_faults: tuple[Custody[AssetTotal], ...] | msgspec.UnsetType = msgspec.UNSET
     """The holdings that are stranded only with the faults. Unset without any, without a run to
     compare with, and up to release 0.15.0."""
+    above_limits: tuple[HolderLimit[AssetTotal], ...] | msgspec.UnsetType = msgspec.UNSET
+    """The limits on holders that are exceeded at the end; unset if there is none."""
 
     @property
     def all_acts(self) -> tuple[Act, ...]:

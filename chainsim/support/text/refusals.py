@@ -9,6 +9,7 @@ from nodes.ledger.request_checks.references import REPEAT
 from nodes.ledger.values import codes, details
 
 REFUSALS: Final = {
+    codes.E_ABROAD: "the limit on holdings abroad would have been exceeded",
     codes.E_ALLOT_MISMATCH: "the validators computed another allotment",
     codes.E_AMOUNT: "the amount was invalid or more than was there",
     codes.E_BACKING: "the backing was too small or already in use",
@@ -29,11 +30,13 @@ REFUSALS: Final = {
     codes.E_FROZEN: "the holdings were frozen",
     codes.E_FUNDS: "the payer had too little cash",
     codes.E_FX_STALE: "there was no current exchange rate or commodity price",
+    codes.E_HOLDERS: "the limit on the number of investors was reached",
     codes.E_ISSUER: "the sender was not trusted with that credential",
     codes.E_KEY: "the new key was not acceptable",
     codes.E_LATE: "the request came after the close",
     codes.E_LEI: "the Legal Entity Identifier was invalid",
     codes.E_LICENCE: "a licence was not in force",
+    codes.E_LOCKED: "the seller's holding period had not ended",
     codes.E_MAXBAL: "the holder's limit was reached",
     codes.E_NCB_CAP: "the limit on non-competitive bids was exceeded",
     codes.E_NONCE: "the request number was used already or too old",
@@ -65,20 +68,26 @@ AT_LIMIT: Final = {
     "seats": "four validators must remain",
 }
 """The phrases for the limits that share their code with other refusals."""
+HOLDERS: Final = "holders"
+"""Stands for any limit on holders. Its detail has the limit and the amount that would fit."""
 
 
 def limit_in(detail: str) -> str:
-    """The key of ``AT_LIMIT`` that a receipt's detail refers to; empty if there is none."""
+    """The key of ``AT_LIMIT``, or ``HOLDERS``, that a receipt's detail refers to; else empty."""
     match detail and decode_refusal(detail):
         case details.Detail(details.ISSUANCE_CAP):
             return "programme"
         case details.Detail(details.TOO_FEW_REMAIN):
             return "seats"
+        case details.Detail(details.ABROAD | details.SHARE | details.INVESTORS | details.LOCKED):
+            return HOLDERS
     return ""
 
 
 def refusal(code: str, detail: str = "", limit: str = "") -> str:
     """Says in words why the ledger refused a transaction, with the detail if that says more."""
+    if limit == HOLDERS and detail:
+        return detail
     reason = AT_LIMIT.get(limit) or REFUSALS.get(code, f"a rule of the ledger forbade it ({code})")
     match decode_refusal(detail):
         case details.Detail(details.PAST_DEADLINE | details.WRONG_KEY):  # the phrase says as much

@@ -17,6 +17,7 @@ import msgspec
 
 from chainsim.support.text.accounts import account_label
 from chainsim.support.text.foreign import one_line
+from chainsim.support.text.holder_limits import stated_changes
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.subjects import Subjects
 from nodes.ledger import transactions as tx
@@ -85,6 +86,8 @@ def transaction_line(
             line += text.format(*values)
         elif not is_optional:  # a sender may leave a name empty
             line += text.format(*('""' if value is None else value for value in values))
+    if isinstance(body, tx.SeriesRestrict) and (changes := stated_changes(body)):
+        line += f" to {changes}"  # A template can't tell a lifted limit from an omitted one.
     return one_line(line)
 
 

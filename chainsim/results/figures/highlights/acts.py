@@ -13,10 +13,16 @@ from chainsim.results.figures.highlights.steps import is_incidental, verb_of
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.acts import RULINGS, Act, AssetTotal, is_refusal
-from chainsim.support.text.refusals import limit_in
+from chainsim.support.text.amounts import Units
+from chainsim.support.text.holder_limits import stated_changes
+from chainsim.support.text.receipts import readable
+from chainsim.support.text.refusals import HOLDERS, limit_in
 from consensus.messages import Request
 from nodes.ledger import transactions as tx
+from nodes.ledger.compliance.limits import limit_lapses
 from nodes.ledger.outcomes.custody import is_move
+from nodes.ledger.outcomes.refusals import decode_refusal
+from nodes.ledger.values import details
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.probe import PROBE
@@ -31,7 +37,7 @@ def acts_of(result: RunResult, attackers: Container[str]) -> tuple[Act, ...]:
     for act in _single_acts(result, attackers):
         # The freeze of a whole account states no amount, so no total may include it.
         key = act.kind, act.type, act.code, act.verb, act.limit, act.custodian, bool(act.amounts)
-        groups[key].append(act)
+        groups[key, act.series].append(act)
     acts: list[Act] = []
     for alike in groups.values():
         acts += alike if len(alike) <= MAX_ALIKE else [_merged(alike)]
@@ -49,9 +55,27 @@ def _single_acts(result: RunResult, attackers: Container[str]) -> Iterator[Act]:
             row = rows.get((receipt.height, receipt.index))
             if requests.is_copy(receipt) or (row and is_incidental(row, requests)):
                 continue
-            if act := _act(request, receipt, verb_of(row), table):
-                at_us = row.executed_us if row else None
-                yield replace(act, first_us=at_us, last_us=at_us)
+            at_us, verb = row.executed_us if row else None, verb_of(row)
+            acts = _act(request, receipt, verb, table), *_lapses(receipt, verb, table)
+            yield from (replace(act, first_us=at_us, last_us=at_us) for act in acts if act)
+
+
+def _lapses(receipt: Receipt, verb: str, table: SettlementTable) -> Iterator[Act]:
+    for lapse in limit_lapses(receipt.data).values():
+        buyer = table.owner(lapse.account)
+        act = Act(kind="lapse", type=receipt.type, code=lapse.code, verb=verb, subject=buyer)
+        yield _with_limit(act, lapse.detail, table)
+
+
+def _with_limit(act: Act, detail: str, table: SettlementTable) -> Act:
+    """A refusal or a lapse with the limit, if any, that the ledger's ``detail`` names."""
+    act = replace(act, limit=limit_in(detail))
+    if act.limit != HOLDERS:
+        return act
+    refusal = decode_refusal(detail)
+    assert isinstance(refusal, details.Detail)
+    text = readable(detail, Units(table.units, table.decimals))
+    return replace(act, series=refusal.fields.asset, detail=text)
 
 
 def _act(request: Request, receipt: Receipt, verb: str, table: SettlementTable) -> Act | None:
@@ -62,12 +86,14 @@ def _act(request: Request, receipt: Receipt, verb: str, table: SettlementTable) 
         return None
     act = Act(kind="ruling", type=receipt.type, code=receipt.code, verb=verb, sender=receipt.client)
     if not is_done:
-        return replace(act, kind="refusal", limit=limit_in(receipt.detail))
+        return _with_limit(replace(act, kind="refusal"), receipt.detail, table)
 
     def owner_of(account: str) -> str | None:
         return table.accounts[account].owner if account in table.accounts else None
 
     body = body_in(request)
+    if isinstance(body, tx.SeriesRestrict):
+        return replace(act, series=body.series, detail=stated_changes(body))
     act = replace(act, subject=_subject(body), amounts=_amounts(body, table))
     if isinstance(body, tx.Transfer | tx.ForcedTransfer) and is_move(body, owner_of):
         target = table.accounts[body.target]

@@ -118,6 +118,7 @@ def highlights_of(result: RunResult) -> Highlights:
         taken_over=tuple(_taken_over(table)) or UNSET,
         withdrawn_admissions=tuple(_withdrawn_admissions(requests)) or UNSET,
         acts=acts_of(result, attackers),
+        above_limits=result.above_limits or UNSET,
         stranded_by_faults=_stranded_by_faults(result) or UNSET,
     )
 

@@ -28,6 +28,7 @@ from chainsim.support.text.verbs import (
     unfinished_change,
     with_unit,
 )
+from nodes.ledger.compliance.limits import limit_lapses
 from nodes.ledger.conventions.currencies import Units
 from nodes.ledger.values.codes import E_DEADLINE, OK
 from scenarios.plan.remedies import UNFUNDED
@@ -176,7 +177,11 @@ def _result(
     elif outcome.delivered is not None:
         reason = shortfall(outcome, verb, units)
     elif outcome.receipt.code == OK:
-        reason = f"nothing was delivered, since {refusal(code)}"
+        # The verb's sale has only its own order, unless the buyer's firm has sent others.
+        lapses = limit_lapses(outcome.receipt.data).values()
+        detail = next((lapse.detail for lapse in lapses if lapse.code == code), "")
+        why = refusal(code, details.readable(detail, step) if detail else "", limit_in(detail))
+        reason = f"nothing was delivered, since {why}"
     else:
         reason = refusal(code, details.readable(outcome.detail, step), limit_in(outcome.detail))
     return code, reason

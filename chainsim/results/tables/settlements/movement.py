@@ -17,7 +17,7 @@ from chainsim.results.values.money.obligations import BREACHES, Comparison, Dead
 from chainsim.results.values.money.orders import AuthorityOrder
 from chainsim.results.values.money.valuation import Valuation
 from consensus.types import Digest
-from nodes.ledger.values.codes import E_CAP
+from nodes.ledger.values.codes import E_ABROAD, E_CAP, E_HOLDERS
 
 _EMPTY: Final[Mapping[str, Any]] = MappingProxyType({})
 """A default that all movements share, since a run may have a million."""
@@ -205,14 +205,14 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     def responsible(self, account: str) -> str:
         """The account for which a row counts as a payment: that of its debtor or, if a limit on
-        issuance held up an issue, that of the issuer."""
+        the whole series held up an issue, that of the issuer."""
         debtor, creditor = self.sides(account)
         if self.kind not in ("allotment", "auction") or self.outcome not in BREACHES:
             return debtor
         ending, attempt = self.ending, self.plan.attempt
         has_own_reason = ending and (not self.is_owed or ending.kind in ("lapsed", "overruled"))
         codes = ending and ending.code, attempt and not has_own_reason and attempt.code
-        return creditor if E_CAP in codes else debtor
+        return creditor if any(code in (E_CAP, E_ABROAD, E_HOLDERS) for code in codes) else debtor
 
     def accounts(self, account: str) -> tuple[str, str]:
         """(source, target) of a row's value. A refund only releases the holder's own cash."""

@@ -1,0 +1,47 @@
+"""Finds the limits on holders that a run ends above."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from chainsim.checks.money.books import Books
+from chainsim.checks.results import all_receipts, body_in
+from chainsim.results.values.acts import AssetTotal
+from chainsim.support.text.amounts import unit_of
+from nodes.block import Block
+from nodes.ledger.outcomes.holder_limits import TRACED_TYPES, Accepted, HolderLimit, limits_of
+from nodes.ledger.values.codes import OK
+
+
+def above_limits(books: Books, chain: Sequence[Block]) -> Iterator[HolderLimit[AssetTotal]]:
+    """The exceeded limits after a chain. Its ``books`` exist even if all validators are down."""
+
+    def total(minor: int, asset: str) -> AssetTotal:
+        return AssetTotal(asset, unit_of(books.securities[asset].terms), minor)
+
+    for id_, security in sorted(books.securities.items()):
+        if not security.terms.rules.limits:
+            continue
+        balances = [(key[0], minor) for key, minor in books.balances.items() if key[1] == id_]
+        limits = limits_of(
+            security.terms,
+            books.genesis,
+            books.parties,
+            books.accounts,
+            balances,
+            total,
+            history=lambda _: history_of(chain),
+        )
+        yield from (limit for limit in limits if limit.is_above)
+
+
+def history_of(chain: Iterable[Block]) -> Iterator[Accepted]:
+    """The history of all series in some blocks."""
+    for block in chain:
+        for receipt in all_receipts(block):
+            if receipt.code != OK:
+                continue
+            body = None
+            if receipt.type in TRACED_TYPES:
+                body = body_in(block.batch.requests[receipt.index])
+            yield Accepted(receipt.type, body, receipt.postings)

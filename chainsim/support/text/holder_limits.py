@@ -1,0 +1,68 @@
+"""Words the limits on holders: their use, the reasons for an excess, and their changes."""
+
+from __future__ import annotations
+
+from decimal import Decimal
+from typing import Any, Final
+
+import msgspec
+
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import plural
+from nodes.ledger import transactions as tx
+from nodes.ledger.outcomes.holder_limits import (
+    NAMES,
+    ExcessReason,
+    HolderLimit,
+    LimitName,
+    stated_limit,
+)
+
+LABELS: Final[dict[LimitName, str]] = {
+    "max_abroad": "abroad",
+    "max_share": "largest investor",
+    "max_investors": "investors",
+    "hold_days": "holding period",
+}
+_REASONS: Final[dict[ExcessReason, str]] = {
+    "opening-balances": "the opening balances",
+    "lowered-limit": "a new or lowered limit",
+    "seizure": "a seizure",
+    "buy-back": "a buy-back",
+    "redemption": "a redemption",
+    "incomplete-sale": "allotments that did not settle",
+}
+
+
+def figure(name: LimitName, value: Decimal) -> str:
+    """A limit or its use: ``12.5 %``, ``200`` or ``7 days``."""
+    if name == "hold_days":
+        return plural(int(value), "day")
+    number = f"{value.normalize():,f}"
+    return number if name == "max_investors" else f"{number} %"
+
+
+def usage(limit: HolderLimit[Any]) -> str:
+    """``28 % of 30 %``, ``2 of 200``, or the length of a holding period."""
+    stated = figure(limit.name, limit.limit)
+    return stated if limit.used is None else f"{figure(limit.name, limit.used)} of {stated}"
+
+
+def above(limit: HolderLimit[Any]) -> str:
+    """The mark of an exceeded limit, with its reasons."""
+    if not limit.reasons:
+        return "above the limit, for an unknown reason"
+    return f"above the limit, because of {listed([_REASONS[each] for each in limit.reasons])}"
+
+
+def stated_changes(body: tx.SeriesRestrict) -> str:
+    """The limits that a transaction sets or lifts: ``max_abroad 20 %, hold_days none``."""
+    changes = []
+    for field, name in NAMES.items():
+        value = getattr(body, field)
+        if value is None:
+            changes.append(f"{name} none")
+        elif value is not msgspec.UNSET:
+            unit = " %" if field.endswith("_e4") else ""
+            changes.append(f"{name} {stated_limit(field, value):,f}{unit}")
+    return ", ".join(changes)

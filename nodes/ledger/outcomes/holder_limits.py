@@ -1,0 +1,232 @@
+"""Measures the use of a series' limits on holders, and finds out why one is exceeded.
+
+The ledger refuses only what worsens a figure, so a series can be above a limit. Its state doesn't
+say why. The reasons come from a replay of the series' postings, which is made only in that case.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from decimal import Decimal
+from typing import Final, Generic, Literal, NamedTuple, TypeVar
+
+import msgspec
+from msgspec.structs import replace
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.instruments.pricing import PER_100_E4
+from nodes.ledger.store import kinds
+from nodes.ledger.succession import first_state, opening_balances
+from nodes.ledger.values.receipts import Posting
+from nodes.ledger.values.records import UNKNOWN_COUNTRY, Account, Party, Series
+
+A = TypeVar("A")
+LimitName = Literal["max_abroad", "max_share", "max_investors", "hold_days"]
+ExcessReason = Literal[
+    "opening-balances", "lowered-limit", "seizure", "buy-back", "redemption", "incomplete-sale"
+]
+"""``lowered-limit`` includes a new one. A sale is incomplete if allotments that counted towards
+100 % have lapsed, or have not settled yet."""
+
+NAMES: Final[dict[str, LimitName]] = {
+    "max_abroad_e4": "max_abroad",
+    "max_share_e4": "max_share",
+    "max_investors": "max_investors",
+    "hold_days": "hold_days",
+}
+"""The name that scenarios and outputs use for each limit in ``Rules``."""
+_REASONS: Final[dict[str, ExcessReason]] = {
+    "SERIES_RESTRICT": "lowered-limit",
+    "FORCED_TRANSFER": "seizure",
+    "REDEEM": "redemption",
+    "COMMODITY_REDEEM": "redemption",
+    "AUCTION_SETTLE": "incomplete-sale",
+    "OFFER_SETTLE": "incomplete-sale",
+}
+"""The types that can take a series above a limit. An offer that burns is a buy-back instead."""
+TRACED_TYPES: Final = ("SERIES_DEFINE", *_REASONS)
+"""The types that a history must name. Of all other receipts, it needs only the postings."""
+
+
+class HolderLimit(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
+    """One limit of a series with its use. ``A`` is the type in which an output gives amounts."""
+
+    series: str
+    name: LimitName
+    limit: Decimal
+    """A percentage of the outstanding amount, a number of investors, or a number of days."""
+    used: Decimal | None = None
+    """In the unit of ``limit``, with at most two decimals; None for ``hold_days``."""
+    held: A | None = None
+    """The amount that is held abroad, by the largest investor, or within holding periods."""
+    headroom: A | int | None = None
+    """The further amount, in whole denominations, or number of investors that fits."""
+    is_above: bool = False
+    reasons: tuple[ExcessReason, ...] = ()
+    """What has raised the excess since the limit was last kept; empty if that is unknown."""
+    investor: str | None = None
+    """For ``max_share``: the largest investor."""
+    unknown_country: A | None = None
+    """For ``max_abroad``: the part of ``held`` whose owners have no country."""
+
+
+class Accepted(NamedTuple):
+    """An accepted transaction or an action of the ledger, as a step of a chain's history."""
+
+    type: str
+    body: tx.Body | None
+    postings: Sequence[Posting]
+
+
+History = Callable[[str], Iterable[Accepted]]
+"""Takes the id of a series, and yields at least the steps that concern it, in their order."""
+
+
+class _Holdings:
+    """The limits of one series, and the minor units that each owner holds of it."""
+
+    def __init__(self, series: Series, owner_of: Callable[[str], Party]) -> None:
+        self.series: Final = series
+        self.limits = series.rules.limits
+        self.owner_of: Final = owner_of
+        self.by_owner: Final = Counter[Party]()
+
+    def uses(self, field: str) -> list[int]:
+        """The figures that a limit binds: one for each investor, or one for the whole series."""
+        if field == "max_abroad_e4":
+            home = self.owner_of(self.series.issuer_account).country
+            return [sum(held for owner, held in self.by_owner.items() if owner.country != home)]
+        amounts = list(self.investors().values())
+        return amounts if field == "max_share_e4" else [len(amounts)]
+
+    def investors(self) -> dict[str, int]:
+        holdings = self.by_owner.items()
+        return {owner.id: held for owner, held in holdings if held and owner.role == "investor"}
+
+    def allowed(self, field: str) -> int:
+        """The largest figure within a limit."""
+        if field == "max_investors":
+            return self.limits[field]
+        return self.by_owner.total() * self.limits[field] // PER_100_E4
+
+    def excesses(self) -> Counter[str]:
+        """By how much each limit is exceeded. Limits that are kept are left out."""
+        excesses = Counter[str]()
+        for field in self.limits.keys() - {"hold_days"}:
+            allowed = self.allowed(field)
+            excesses[field] = sum(max(0, used - allowed) for used in self.uses(field))
+        return +excesses
+
+
+def limits_of(
+    series: Series,
+    genesis: Genesis,
+    parties: Mapping[str, Party],
+    accounts: Mapping[str, Account],
+    balances: Iterable[tuple[str, int]],
+    amount: Callable[[int, str], A],
+    history: History | None = None,
+    locked: int = 0,
+) -> tuple[HolderLimit[A], ...]:
+    """The limits of a series, given its ``balances`` as (account, minor units), and the total that
+    is ``locked`` by holding periods. ``amount`` takes minor units and asset."""
+
+    def owner_of(account: str) -> Party:
+        if account not in accounts:  # A broken ledger may post to an account that nobody opened.
+            return Party(id=account, role="investor", public_key=b"", country=UNKNOWN_COUNTRY)
+        return parties[accounts[account].owner]
+
+    holdings = _Holdings(series, owner_of)
+    for account, minor in balances:
+        holdings.by_owner[owner_of(account)] += minor
+    reasons: Mapping[str, Sequence[ExcessReason]] = {}
+    if history and holdings.excesses():
+        reasons = _reasons(holdings, genesis, history(series.id))
+    limits = []
+    for field in holdings.limits:
+        limit = _measured(holdings, field, lambda minor: amount(minor, series.id), locked)
+        if limit.is_above:
+            limit = replace(limit, reasons=tuple(dict.fromkeys(reasons.get(field, ()))))
+        limits.append(limit)
+    return tuple(limits)
+
+
+def stated_limit(field: str, value: int) -> Decimal:
+    """The value of a field of ``Rules`` in percent, investors or days."""
+    return Decimal(value) / 10_000 if field.endswith("_e4") else Decimal(value)
+
+
+def _measured(
+    holdings: _Holdings, field: str, amount: Callable[[int], A], locked: int
+) -> HolderLimit[A]:
+    stated = stated_limit(field, holdings.limits[field])
+    limit: HolderLimit[A] = HolderLimit(series=holdings.series.id, name=NAMES[field], limit=stated)
+    if field == "hold_days":
+        return replace(limit, held=amount(locked))
+    used, allowed = max(holdings.uses(field), default=0), holdings.allowed(field)
+    headroom = max(0, allowed - used)
+    limit = replace(limit, is_above=used > allowed)
+    if field == "max_investors":
+        return replace(limit, used=Decimal(used), headroom=headroom)
+    headroom -= headroom % holdings.series.denomination
+    percent = round(Decimal(100 * used) / max(1, holdings.by_owner.total()), 2)
+    limit = replace(limit, used=percent, held=amount(used), headroom=amount(headroom))
+    if field == "max_share_e4":
+        largest = (id_ for id_, held in holdings.investors().items() if held == used)
+        return replace(limit, investor=min(largest, default=None))
+    owners = holdings.by_owner.items()
+    unknown = sum(held for owner, held in owners if owner.country == UNKNOWN_COUNTRY)
+    return replace(limit, unknown_country=amount(unknown))
+
+
+def _reasons(
+    final: _Holdings, genesis: Genesis, history: Iterable[Accepted]
+) -> Mapping[str, Sequence[ExcessReason]]:
+    """For each limit, the events that have raised its excess since it was last kept."""
+    id_, holdings = final.series.id, _Holdings(final.series, final.owner_of)
+    opening = first_state(genesis).values.get((kinds.SERIES, id_))
+    holdings.limits = opening.rules.limits if opening else {}
+    for (account, asset, _), minor in opening_balances(genesis).items():
+        if asset == id_:
+            holdings.by_owner[holdings.owner_of(account)] += minor
+    reasons = defaultdict[str, list[ExcessReason]](list)
+    for field in holdings.excesses():
+        reasons[field].append("opening-balances")
+    for step in history:
+        changes = Counter[Party]()
+        for posting in step.postings:
+            if posting.asset == id_:
+                changes[holdings.owner_of(posting.account)] += posting.delta
+        limits = _limits_after(step.body, id_, holdings.limits)
+        # Measuring scans all owners, so it is left to the few steps that can raise an excess.
+        may_raise = step.type in _REASONS and (any(changes.values()) or limits != holdings.limits)
+        before = holdings.excesses() if may_raise else Counter[str]()
+        holdings.by_owner.update(changes)
+        holdings.limits = limits
+        if not may_raise:
+            continue
+        is_buy_back = step.type == "OFFER_SETTLE" and changes.total() < 0
+        for field in holdings.excesses() - before:
+            if field not in before:  # Sales have removed the excess of all earlier reasons.
+                reasons[field].clear()
+            reasons[field].append("buy-back" if is_buy_back else _REASONS[step.type])
+    # A copy of the chain may lack blocks, and with them the true reason.
+    is_complete = holdings.by_owner == final.by_owner and holdings.limits == final.limits
+    return reasons if is_complete else {}
+
+
+def _limits_after(body: tx.Body | None, series: str, limits: dict[str, int]) -> dict[str, int]:
+    if isinstance(body, tx.SeriesDefine) and body.id == series:
+        return body.rules.limits
+    if not isinstance(body, tx.SeriesRestrict) or body.series != series:
+        return limits
+    changed = dict(limits)
+    for field in NAMES:
+        value = getattr(body, field)
+        if value is None:
+            changed.pop(field, None)
+        elif value is not msgspec.UNSET:
+            changed[field] = value
+    return changed

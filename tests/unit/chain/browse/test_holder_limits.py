@@ -1,0 +1,236 @@
+"""Limits on holders in ``show``, the summary, the report and the dashboard.
+
+The note has 1,000 USD outstanding. The bank ash holds 800 at home, the foreign investor ann 150,
+and zed, whose country is unknown, 50. The issuer's country is KZ.
+"""
+
+from __future__ import annotations
+
+import datetime
+import json
+import tomllib
+from decimal import Decimal
+
+import pytest
+
+import chainsim
+from chainsim.dashboard.app import App
+from chainsim.report import ledger
+from chainsim.report.story.events import event_rows
+from chainsim.report.summary.overview import overview_of
+from chainsim.report.wording.names import names_of
+from chainsim.testing import Cluster
+from tests.unit.chain.browse.market import day, sent
+from tests.unit.dashboard.support import live, screen, until
+
+pytestmark = pytest.mark.slow
+
+MARKET = """
+schema = 6
+name = "limits"
+duration = "30s"
+calendar.start = 2027-03-01
+validators = 4
+consensus.signatures = "fast"
+
+[genesis]
+include = "none"
+currencies = ["USD"]
+parties = [
+  { id = "mof", role = "ministry", country = "KZ", balance = ["9000 USD"] },
+  { id = "cb", role = "central-bank", country = "KZ" },
+  { id = "reg", role = "licensor", country = "KZ" },
+  { id = "ash", role = "bank", country = "KZ", balance = ["9000 USD", "800 USD NOTE"] },
+  { id = "elm", role = "bank", country = "AE", balance = ["9000 USD"] },
+  { id = "ann", role = "investor", custodian = "ash", country = "AE", balance = ["150 USD NOTE"] },
+  { id = "zed", role = "investor", custodian = "ash", country = "ZZ", balance = ["50 USD NOTE"] },
+]
+
+[[genesis.series]]
+id = "NOTE"
+instrument = "bond"
+coupon = "4%"
+issue_date = 2026-12-03
+maturity_date = 2028-12-03
+denomination = "10 USD"
+issuer_account = "mof/cash"
+price = 100
+"""
+ALL_LIMITS = {"max_abroad": "30%", "max_share": "22.5%", "max_investors": 5, "hold_days": 7}
+
+
+def market(rules: dict, *steps: dict) -> dict:
+    scenario = tomllib.loads(MARKET)
+    scenario["genesis"]["series"][0]["rules"] = rules
+    return scenario | {"steps": [{"at": f"{at}s"} | step for at, step in enumerate(steps, start=1)]}
+
+
+def transfer(source: str, target: str, face: int, code: str = "OK") -> dict:
+    leg = {"source": f"{source}/cash", "target": f"{target}/cash", "amount": f"{face} USD NOTE"}
+    return sent(source, "TRANSFER", **leg) | {"expect_code": code}
+
+
+def seizure(source: str, target: str, face: int) -> dict:
+    leg = {"source": f"{source}/cash", "target": f"{target}/cash", "amount": f"{face} USD NOTE"}
+    return sent("reg", "FORCED_TRANSFER", "cb", order="court", **leg)
+
+
+def restrict(**limits: int | None) -> dict:
+    return sent("mof", "SERIES_RESTRICT", "cb", series="NOTE", **limits)
+
+
+def offer(type_: str, **orders: int) -> list[dict]:
+    """An offer or a buy-back that all orders fill exactly."""
+    terms = {"id": "o", "amount": f"{sum(orders.values())} USD NOTE", "price": 100}
+    terms |= {"settlement_date": datetime.date(2027, 3, 1), "buyback": type_ == "TENDER"}
+    steps = [day(1), sent("mof", "OFFER_OPEN", "cb", **terms)]
+    for party, face in orders.items():
+        accounts = dict.fromkeys(("cash_account", "securities_account"), f"{party}/cash")
+        steps.append(sent(party, type_, offer="o", amount=f"{face} USD NOTE", **accounts))
+    return [*steps, sent("cb", "OFFER_CLOSE", offer="o"), sent("cb", "OFFER_SETTLE", offer="o")]
+
+
+def auction(**bids: int) -> list[dict]:
+    """An auction in which all bids win."""
+    total = 100 * sum(bids.values())
+    terms = {"id": "a", "series": "NOTE", "target": total, "settlement_days": 0}
+    steps, won = [day(1), sent("cb", "AUCTION_OPEN", **terms)], []
+    for party, face in bids.items():
+        bid = {"reference": 1, "amount": 100 * face}
+        accounts = dict.fromkeys(("cash_account", "securities_account"), f"{party}/cash")
+        steps.append(sent(party, "BID", auction="a", price=100, **bid, **accounts))
+        won.append(bid | {"dealer": party})
+    return [
+        *steps,
+        sent("cb", "AUCTION_CLOSE", auction="a", cutoff=100, amount=total),
+        sent("cb", "AUCTION_ALLOT", auction="a", allotments=won),
+        sent("cb", "AUCTION_SETTLE", auction="a"),
+    ]
+
+
+def limit_rows(run) -> list[str]:
+    return [row.text for row in overview_of(run.summary).figures if row.label == "limit"]
+
+
+def frame(scenario) -> str:
+    app = App(live(scenario), 1_000)
+    until(app.run, 20_000_000)
+    return screen(app, 80, 24)
+
+
+@pytest.fixture(scope="module")
+def run(tmp_path_factory):
+    """Ann buys 50 on the first day and 10 on the third. Then 260 are abroad, and 40 more fit."""
+    steps = day(1), transfer("ash", "ann", 50), day(2), day(3), transfer("ash", "ann", 10)
+    scenario = market(ALL_LIMITS, *steps, transfer("ash", "elm", 50, "E_ABROAD"))
+    return chainsim.run(scenario, out=tmp_path_factory.mktemp("limits"))
+
+
+def test_an_asset_has_each_limit_with_its_use_and_its_headroom(run, golden):
+    asset = run.chain.holders("NOTE")
+    abroad, share, investors, period = asset.limits
+    assert (abroad.limit, abroad.used, abroad.held.major, abroad.headroom.major) == (
+        30,
+        26,
+        260,
+        40,
+    )
+    assert abroad.unknown_country.major == 50
+    # 225 are allowed, but the 15 that are left hold only one denomination.
+    assert (share.limit, share.used, share.headroom.major) == (Decimal("22.5"), 21, 10)
+    assert share.investor == "ann"
+    assert (investors.limit, investors.used, investors.headroom) == (5, 2, 3)
+    assert (period.limit, period.held.major) == (7, 60)
+    assert not any(limit.is_above for limit in asset.limits)
+    assert run.chain.programme().tokens[0].limits == asset.limits
+    golden("browse-limits.txt", f"{asset!r}\n\n{run.chain.programme()!r}\n")
+
+
+def test_the_report_and_the_dashboard_have_the_same_figures(run):
+    [section] = ledger.measures(run.folder, run.scenario).limits
+    assert section.rows[0][1:4] == ("abroad", "26 % of 30 %", "40.00 USD")
+    text = frame(run.scenario)
+    assert "3  26 % of 30 %" in text
+    assert "NOTE abroad 26 % of 30 %, 40.00 USD left;" in text
+    assert "ash, NOTE: max 30 % abroad; 40.00 USD fits" in text
+
+
+def test_an_investors_page_says_when_it_may_sell(run):
+    ann = run.chain.account("ann")
+    days = None, datetime.date(2027, 3, 8), datetime.date(2027, 3, 10)
+    assert [(part.amount.major, part.first_day) for part in ann.sellable] == [
+        *zip((150, 50, 10), days, strict=True)
+    ]
+    assert " 50.00  USD of NOTE  from 2027-03-08" in repr(ann)
+    assert run.chain.account("ash").sellable == ()
+
+
+def test_a_refusal_gives_the_limit_and_the_amount_that_would_have_fitted(run):
+    reason = "at most 30 % of NOTE may be held abroad; 40.00 USD of NOTE would have fitted"
+    assert [entry.reason for entry in run.chain.find("refused").transactions] == [reason]
+    assert limit_rows(run) == [reason]
+    assert "above_limits" not in json.loads((run.folder / "summary.json").read_text())["highlights"]
+
+
+@pytest.mark.parametrize("sale", [offer("SUBSCRIBE", elm=200), auction(elm=200)])
+def test_a_lapsed_allotment_gives_them_too_and_fails_at_the_issuer(sale):
+    run = chainsim.run(market({"max_abroad": "30%"}, *sale))
+    # 30 % of 1,200 are 360, and 200 are abroad already.
+    reason = "at most 30 % of NOTE may be held abroad; 160.00 USD of NOTE would have fitted"
+    assert [entry.reason for entry in run.chain.find("lapsed").transactions] == [reason]
+    assert limit_rows(run) == [reason]
+    assert "elm, NOTE: max 30 % abroad; 160.00 USD fits" in frame(run.scenario)
+    [row] = (row for row in run.summary.money.details.worst if row.outcome == "failed")
+    assert row.reason == "lapsed: E_ABROAD"
+
+
+@pytest.mark.parametrize(
+    ("rules", "steps", "used", "reasons"),
+    [
+        ({"max_abroad": "10%"}, [transfer("ann", "ash", 50)], 15, ["opening-balances"]),
+        ({"max_abroad": "30%"}, [restrict(max_abroad_e4=0)], 20, ["lowered-limit"]),
+        ({"max_abroad": "30%"}, offer("TENDER", ash=500), 40, ["buy-back"]),
+        ({"max_share": "20%"}, [seizure("ash", "zed", 200)], 25, ["seizure"]),
+        ({"max_investors": 2}, [restrict(max_investors=1)], 2, ["lowered-limit"]),
+        # A raised limit is no reason, and neither is an excess that a sale has removed.
+        (
+            {"max_abroad": "10%"},
+            [seizure("ash", "ann", 100), restrict(max_abroad_e4=250_000)],
+            30,
+            ["opening-balances", "seizure"],
+        ),
+        (
+            {"max_abroad": "10%"},
+            [transfer("ann", "ash", 100), seizure("ash", "ann", 10)],
+            11,
+            ["seizure"],
+        ),
+    ],
+)
+def test_a_run_that_ends_above_a_limit_passes_and_gives_the_reasons(rules, steps, used, reasons):
+    run = chainsim.run(market(rules, *steps))
+    [shown], [summarised] = run.chain.holders("NOTE").limits, run.summary.highlights.above_limits
+    for limit in (shown, summarised):
+        assert (limit.is_above, limit.used, list(limit.reasons)) == (True, used, reasons)
+    assert run.ok
+
+
+def test_a_change_of_limits_is_worded_and_explains_the_excess_in_every_output(tmp_path):
+    change = restrict(max_abroad_e4=125_000, max_investors=0)
+    run = chainsim.run(market({"hold_days": 7}, change), out=tmp_path)
+    limits = "max_abroad 12.5 %, max_investors 0"
+    line = f"mof changes the limits on holders of NOTE to {limits}"
+    assert run.chain.transaction("mof#1").line == line
+    [event] = event_rows(run.summary, names_of(run.summary, run.scenario))
+    assert (event.event, event.details) == ("change of limits", f"by mof: NOTE {limits}")
+    excess = "above the limit, because of a new or lowered limit"
+    assert limit_rows(run) == [
+        f"NOTE, abroad: 20 % of 12.5 %; {excess}",
+        f"NOTE, investors: 2 of 0; {excess}",
+    ]
+    stored = json.loads((run.folder / "summary.json").read_text())["highlights"]["above_limits"]
+    assert (stored[0]["held"]["amount"], stored[0]["reasons"]) == (20_000, ["lowered-limit"])
+    cluster = Cluster(run.scenario)
+    cluster.run_for("5s")
+    assert cluster.programme() == run.chain.programme()
+    assert run.chain.verify()
