@@ -40,6 +40,7 @@ NAMES: Final[dict[str, LimitName]] = {
 _REASONS: Final[dict[str, ExcessReason]] = {
     "SERIES_RESTRICT": "lowered-limit",
     "FORCED_TRANSFER": "seizure",
+    "SECURITIES_CANCEL": "buy-back",
     "REDEEM": "redemption",
     "COMMODITY_REDEEM": "redemption",
     "AUCTION_SETTLE": "incomplete-sale",

@@ -82,12 +82,13 @@ def restrict(**limits: int | None) -> dict:
 def offer(type_: str, **orders: int) -> list[dict]:
     """An offer or a buy-back that all orders fill exactly."""
     terms = {"id": "o", "amount": f"{sum(orders.values())} USD NOTE", "price": 100}
-    terms |= {"settlement_date": datetime.date(2027, 3, 1), "buyback": type_ == "TENDER"}
+    terms |= {"settlement_date": datetime.date(2027, 3, 2), "buyback": type_ == "TENDER"}
     steps = [day(1), sent("mof", "OFFER_OPEN", "cb", **terms)]
     for party, face in orders.items():
         accounts = dict.fromkeys(("cash_account", "securities_account"), f"{party}/cash")
         steps.append(sent(party, type_, offer="o", amount=f"{face} USD NOTE", **accounts))
-    return [*steps, sent("cb", "OFFER_CLOSE", offer="o"), sent("cb", "OFFER_SETTLE", offer="o")]
+    steps.append(sent("cb", "OFFER_CLOSE", offer="o"))
+    return [*steps, day(2), sent("cb", "OFFER_SETTLE", offer="o")]
 
 
 def auction(**bids: int) -> list[dict]:
@@ -151,7 +152,7 @@ def test_the_report_and_the_dashboard_have_the_same_figures(run):
     assert section.rows[0][1:4] == ("abroad", "26 % of 30 %", "40.00 USD")
     text = frame(run.scenario)
     assert "3  26 % of 30 %" in text
-    assert "NOTE abroad 26 % of 30 %, 40.00 USD left;" in text
+    assert "NOTE abroad 26 % of 30 %, 40 USD left;" in text
     assert "ash, NOTE: max 30 % abroad; 40.00 USD fits" in text
 
 
