@@ -49,7 +49,7 @@ def limits(scene: Scene, width: int) -> list[Row]:
     """Lists each token's limits on holders; tokens with an excess come first."""
     tokens = [token for token in scene.register.programme.tokens if token.limits]
     tokens.sort(key=lambda token: not any(limit.is_above for limit in token.limits))
-    rows = []
+    rows: list[Row] = []
     for token in tokens[:MAX_SERIES]:
         text = f"{token.id} " + "; ".join(_limit(scene, limit) for limit in token.limits)
         style = "warn" if any(limit.is_above for limit in token.limits) else ""
