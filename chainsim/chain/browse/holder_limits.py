@@ -9,7 +9,7 @@ from chainsim.chain import lookup
 from chainsim.chain.browse.values import Amount, Sellable
 from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
-from nodes.ledger.outcomes.holder_limits import (
+from nodes.ledger.limit_use import (
     TRACED_TYPES,
     Accepted,
     History,

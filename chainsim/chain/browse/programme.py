@@ -13,8 +13,8 @@ from chainsim.chain.browse.values import Amount, Shown
 from chainsim.chain.state import LedgerState
 from chainsim.support.text.amounts import unit_of
 from nodes.ledger.conventions.currencies import USD, places_of
+from nodes.ledger.limit_use import History, HolderLimit
 from nodes.ledger.outcomes.custody import Custody, custody_of
-from nodes.ledger.outcomes.holder_limits import History, HolderLimit
 from nodes.ledger.store import kinds
 from nodes.ledger.values.records import UNKNOWN_COUNTRY, Series, Supply
 

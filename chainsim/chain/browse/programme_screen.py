@@ -13,8 +13,8 @@ from chainsim.chain.browse.wording import cut, link
 from chainsim.support.text.holder_limits import LABELS, above, usage
 from chainsim.support.text.prose import first_few
 from chainsim.support.text.quantities import plural
+from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.outcomes.custody import Custody
-from nodes.ledger.outcomes.holder_limits import HolderLimit
 
 LIMITS_TITLE: Final = "Limits on holders"
 LIMIT_COLUMNS: Final = ("limit", ">use", ">headroom", "note")

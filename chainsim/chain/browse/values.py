@@ -16,8 +16,8 @@ import msgspec
 
 from chainsim.chain.browse.layout import Screen, notebook_html, text_lines
 from chainsim.chain.browse.statement_values import Amount, Statement
+from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.outcomes.custody import Custody
-from nodes.ledger.outcomes.holder_limits import HolderLimit
 
 ROWS: Final = 20
 """The number of rows to which a screen cuts a long list."""

@@ -18,7 +18,7 @@ from chainsim.dashboard.sentences.wording import bar, short_amount, short_number
 from chainsim.support.text.columns import column_widths
 from chainsim.support.text.holder_limits import LABELS, usage
 from chainsim.support.text.prose import first_few
-from nodes.ledger.outcomes.holder_limits import HolderLimit
+from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
 
 LICENCES: Final = {"NONE": "no licence", "NOC_GRANTED": "preliminary approval"}

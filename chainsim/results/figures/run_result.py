@@ -41,7 +41,7 @@ from consensus.rejections import Rejection
 from consensus.types import Committee
 from consensus.types import Sequence as Height
 from nodes.block import Block
-from nodes.ledger.outcomes.holder_limits import HolderLimit
+from nodes.ledger.limit_use import HolderLimit
 from scenarios.schema import Scenario
 
 

@@ -10,8 +10,8 @@ from msgspec.structs import replace
 from chainsim.results.values.acts import RULINGS, Act, AssetTotal, is_refusal
 from chainsim.results.values.money.obligations import Kind
 from chainsim.results.values.work import Wait
+from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.outcomes.custody import Custody
-from nodes.ledger.outcomes.holder_limits import HolderLimit
 from nodes.ledger.values.codes import OK
 
 OrderFate = Literal["unsent", "lifted", "other"]

@@ -10,7 +10,7 @@ import msgspec
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural
 from nodes.ledger import transactions as tx
-from nodes.ledger.outcomes.holder_limits import (
+from nodes.ledger.limit_use import (
     NAMES,
     ExcessReason,
     HolderLimit,

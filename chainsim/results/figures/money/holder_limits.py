@@ -9,7 +9,7 @@ from chainsim.checks.results import all_receipts, body_in
 from chainsim.results.values.acts import AssetTotal
 from chainsim.support.text.amounts import unit_of
 from nodes.block import Block
-from nodes.ledger.outcomes.holder_limits import TRACED_TYPES, Accepted, HolderLimit, limits_of
+from nodes.ledger.limit_use import TRACED_TYPES, Accepted, HolderLimit, limits_of
 from nodes.ledger.values.codes import OK
 
 

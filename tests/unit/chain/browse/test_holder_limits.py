@@ -75,7 +75,7 @@ def seizure(source: str, target: str, face: int) -> dict:
     return sent("reg", "FORCED_TRANSFER", "cb", order="court", **leg)
 
 
-def restrict(**limits: int | None) -> dict:
+def restrict(**limits: float) -> dict:
     return sent("mof", "SERIES_RESTRICT", "cb", series="NOTE", **limits)
 
 
@@ -189,14 +189,14 @@ def test_a_lapsed_allotment_gives_them_too_and_fails_at_the_issuer(sale):
     ("rules", "steps", "used", "reasons"),
     [
         ({"max_abroad": "10%"}, [transfer("ann", "ash", 50)], 15, ["opening-balances"]),
-        ({"max_abroad": "30%"}, [restrict(max_abroad_e4=0)], 20, ["lowered-limit"]),
+        ({"max_abroad": "30%"}, [restrict(max_abroad=0)], 20, ["lowered-limit"]),
         ({"max_abroad": "30%"}, offer("TENDER", ash=500), 40, ["buy-back"]),
         ({"max_share": "20%"}, [seizure("ash", "zed", 200)], 25, ["seizure"]),
         ({"max_investors": 2}, [restrict(max_investors=1)], 2, ["lowered-limit"]),
         # A raised limit is no reason, and neither is an excess that a sale has removed.
         (
             {"max_abroad": "10%"},
-            [seizure("ash", "ann", 100), restrict(max_abroad_e4=250_000)],
+            [seizure("ash", "ann", 100), restrict(max_abroad=25)],
             30,
             ["opening-balances", "seizure"],
         ),
@@ -214,10 +214,11 @@ def test_a_run_that_ends_above_a_limit_passes_and_gives_the_reasons(rules, steps
     for limit in (shown, summarised):
         assert (limit.is_above, limit.used, list(limit.reasons)) == (True, used, reasons)
     assert run.ok
+    assert run.chain.find("refused").transactions == ()
 
 
 def test_a_change_of_limits_is_worded_and_explains_the_excess_in_every_output(tmp_path):
-    change = restrict(max_abroad_e4=125_000, max_investors=0)
+    change = restrict(max_abroad=12.5, max_investors=0)
     run = chainsim.run(market({"hold_days": 7}, change), out=tmp_path)
     limits = "max_abroad 12.5 %, max_investors 0"
     line = f"mof changes the limits on holders of NOTE to {limits}"
