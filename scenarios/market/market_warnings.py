@@ -117,7 +117,8 @@ def _countries(context: Context, neutral: Genesis) -> Iterator[str]:
     unstated = [it for it, other in pairs if it != other and it.id in owners and it.role != "mof"]
     for series in (it.series for it in context.definitions().values()) if unstated else ():
         taxed = (it.country for it in series.tax.countries) if series.tax else ()
-        if (country := unstated[0].country) in (*series.rules.countries, *taxed):
+        country = unstated[0].country
+        if country in (*series.rules.countries, *taxed) or "max_abroad_e4" in series.rules.limits:
             yield (
                 f"{series.id} treats {listed((it.id for it in unstated), 3)} as resident in "
                 f"{country} by default; state the country of each party"

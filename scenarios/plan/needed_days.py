@@ -1,8 +1,8 @@
 """Finds what needs an open business day in a scenario that opens none.
 
 A workload declares that need with ``NEEDS_DAYS``, and a transaction type with the trait "dated".
-Three rules need a day for some transactions only: a trade's settlement date, a claim's expiry, and
-a series' limit on transfers within a window of days.
+Four rules need a day for some transactions only: a trade's settlement date, a claim's expiry, a
+series' limit on transfers within a window of days, and its holding period.
 """
 
 from __future__ import annotations
@@ -29,9 +29,10 @@ from scenarios.workload.commodity import Commodity
 from scenarios.workload.coupons import Coupons
 from scenarios.workload.log import Log, LogRow
 from scenarios.workload.script import Script
+from scenarios.workload.verbs import Verbs
 
 _DATED: Final = tx.types_with("dated")
-_DATE_FIELDS: Final = frozenset({"expires", "settlement_date"})
+_DATE_FIELDS: Final = frozenset({"expires", "hold_days", "settlement_date"})
 _AFTER_THE_DATE: Final = ("", OK, E_LATE, E_FX_STALE, E_STALE_ATTEST)
 """The expected codes that a step can get only on an open day. Other refusals need none."""
 
@@ -103,6 +104,8 @@ def _dated_steps(scenario: Scenario) -> Iterator[str]:
 def _candidates(workload: Workload, context: Context, has_limits: bool) -> Iterator[Submission]:
     """The submissions that may need a day. Bulk load is planned only if a series has a limit."""
     steps = workload.steps if isinstance(workload, Script) else ()
+    if isinstance(workload, Verbs) and any(verb.hold_days for verb in workload.steps):
+        has_limits = True
     if has_limits or any(step.tx in _DATED or _DATE_FIELDS & step.body.keys() for step in steps):
         yield from workload.submissions(context)
 
@@ -111,7 +114,7 @@ def _rule_needs_day(
     body: tx.Body | None, last_day: date, limited: set[str], owners: dict[str, str]
 ) -> bool:
     """Whether a transaction meets a rule that depends on the date. ``limited`` has the series with
-    a window, and ``owners`` the owner of each account in genesis."""
+    a window or a holding period, and ``owners`` the owner of each account in genesis."""
 
     def is_limited(leg: tx.Leg) -> bool:
         has_one_owner = owners.get(leg.source, leg.source) == owners.get(leg.target, leg.target)
@@ -120,6 +123,8 @@ def _rule_needs_day(
     match body:
         case tx.ClaimAdd(expires=date() as expires):  # Without days, it would stay valid.
             return expires < last_day
+        case tx.SeriesRestrict(hold_days=int()):  # Without days, the period would never end.
+            return True
         case tx.DvpPropose():
             return bool(body.settlement_date) or any(map(is_limited, body.legs()))
         case tx.Body() if tx.deal_kind(body) == "transfer":

@@ -30,7 +30,7 @@ from scenarios.warning.even_load import lock_warnings
 from scenarios.warning.issue_rates import rate_warnings, verb_warnings
 from scenarios.warning.misleading import price_warnings
 from scenarios.warning.old_rules import upgrade_warnings
-from scenarios.warning.opening_holdings import holding_warnings
+from scenarios.warning.opening_holdings import holding_warnings, unknown_country_warnings
 from scenarios.warning.overridden import override_warnings
 from scenarios.warning.permissions import permission_warnings
 from scenarios.warning.replaced_keys import replaced_key_warnings
@@ -135,6 +135,7 @@ def _opening_holdings(valid: Valid) -> Iterator[str]:
     is_changed = any(path.startswith("genesis") for path in valid.read.overridden)
     if is_changed or not valid.read.source.is_shipped:
         yield from holding_warnings(valid.scenario)
+        yield from unknown_country_warnings(valid.scenario)
 
 
 def _short_days(valid: Valid) -> Iterable[str]:

@@ -20,9 +20,17 @@ from msgspec import inspect
 
 from nodes.ledger.conventions.currencies import CURRENCIES, PKR
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.transactions import BODIES, Body, Money, Pause, Transaction, body_of
+from nodes.ledger.transactions import (
+    BODIES,
+    Body,
+    Money,
+    Pause,
+    SeriesRestrict,
+    Transaction,
+    body_of,
+)
 from nodes.ledger.values import codes
-from nodes.ledger.values.records import MAX_AMOUNT
+from nodes.ledger.values.records import LIMITS, MAX_AMOUNT
 from scenarios.errors import did_you_mean, join, kind_of, quoted
 from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.support.keys import Keys
@@ -30,7 +38,13 @@ from scenarios.syntax.conversion import date_of, struct_type
 from scenarios.syntax.field_remedies import for_choice
 from scenarios.syntax.type_names import wanted
 from scenarios.values.money import Amount, Decimals, parse_amount, show_amount
-from scenarios.values.units import UnitError, parse_duration, ten_thousandths
+from scenarios.values.units import (
+    LIFTED,
+    UnitError,
+    parse_duration,
+    ten_thousandths,
+    without_percent_sign,
+)
 
 CODES: Final = tuple(
     sorted(name for name, value in vars(codes).items() if isinstance(value, str) and name == value)
@@ -109,8 +123,9 @@ def convert_fields(
     path: str = "",
 ) -> dict[str, Any]:
     """Apply ``convert(key, ledger name, type, value)`` to the plain values of a body, at any depth.
-    Drops fields that are None, and keeps unknown ones for ``read_body`` to report. With the
-    body's ``path``, ``convert`` gets the path of each field in place of its key."""
+    Drops fields that are None, unless that lifts a limit, and keeps unknown ones for ``read_body``
+    to report. With the body's ``path``, ``convert`` gets the path of each field in place of its
+    key."""
 
     def converted(key: str, name: str, type_: inspect.Type, value: Any) -> Any:
         core = _core(type_)
@@ -123,11 +138,19 @@ def convert_fields(
     known, short = _fields_of(cls)
     found = dict(fields)
     for key, value in fields.items():
-        if value is None:
+        name = key if key in known else short.get(key)
+        if name and _lifts(cls, name, value):
+            found[key] = LIFTED
+        elif value is None:
             del found[key]
-        elif name := key if key in known else short.get(key):
+        elif name:
             found[key] = converted(join(path, key), name, known[name].type, value)
     return found
+
+
+def _lifts(cls: type, name: str, value: Any) -> bool:
+    """Whether a value lifts a limit on holders. TOML has no null, so a word stands for it."""
+    return cls is SeriesRestrict and name in LIMITS and value in (None, LIFTED)
 
 
 def convert_amounts(
@@ -159,7 +182,7 @@ def unit_of(type_: inspect.Type, name: str) -> str:
 def _is_amount(type_: inspect.IntType, name: str) -> bool:
     """Whether a whole-number field holds an amount, and not a count, a rate or a time."""
     is_unbounded = type_.lt is None and type_.le in (None, MAX_AMOUNT)
-    return is_unbounded and not name.endswith((_E4, _US, "_days"))
+    return is_unbounded and not name.endswith((_E4, _US, "_days", "_investors"))
 
 
 def write_body(body: Body) -> dict[str, Any]:
@@ -168,6 +191,8 @@ def write_body(body: Body) -> dict[str, Any]:
         "", msgspec.to_builtins(body, builtin_types=(bytes, datetime.date))
     )
     del fields["type"]
+    if isinstance(body, SeriesRestrict):
+        fields |= {name: LIFTED for name in LIMITS if getattr(body, name) is None}
     return fields
 
 
@@ -235,6 +260,9 @@ def _struct(cls: type, fields: Any, path: str, report: Report) -> dict[str, Any]
         name = key if key in known else short.get(key)
         if name is None:
             report(join(path, key), f"unknown field{did_you_mean(key, short)}")
+            continue
+        if _lifts(cls, name, value):
+            plain[name] = None
             continue
         try:
             plain[name] = _value(known[name].type, name, value, join(path, key), report)
@@ -315,6 +343,8 @@ def _core(type_: inspect.Type) -> inspect.Type:
 
 
 def _integer(type_: inspect.IntType, name: str, value: Any) -> Any:
+    if name in LIMITS and name.endswith(_E4):
+        value = without_percent_sign(value)
     if name.endswith(_E4) and isinstance(value, str | int | Decimal) and value is not True:
         return ten_thousandths(value)
     if isinstance(value, str):

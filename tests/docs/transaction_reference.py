@@ -26,6 +26,8 @@ E4_UNITS = {
     "OFFER_OPEN.price": "per 100 of face value, or per unit of a commodity",
     "value": "per 100 of face value",
     "haircut": "percent",
+    "max_abroad": "percent",
+    "max_share": "percent",
     "cutoff": "per 100 of face value, or percent if bids are rates",
     "FX_FIX.rate": "units per US dollar",
     "PRICE_FIX.price": "home currency per unit",

@@ -172,6 +172,38 @@ def test_a_released_deployment_upgrades_to_the_latest_rules_and_pays_a_reference
     assert collected(chainsim)["rules_version"] == rules
 
 
+async def upgrade_and_limit_holders(network: Network) -> None:
+    series = "PIB-5Y-05MAR2024"
+
+    async def restrict(limit: str) -> str:
+        body = f'series = "{series}", max_investors = {limit}'
+        return (await network.submit("mof", operation_of("SERIES_RESTRICT", body), "sbp")).code
+
+    buyer = f'id = "ida", role = "investor", public_key = "{"ab" * 32}"'
+    account = 'id = "ida/bonds", owner = "ida"'
+    for type_name, body in (("PARTY_REGISTER", buyer), ("ACCOUNT_OPEN", account)):
+        assert (await network.submit("bank-a", operation_of(type_name, body))).code == "OK"
+    legs = f'source = "bank-a/bonds", target = "ida/bonds", amount = "10000000 {series}"'
+    purchase = operation_of("TRANSFER", legs)
+    assert await restrict("0") == "E_SCHEMA"
+    upgrade = operation_of("RULES_UPGRADE", "version = 10")
+    assert (await network.submit("v0", upgrade, "v1", "v2")).code == "OK"
+    assert await restrict("0") == "OK"
+    await network.stop(*VALIDATORS)
+    await network.start()
+    assert (await network.submit("bank-a", purchase)).code == "E_HOLDERS"
+    assert await restrict('"none"') == "OK"
+    assert (await network.submit("bank-a", purchase)).code == "OK"
+
+
+def test_a_released_deployment_upgrades_gets_a_limit_and_refuses_a_purchase(
+    chainsim, tmp_path: Path
+) -> None:
+    restored("0bd4a0e", "pbft", tmp_path)
+    operate(tmp_path, upgrade_and_limit_holders)
+    assert collected(chainsim)["rules_version"] < 10, "the genesis keeps its version"
+
+
 async def upgrade_and_draw_credit(network: Network) -> None:
     series = "PIB-5Y-05MAR2024"
     terms = operation_of("COLLATERAL_SET", f'series = "{series}", value = 98, haircut = 5')

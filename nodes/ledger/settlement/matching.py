@@ -48,7 +48,7 @@ def match(ctx: TxContext, body: DvpMatch) -> None:
     for lot in instruction.legs:
         verified_account(ctx, lot.source)
         check_inflow(ctx, verified_account(ctx, lot.target))
-    today = ctx.today_or_first()
+    today = ctx.today() if ctx.get(DAY) else ctx.genesis.first_business_day
     matched = replace(instruction, status="MATCHED", arrival=queue.enter(ctx), matched_on=today)
     ctx.put((DVP, body.id), matched)
     ctx.note("dvp", body.id)

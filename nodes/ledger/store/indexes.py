@@ -110,12 +110,23 @@ class Written:
     later, so only a committed state can list that.
     """
 
-    __slots__ = ("_changes", "_keys", "_seen")
+    __slots__ = ("_changes", "_has_accounts", "_keys", "_searched", "_seen")
 
     def __init__(self, changes: dict[Key, object]) -> None:
         self._changes: Final = changes
         self._keys: Final[dict[Key, dict[str, Key]]] = {}
         self._seen = 0
+        self._searched = 0
+        self._has_accounts = False
+
+    def has_accounts(self) -> bool:
+        """Whether an account was written. This is much cheaper than ``members``."""
+        changes = self._changes
+        for key in islice(reversed(changes), len(changes) - self._searched):
+            if key[0] == kinds.ACCOUNT:
+                self._has_accounts = True
+        self._searched = len(changes)
+        return self._has_accounts
 
     def members(self, name: Key) -> dict[str, bool]:
         """The ids in the index ``name`` that were written, each with whether it is still listed."""

@@ -408,6 +408,11 @@ def set_tax_rate(desk: Desk) -> Sample:
     return "mof", _body("TAX_RATE_SET", series="taxed", party="ali", rate_e4=0), ("sbp",)
 
 
+def restrict_series(desk: Desk) -> Sample:
+    limits = {"max_abroad_e4": 300_000, "max_share_e4": None, "max_investors": 5, "hold_days": 7}
+    return "mof", _body("SERIES_RESTRICT", series="pib-51-3y", **limits), ("sbp",)
+
+
 GOLD_E4 = 272_000 * 10_000
 """PKR per fine ounce."""
 
@@ -524,6 +529,7 @@ SAMPLES: dict[str, tuple[Callable[[Desk], Sample], ...]] = {
     "EVIDENCE": (give_evidence,),
     "RATE_FIX": (fix_rate,),
     "TAX_RATE_SET": (set_tax_rate,),
+    "SERIES_RESTRICT": (restrict_series,),
     "PRICE_FIX": (fix_price,),
     "VAULT_ATTEST": (attest_vault,),
     "COMMODITY_MINT": (mint_commodity,),

@@ -18,7 +18,7 @@ from nodes.ledger.values import details
 from nodes.ledger.values.codes import E_DUP
 
 VALUES = {"amount": 15, "other": 20, "asset": "PHP", "name": "a/cash", "bid": 7, "state": "REVOKED"}
-VALUES |= {"count": 3, "date": "2027-03-01"}
+VALUES |= {"count": 3, "date": "2027-03-01", "percent": "12.5"}
 RELEASED = [
     "licence of a/cash is REVOKED",
     "a/cash has 15 PHP free",
@@ -102,7 +102,8 @@ def test_the_highest_rate_is_shown_as_a_percentage() -> None:
 
 
 NO_AMOUNTS = """
-    EARLIEST_YEAR IN_PROGRESS LATEST_YEAR MAX_COUPONS MAX_HOLDER_RATES MAX_WAITING
+    EARLIEST_YEAR IN_PROGRESS LATEST_YEAR MAX_COUPONS MAX_HOLD_DAYS MAX_HOLDER_RATES MAX_INVESTORS
+    MAX_WAITING
     MAX_WAITING_PER_PARTY MAX_WEEKS MAX_WHOLE_YEARS MAX_YEARS OPEN_ENDED PKR SUBSCRIBE USD
     __module__ __name__ account any_currency asset backing buyer code counterparty country coupons
     culprit currencies currency custom_terms date effective entered epoch exchanges expires
@@ -121,6 +122,7 @@ NO_AMOUNTS_IN = {
     "days": ("rate", "wanted"),
     "dvp": ("due",),
     "holidays": ("new[0]",),
+    "limits": ("whole", "fraction", "refusal.detail"),  # a percentage, and a template's text
     "offer_settlement": ("face",),  # in a receipt's data
     "offers": ("due",),
     "parties": ("taken",),
@@ -129,7 +131,7 @@ NO_AMOUNTS_IN = {
     "series": ("other",),
     "units": ("allowed[0]",),
     # These name their unit or their field in a scenario, or have a ``Problem.readable``.
-    "validation": ("MAX_AMOUNT", "MAX_COUPON_E4", "preset.denomination"),
+    "validation": ("MAX_AMOUNT", "MAX_COUPON_E4", "preset.denomination", "wording"),
     "validators": ("wanted",),
 }
 """By module, the expressions whose names could also be those of an amount."""

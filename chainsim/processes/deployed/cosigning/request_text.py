@@ -13,6 +13,7 @@ from chainsim.processes.deployed.folder import Folder
 from chainsim.support.text.amounts import amount, genesis_units
 from nodes.ledger.conventions.currencies import PLAIN_UNITS
 from nodes.ledger.transactions import Money, SeriesDefine, Transaction
+from nodes.ledger.values.records import LIMITS
 
 AMOUNTS: Final = frozenset(
     {"amount", "denomination", "target", "minimum", "increment"}
@@ -59,7 +60,9 @@ def _rows(
             yield from _rows(folder, transaction, f"{label}[{index}]{path[len(label) :]}", item)
     elif isinstance(value, bool):
         yield label, "yes" if value else "no"
-    elif value == 0 and path.startswith("rules."):
+    elif value is None and path in LIMITS:
+        yield label, "lifted"
+    elif value == 0 and path.startswith("rules.") and path.removeprefix("rules.") not in LIMITS:
         yield label, "no limit"
     elif isinstance(value, bytes):
         yield label, value.hex()
