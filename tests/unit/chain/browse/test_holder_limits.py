@@ -224,7 +224,10 @@ def test_a_change_of_limits_is_worded_and_explains_the_excess_in_every_output(tm
     line = f"mof changes the limits on holders of NOTE to {limits}"
     assert run.chain.transaction("mof#1").line == line
     [event] = event_rows(run.summary, names_of(run.summary, run.scenario))
-    assert (event.event, event.details) == ("change of limits", f"by mof: NOTE {limits}")
+    assert (event.event, event.details) == (
+        "change of limits",
+        f"by the finance ministry: NOTE {limits}",
+    )
     excess = "above the limit, because of a new or lowered limit"
     assert limit_rows(run) == [
         f"NOTE, abroad: 20 % of 12.5 %; {excess}",
