@@ -192,7 +192,7 @@ def _columns(
     has_served = shows_served(rows)
     if has_served:
         figures.append(_served(groups))
-    if is_behind(rows):
+    if is_behind(rows) or any(row.load and row.load.ends_in_outage for row in rows):
         figures.append(_limits(groups))
     for name, metric in METRICS.items():
         if metric.has_column and not (has_served and name in WHOLE_RUN_RATES):

@@ -71,7 +71,9 @@ def load_outcome(load: ServedLoad) -> str:
     """A table's cell: that the network kept up, or else what limited it."""
     if limit := limit_of(load):
         return limit.name
-    return KEEPS_UP if load.keeps_up else UNKNOWN
+    if not load.keeps_up:
+        return UNKNOWN
+    return "ends in an outage" if load.ends_in_outage else KEEPS_UP
 
 
 def load_text(load: ServedLoad, figures: Mapping[str, Measured]) -> str:
@@ -81,6 +83,8 @@ def load_text(load: ServedLoad, figures: Mapping[str, Measured]) -> str:
     served = f"served {rate(load.served_per_hour, things)}"
     if load.keeps_up is not None:
         served += GAP + (KEEPS_UP if load.keeps_up else "falls behind")
+    if load.keeps_up and load.ends_in_outage:
+        served += " until an outage"
     lines = [f"{offered}{GAP}{served}"]
     if things:
         transactions = rate(load.transactions_each * load.offered_per_hour, "transactions")

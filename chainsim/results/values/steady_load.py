@@ -79,6 +79,8 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     """The part of ``refused`` in which the payer lacked cash or securities."""
     unplanned: int = 0
     """The trades that were left out of the plan, because no buyer could pay."""
+    ends_in_outage: bool = False
+    """Whether the last arrival met an outage. That may come too late for the backlog to grow."""
     behind_us: tuple[int, int] | None = None
     """The first period of the load in which the network fell behind."""
     outage_us: int = 0

@@ -95,6 +95,8 @@ def test_wrong_load_is_refused_before_any_run(chainsim: Chainsim, arguments, mes
         ("sandbox", 100, ["genesis.policies.request_window=2"], "the clients' windows (not the"),
         ("sandbox", 100, TINY_BLOCKS, "limit: consensus.block_max_txs"),
         ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=0s for=4s"], "limit: an outage"),
+        ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=2700ms for=9s"], "keeps up until an outage"),
+        ("sandbox", "1.25", [], "1.25/s offered for 2 s · served 1.25/s"),
         ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=2s for=2s"], "after 1 s without service"),
         ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=2s"], "served unknown · falls behind"),
         ("sandbox", 40, ["--fault=partition groups=bank-a at=1s for=5s"], "a client without"),

@@ -104,7 +104,10 @@ def _served(
     results, still_open = codes.total(), sum(row.open for row in rows)
     length_us = sum(stop_us - start_us for start_us, stop_us in (it.planned_us for it in periods))
     behind = [period for period in periods if period.is_behind]
-    served: Fraction | None = Fraction(results * HOUR_US, max(1, length_us))
+    # The last arrival's interval may reach past the end, which must not raise the rate.
+    served: Fraction | int | None = min(
+        Fraction(results * HOUR_US, max(1, length_us)), workload.rate
+    )
     if behind:
         # The periods in which the network kept up say nothing about its limit.
         paced_us = sum(period.pace_us for period in behind)
@@ -127,6 +130,7 @@ def _served(
         lacked_funds=codes[E_FREE_BAL] + codes[E_FUNDS],
         behind_us=behind[0].planned_us if behind else None,
         outage_us=requests.outages.within(*behind[0].planned_us) if behind else 0,
+        ends_in_outage=any(row.due_us in requests.outages for row in rows[-1:]),
         delay=_main_delay(requests, index, behind[0]) if behind else None,
     )
 
