@@ -112,13 +112,13 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     rate: Percent | None = None
     """In place of ``price``, for a series that is bid in yields or coupon rates."""
     max_abroad: ShareLimit | None = None
-    """The most that owners abroad may hold."""
+    """The percentage that owners abroad may hold, or ``none``."""
     max_share: ShareLimit | None = None
-    """The most that one investor may hold."""
+    """The percentage that one investor may hold, or ``none``."""
     max_investors: Annotated[int, msgspec.Meta(ge=0, le=MAX_INVESTORS)] | Literal["none"] | None = (
         None
     )
-    """The most investors."""
+    """The maximum number of investors."""
     hold_days: Annotated[int, msgspec.Meta(ge=1, le=MAX_HOLD_DAYS)] | Literal["none"] | None = None
     """The calendar days before an investor may resell."""
     by: str | None = None

@@ -73,9 +73,10 @@ def _other_business(draw: Stream) -> list[Business]:
     cash = [{"issue": "8 USD", "to": "bank"}, {"redeem": "9 USD", "from": "bank"}]
     firm = [{"onboard": "firm", "as": "exchange"}, {"license": "firm"} | stage]
     seats = [{"admit": candidate}, {"expel": draw.pick((candidate, candidate, "ministry"))}]
+    limit = {"restrict": "LONG", "max_investors": 2}  # which Ida and Joe meet in any order
     return [
         draw.pick((Business(gold, ("vault",)), Business(cash))),
-        Business([{"freeze": frozen}, {"unfreeze": frozen}]),
+        Business([{"freeze": frozen}, {"unfreeze": frozen}, limit]),
         Business(firm, ("regulator", draw.pick(("registrar", "firm")))),
         Business([{"onboard": "saver", "by": "west"}, {"suspend": "idle"}], ("regulator", "west")),
         Business([move, {"revoke": "east"}], ("regulator", "east", move["to"])),
