@@ -12,7 +12,7 @@ from chainsim.chain import queries
 from chainsim.chain.browse.holder_limits import stored_history
 from chainsim.chain.browse.layout import Section
 from chainsim.chain.browse.programme import programme_of
-from chainsim.chain.browse.programme_screen import custody_section, limits_section, programme_screen
+from chainsim.chain.browse.programme_screen import custody_section, limit_sections, programme_screen
 from chainsim.chain.database import Database, Unreadable, opened
 from chainsim.chain.origin import read_origin
 from chainsim.chain.state import LedgerState, NoState, read_state
@@ -75,7 +75,6 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
     custody = []
     if programme and not tokens and any(firm.customers for firm in programme.custody):
         custody.append(custody_section(programme.custody, {}, None))
-    limits = limits_section(programme.tokens if programme else (), None)
     return LedgerMeasures(
         receipts=tuple((type_ or "(not executed)", code, count) for type_, code, count in receipts),
         totals=tuple(
@@ -89,7 +88,7 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
         holdings=len(rows),
         programme=programme_screen(programme, None).sections if programme and tokens else (),
         custody=custody,
-        limits=[limits] if limits.rows else (),
+        limits=limit_sections(programme.limits, programme.units, None) if programme else (),
     )
 
 

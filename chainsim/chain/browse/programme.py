@@ -62,6 +62,14 @@ class Programme(Shown, frozen=True, kw_only=True):
     exchanges: tuple[Exchange, ...]
     custody: tuple[Custody[Amount], ...]
 
+    @property
+    def limits(self) -> list[HolderLimit[Amount]]:
+        return [limit for token in self.tokens for limit in token.limits]
+
+    @property
+    def units(self) -> dict[str, str]:
+        return {token.id: token.unit for token in self.tokens}
+
 
 class _Sums:
     """The holdings and the settled trades of one series, in minor units."""

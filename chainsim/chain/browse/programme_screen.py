@@ -4,20 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
-from typing import Final
 
 from chainsim.chain.browse.layout import Screen, Section, TableRow
 from chainsim.chain.browse.programme import Programme, Token, percent
 from chainsim.chain.browse.values import Amount
 from chainsim.chain.browse.wording import cut, link
-from chainsim.support.text.holder_limits import LABELS, above, usage
+from chainsim.support.text.holder_limits import LABELS, excess, usage
 from chainsim.support.text.prose import first_few
 from chainsim.support.text.quantities import plural
 from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.outcomes.custody import Custody
-
-LIMITS_TITLE: Final = "Limits on holders"
-LIMIT_COLUMNS: Final = ("limit", ">use", ">headroom", "note")
 
 
 def programme_screen(value: Programme, limit: int | None) -> Screen:
@@ -31,41 +27,49 @@ def programme_screen(value: Programme, limit: int | None) -> Screen:
         Section("", [(_cap(value),)]),
         Section("Tokens", list(map(_row, tokens)), columns, omitted),
         Section("", remarks),
-        limits_section(value.tokens, limit),
+        *limit_sections(value.limits, value.units, limit),
         Section("Exchanges", licences, ("exchange", "licence", "name"), further),
     ]
     if any(firm.customers for firm in value.custody):
-        units = {token.id: token.unit for token in value.tokens}
-        sections.append(custody_section(value.custody, units, limit))
+        sections.append(custody_section(value.custody, value.units, limit))
     title = f"Programme after block {value.height:,}: {plural(len(value.tokens), 'token')}"
     return Screen(title, [section for section in sections if section.rows])
 
 
-def limits_section(tokens: Sequence[Token], limit: int | None) -> Section:
-    """The limits on the holders of all tokens; those with an excess come first."""
+def limit_sections(
+    limits: Sequence[HolderLimit[Amount]], units: Mapping[str, str], max_rows: int | None
+) -> list[Section]:
+    """The table of some limits on holders, and the reasons for any excess; without empty sections.
+    ``units`` are by series."""
+    exceeded = [limit for limit in limits if limit.is_above]
+    first = {limit.series for limit in exceeded}
     rows: list[TableRow] = []
-    for token in sorted(tokens, key=lambda token: not any(each.is_above for each in token.limits)):
-        rows += ((link(token.id, "asset"), *row) for row in limit_rows(token.limits, token.unit))
-    shown, omitted = cut(rows, limit)
-    return Section(LIMITS_TITLE, shown, ("token", *LIMIT_COLUMNS), omitted)
+    for limit in sorted(limits, key=lambda limit: limit.series not in first):
+        token = link(limit.series, "asset")
+        rows += ((token, *row) for row in _limit_rows(limit, units[limit.series]))
+    shown, omitted = cut(rows, max_rows)
+    sections = [
+        Section("Limits on holders", shown, ("token", "limit", ">use", ">headroom"), omitted),
+        Section("", [(f"{excess(limit)}.",) for limit in exceeded[:max_rows]]),
+    ]
+    return [section for section in sections if section.rows]
 
 
-def limit_rows(limits: Sequence[HolderLimit[Amount]], unit: str) -> Iterator[TableRow]:
-    """The rows under ``LIMIT_COLUMNS`` for a series whose amounts have this unit."""
-    for limit in limits:
-        headroom, notes = "-", [limit.investor or ""]
-        if isinstance(limit.headroom, Amount):
-            headroom = f"{limit.headroom.major:,f} {unit}"
-        elif limit.headroom is not None:
-            headroom = f"{limit.headroom:,}"
-        elif limit.held:
-            notes.append(f"{limit.held.major:,f} {unit} locked")
-        if limit.is_above:
-            notes.append(above(limit))
-        yield LABELS[limit.name], usage(limit), headroom, "; ".join(filter(None, notes))
-        if limit.unknown_country and limit.unknown_country.minor:
-            unknown = f"{limit.unknown_country.major:,f} {unit}"
-            yield "unknown country", unknown, "", "counted as abroad"
+def _limit_rows(limit: HolderLimit[Amount], unit: str) -> Iterator[TableRow]:
+    label, headroom = LABELS[limit.name], "-"
+    if limit.investor:
+        label += f" ({limit.investor})"
+    if limit.is_above:
+        headroom = "above the limit"
+    elif isinstance(limit.headroom, Amount):
+        headroom = f"{limit.headroom.major:,f} {unit}"
+    elif limit.headroom is not None:
+        headroom = f"{limit.headroom:,}"
+    yield label, usage(limit), headroom
+    if limit.unknown_country and limit.unknown_country.minor:
+        yield "of which unknown country", f"{limit.unknown_country.major:,f} {unit}", "-"
+    if limit.name == "hold_days" and limit.held and limit.held.minor:
+        yield "locked by it", f"{limit.held.major:,f} {unit}", "-"
 
 
 def custody_section(
@@ -131,7 +135,7 @@ def _remarks(value: Programme) -> Iterator[str]:
     if any(token.abroad is None for token in held):
         yield "The share held abroad is unknown if the issuer has no country."
     if any(token.abroad and token.unknown_country.minor for token in held):
-        names = {limit.name for token in held for limit in token.limits}
+        names = {limit.name for limit in value.limits}
         exception = ", except by a limit" if "max_abroad" in names else ""
         yield f"Some holders have no country, and are not counted as abroad{exception}."
     if outside := [token.id for token in held if token.cap_used and not token.cap_used.minor]:

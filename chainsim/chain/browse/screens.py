@@ -13,13 +13,7 @@ from chainsim.chain.browse.layout import Cell, Link, Screen, Section, TableRow
 from chainsim.chain.browse.life import WAITS
 from chainsim.chain.browse.overview import overview
 from chainsim.chain.browse.programme import Programme
-from chainsim.chain.browse.programme_screen import (
-    LIMIT_COLUMNS,
-    LIMITS_TITLE,
-    custody_section,
-    limit_rows,
-    programme_screen,
-)
+from chainsim.chain.browse.programme_screen import custody_section, limit_sections, programme_screen
 from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.statement_screen import statement_sections
 from chainsim.chain.browse.wording import (
@@ -229,10 +223,9 @@ def _asset(asset: values.Asset, source: Source, limit: int | None) -> Screen:
     holders = Section(title, rows, ("account", ">balance", ">share", "owner"), omitted)
     supply = f"{money(source, asset.supply)} in {plural(len(asset.holders), 'account')}"
     terms = facts([("supply", supply), *_terms(asset, source)])
-    limit_unit = source.subjects.units.series.get(asset.id, "")
-    limits = Section(LIMITS_TITLE, list(limit_rows(asset.limits, limit_unit)), LIMIT_COLUMNS)
+    limits = limit_sections(asset.limits, source.subjects.units.series, None)
     instrument = asset.terms.get("instrument", "cash")
-    return Screen(f"Asset {asset.id}: {instrument}", [terms, limits, holders])
+    return Screen(f"Asset {asset.id}: {instrument}", [terms, *limits, holders])
 
 
 def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:

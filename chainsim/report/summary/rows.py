@@ -38,7 +38,7 @@ from chainsim.results.values.summary import OF_WORKLOAD, FaultLine, NodeLine, Ru
 from chainsim.results.values.window import labelled
 from chainsim.results.wording.branches import scope
 from chainsim.results.wording.changes import entry_failure
-from chainsim.support.text.holder_limits import LABELS, above, usage
+from chainsim.support.text.holder_limits import excess
 from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural, seconds
@@ -242,8 +242,7 @@ def _holder_limits(summary: RunSummary) -> Iterator[Row]:
     """The limits that the run ends above, and the first refusal or lapse at each limit."""
     highlights = summary.highlights or Highlights()
     for limit in highlights.above_limits or ():
-        text = f"{limit.series}, {LABELS[limit.name]}: {usage(limit)}; {above(limit)}"
-        yield Row("limit", on_branch(summary, text), "amount", "warning")
+        yield Row("limit", on_branch(summary, excess(limit)), "amount", "warning")
     by_limit: dict[object, list[Act]] = {}
     for act in sorted(highlights.all_acts, key=lambda act: act.first_us or 0):
         if act.detail and act.kind != "ruling":

@@ -48,11 +48,12 @@ def usage(limit: HolderLimit[Any]) -> str:
     return stated if limit.used is None else f"{figure(limit.name, limit.used)} of {stated}"
 
 
-def above(limit: HolderLimit[Any]) -> str:
-    """The mark of an exceeded limit, with its reasons."""
+def excess(limit: HolderLimit[Any]) -> str:
+    """A clause on an exceeded limit, with its reasons."""
+    text = f"{limit.series} is above its limit ({LABELS[limit.name]}: {usage(limit)})"
     if not limit.reasons:
-        return "above the limit, for an unknown reason"
-    return f"above the limit, because of {listed([_REASONS[each] for each in limit.reasons])}"
+        return f"{text}, for an unknown reason"
+    return f"{text}, because of {listed([_REASONS[each] for each in limit.reasons])}"
 
 
 def stated_changes(body: tx.SeriesRestrict) -> str:

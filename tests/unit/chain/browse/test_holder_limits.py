@@ -14,16 +14,22 @@ from decimal import Decimal
 import pytest
 
 import chainsim
+from chainsim.chain.browse.programme import programme_of
+from chainsim.chain.database import opened
+from chainsim.chain.origin import read_origin
+from chainsim.chain.state import read_state
 from chainsim.dashboard.app import App
 from chainsim.report import ledger
 from chainsim.report.story.events import event_rows
 from chainsim.report.summary.overview import overview_of
 from chainsim.report.wording.names import names_of
+from chainsim.support.text.holder_limits import excess
 from chainsim.testing import Cluster
 from tests.unit.chain.browse.market import day, sent
 from tests.unit.dashboard.support import live, screen, until
 
-pytestmark = pytest.mark.slow
+# The market has a holder without a country, and some opening balances above a limit.
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::chainsim.ScenarioWarning")]
 
 MARKET = """
 schema = 6
@@ -44,6 +50,7 @@ parties = [
   { id = "elm", role = "bank", country = "AE", balance = ["9000 USD"] },
   { id = "ann", role = "investor", custodian = "ash", country = "AE", balance = ["150 USD NOTE"] },
   { id = "zed", role = "investor", custodian = "ash", country = "ZZ", balance = ["50 USD NOTE"] },
+  { id = "oak", role = "bank", country = "SG", balance = ["9000 USD"] },
 ]
 
 [[genesis.series]]
@@ -174,13 +181,13 @@ def test_a_refusal_gives_the_limit_and_the_amount_that_would_have_fitted(run):
 
 
 @pytest.mark.parametrize("sale", [offer("SUBSCRIBE", elm=200), auction(elm=200)])
-def test_a_lapsed_allotment_gives_them_too_and_fails_at_the_issuer(sale):
+def test_a_lapsed_allotment_gives_them_too(sale):
     run = chainsim.run(market({"max_abroad": "30%"}, *sale))
-    # 30 % of 1,200 are 360, and 200 are abroad already.
-    reason = "at most 30 % of NOTE may be held abroad; 160.00 USD of NOTE would have fitted"
+    # 200 are abroad already. 340 of 1,140 are within 30 %, but 350 of 1,150 are not.
+    reason = "at most 30 % of NOTE may be held abroad; 140.00 USD of NOTE would have fitted"
     assert [entry.reason for entry in run.chain.find("lapsed").transactions] == [reason]
     assert limit_rows(run) == [reason]
-    assert "elm, NOTE: max 30 % abroad; 160.00 USD fits" in frame(run.scenario)
+    assert "elm, NOTE: max 30 % abroad; 140.00 USD fits" in frame(run.scenario)
     [row] = (row for row in run.summary.money.details.worst if row.outcome == "failed")
     assert row.reason == "lapsed: E_ABROAD"
 
@@ -193,6 +200,8 @@ def test_a_lapsed_allotment_gives_them_too_and_fails_at_the_issuer(sale):
         ({"max_abroad": "30%"}, offer("TENDER", ash=500), 40, ["buy-back"]),
         ({"max_share": "20%"}, [seizure("ash", "zed", 200)], 25, ["seizure"]),
         ({"max_investors": 2}, [restrict(max_investors=1)], 2, ["lowered-limit"]),
+        # 200 + 250 fit into 30 % of 1,500. Then oak's 250 lapse, and 450 of 1,250 are abroad.
+        ({"max_abroad": "30%"}, offer("SUBSCRIBE", elm=250, oak=250), 36, ["incomplete-sale"]),
         # A raised limit is no reason, and neither is an excess that a sale has removed.
         (
             {"max_abroad": "10%"},
@@ -228,10 +237,10 @@ def test_a_change_of_limits_is_worded_and_explains_the_excess_in_every_output(tm
         "change of limits",
         f"by the finance ministry: NOTE {limits}",
     )
-    excess = "above the limit, because of a new or lowered limit"
+    reason = "because of a new or lowered limit"
     assert limit_rows(run) == [
-        f"NOTE, abroad: 20 % of 12.5 %; {excess}",
-        f"NOTE, investors: 2 of 0; {excess}",
+        f"NOTE is above its limit (abroad: 20 % of 12.5 %), {reason}",
+        f"NOTE is above its limit (investors: 2 of 0), {reason}",
     ]
     stored = json.loads((run.folder / "summary.json").read_text())["highlights"]["above_limits"]
     assert (stored[0]["held"]["amount"], stored[0]["reasons"]) == (20_000, ["lowered-limit"])
@@ -239,3 +248,18 @@ def test_a_change_of_limits_is_worded_and_explains_the_excess_in_every_output(tm
     cluster.run_for("5s")
     assert cluster.programme() == run.chain.programme()
     assert run.chain.verify()
+
+
+def test_a_history_that_does_not_lead_to_the_state_gives_no_reason(tmp_path):
+    run = chainsim.run(market({"max_abroad": "10%"}, seizure("ash", "ann", 100)), out=tmp_path)
+    with opened(run.folder / "chain.sqlite") as database:
+        state = read_state(database, read_origin(database))
+        [limit] = programme_of(state, history=lambda _: ()).limits
+    assert excess(limit) == "NOTE is above its limit (abroad: 30 % of 10 %), for an unknown reason"
+
+
+def test_after_a_seizure_the_latest_holding_periods_bind_what_is_left():
+    steps = day(1), transfer("ash", "zed", 50), day(2), transfer("ash", "zed", 20)
+    chain = chainsim.run(market({"hold_days": 7}, *steps, seizure("zed", "ash", 90))).chain
+    parts = [(part.amount.major, part.first_day.day) for part in chain.account("zed").sellable]
+    assert parts == [(10, 8), (20, 9)]
