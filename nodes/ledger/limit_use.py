@@ -1,4 +1,4 @@
-"""Measures the use of a series' limits on holders, and finds out why one is exceeded.
+"""Measures the use of a series' limits on holders, and says when an investor may sell.
 
 The ledger refuses only what worsens a figure, so a series can be above a limit. Its state doesn't
 say why. The reasons come from a replay of the series' postings, which is made only in that case.
@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from decimal import Decimal
-from typing import Final, Generic, Literal, NamedTuple, TypeVar
+from typing import Final, Generic, Literal, NamedTuple, Protocol, TypeVar
 
 import msgspec
 from msgspec.structs import replace
@@ -18,9 +18,11 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.pricing import PER_100_E4
 from nodes.ledger.store import kinds
+from nodes.ledger.store.kinds import Parts, ReadKey, Value
+from nodes.ledger.store.tally import running_lockups
 from nodes.ledger.succession import first_state, opening_balances
 from nodes.ledger.values.receipts import Posting
-from nodes.ledger.values.records import UNKNOWN_COUNTRY, Account, Party, Series
+from nodes.ledger.values.records import UNKNOWN_COUNTRY, Account, Lockup, Party, Series
 
 A = TypeVar("A")
 LimitName = Literal["max_abroad", "max_share", "max_investors", "hold_days"]
@@ -152,6 +154,29 @@ def limits_of(
             limit = replace(limit, reasons=tuple(dict.fromkeys(reasons.get(field, ()))))
         limits.append(limit)
     return tuple(limits)
+
+
+class StateReader(Protocol):
+    """A live ledger, or the stored state of one."""
+
+    @property
+    def genesis(self) -> Genesis: ...
+    def get(self, *key: *ReadKey[Value, *Parts]) -> Value | None: ...
+
+
+def sale_dates(state: StateReader, investor: str, series: str, held: int) -> tuple[Lockup, ...]:
+    """The parts of a holding that the investor may not sell yet, each with the first day on which
+    it may, earliest first. ``held`` is its total in all accounts; the rest of that is unlocked."""
+    day = state.get(*kinds.DAY)
+    today = state.genesis.first_business_day if day is None else day.date
+    # After a seizure or a buy-back, less may be held than was received. The latest periods then
+    # bind what is left.
+    parts: list[Lockup] = []
+    for end, received in reversed(running_lockups(state.get(kinds.LOCKS, investor, series), today)):
+        if locked := min(received, held):
+            parts.insert(0, (end, locked))
+            held -= locked
+    return tuple(parts)
 
 
 def stated_limit(field: str, value: int) -> Decimal:

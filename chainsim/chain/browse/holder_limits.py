@@ -15,11 +15,11 @@ from nodes.ledger.limit_use import (
     History,
     HolderLimit,
     limits_of,
+    sale_dates,
 )
 from nodes.ledger.store import kinds
-from nodes.ledger.store.tally import running_lockups
 from nodes.ledger.values.receipts import Posting
-from nodes.ledger.values.records import Lockup, Series
+from nodes.ledger.values.records import Series
 
 ToAmount = Callable[[int, str], Amount]
 """Takes minor units and an asset."""
@@ -40,7 +40,7 @@ def limits_in(
             by_owner[accounts[account].owner] += balance.total
     locked = 0
     for owner, held in by_owner.items():
-        locked += sum(minor for _, minor in _sale_dates(state, owner, series.id, held))
+        locked += sum(minor for _, minor in sale_dates(state, owner, series.id, held))
     return limits_of(series, state.genesis, parties, accounts, balances, amount, history, locked)
 
 
@@ -54,25 +54,10 @@ def sellable_of(state: LedgerState, owner: str, amount: ToAmount) -> Iterator[Se
     for series in sorted(ids):
         balances = (state.get(kinds.BALANCE, account, series) for account in accounts)
         held = sum(balance.total for balance in balances if balance)
-        lockups = _sale_dates(state, owner, series, held)
+        lockups = sale_dates(state, owner, series, held)
         if unlocked := held - sum(minor for _, minor in lockups):
             yield Sellable(amount(unlocked, series), None)
         yield from (Sellable(amount(minor, series), first_day) for first_day, minor in lockups)
-
-
-def _sale_dates(state: LedgerState, investor: str, series: str, held: int) -> list[Lockup]:
-    """The parts of a holding that the investor may not sell yet, each with the first day on which
-    it may, earliest first. ``held`` is its total in all accounts; the rest of that is unlocked."""
-    day = state.get(*kinds.DAY)
-    today = state.genesis.first_business_day if day is None else day.date
-    # After a seizure or a buy-back, less may be held than was received. The latest periods then
-    # bind what is left.
-    parts: list[Lockup] = []
-    for end, received in reversed(running_lockups(state.get(kinds.LOCKS, investor, series), today)):
-        if locked := min(received, held):
-            parts.insert(0, (end, locked))
-            held -= locked
-    return parts
 
 
 def stored_history(database: Database, series: str) -> Iterator[Accepted]:

@@ -191,7 +191,8 @@ def _programme(scene: Scene, width: int, rows: int) -> list[PanelSize]:
     is_stuck = bool(held) and held[0].is_overdue  # the picture already shows an outage
     whole = _tokens_height(scene, width)
     if rows - whole < MIN_LIST_ROWS:
-        height = min(whole, rows)
+        # The rows of limits leave a line to the list, which tells of their refusals.
+        height = min(whole, rows, max(rows - 2, whole - len(limits(scene, width))))
         if is_stuck or height < min(whole, 4):  # a cut table needs four rows to show a token
             height = 1
         return [("programme", height, height), ("due" if is_stuck else "deals", GROWS, 2)]
