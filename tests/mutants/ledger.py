@@ -1,4 +1,4 @@
-"""Mutants of the ledger that harm an owner while all balances still add up.
+"""Mutants of the ledger that harm an owner, or get a limit wrong, while all balances still add up.
 
 Run them with ``python -m chainsim mutants --module tests.mutants.ledger``.
 """
@@ -7,7 +7,8 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from nodes.ledger.compliance import claims
+from nodes.ledger.compliance import claims, limits
+from nodes.ledger.context import TxContext
 from nodes.ledger.issuance import auction_outcome
 from nodes.ledger.servicing import redemption
 from nodes.ledger.settlement import dvp, payments, restraint
@@ -40,6 +41,26 @@ _ROWS: tuple[Row, ...] = (
         "lifting the freeze of an account is not recorded",
         "no-wrongful-refusal",
         ((restraint, "_lift", "ctx.put(", "("),),
+    ),
+    (
+        "the limit on holdings abroad also refuses buyers at home",
+        "no-wrongful-refusal",
+        ((limits, "check_limits", "buyer.country != tally.home", "True"),),
+    ),
+    (
+        "an investor's share omits what it holds already",
+        "eligibility",
+        ((limits, "check_limits", "rules.max_share_e4, held,", "rules.max_share_e4, 0,"),),
+    ),
+    (
+        "a full series admits one more investor",
+        "eligibility",
+        ((limits, "_is_full", "tally.investors >= limit", "tally.investors > limit"),),
+    ),
+    (
+        "a move between an investor's own accounts begins a holding period",
+        "registers",
+        ((TxContext, "_count", "if giver == taker:", "if source == target:"),),
     ),
 )
 

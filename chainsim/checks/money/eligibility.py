@@ -1,10 +1,10 @@
-"""Assets move only between verified parties, and within the rules of their series.
+"""Assets move only between verified parties, and within the rules of their series. No movement
+worsens a figure beyond its limit on holders, or breaks a holding period.
 
 The rules cover countries, identity claims, holding limits, transfer windows, approvals, and
 customer data for large payments (the travel rule). An identity claim counts only if a trusted
 issuer made it, and until it expires or that issuer revokes it. An approval is good for one
-transfer. No movement takes the share held abroad, an investor's share or the number of investors
-beyond its limit, or further beyond it, and no investor sells within its holding period.
+transfer. ``holder_limits`` has the rules for the limits on holders.
 """
 
 from __future__ import annotations

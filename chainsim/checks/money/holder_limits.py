@@ -87,7 +87,7 @@ def _worsened(
         return limit_e4 < terms.PAR_E4 and amount > whole * Fraction(limit_e4, terms.PAR_E4)
 
     def part(amount: int) -> str:
-        return f"{books.shown(amount, series.id)} of {books.shown(whole, series.id)}"
+        return f"{books.shown(amount, series.id)} (100 % is {books.shown(whole, series.id)})"
 
     if after.abroad > before.abroad and exceeds(after.abroad, rules.max_abroad_e4):
         yield Objection(ELIGIBILITY, "leaves {} abroad, above max_abroad", part(after.abroad))

@@ -32,6 +32,8 @@ def limits(cycle: Cycle) -> None:
         _restrict(cycle, series)
         sell(cycle, series)
         return
+    if plan.one_in(2):
+        _fill(cycle, lot)
     _restrict(cycle, lot.series)
     for _ in range(plan.pick(2, 3, 4)):
         _circulate(cycle.branch(), lot)
@@ -63,6 +65,25 @@ def _buyer(plan: Plan, seller: Trader) -> Trader:
     """Mostly an investor, because three of the limits spare all other parties."""
     investors = () if plan.one_in(4) else plan.participants.trading("investor")
     return plan.trader(seller, among=investors)
+
+
+def _fill(cycle: Cycle, lot: Lot) -> None:
+    """Set a percentage that leaves a buyer about one unit of headroom, and deliver three units."""
+    plan, series, unit = cycle.plan, lot.series, lot.series.denomination
+    buyer = _buyer(plan, lot.holder)
+    opening = [balance for balance in plan.genesis.balances if balance.asset == series.id]
+    held = sum(balance.amount for balance in opening if balance.account == buyer.securities)
+    supply = sum(balance.amount for balance in opening)
+    # Rounded down, the percentage may just exclude that unit.
+    share_e4 = min(PER_100_E4, (held + unit) * PER_100_E4 // supply + plan.pick(0, 1, 1))
+    limit = {plan.pick("max_abroad_e4", "max_share_e4"): share_e4}
+    restriction = tx.SeriesRestrict(series=series.id, **limit)
+    cycle.send(plan.participants.mof, restriction, plan.participants.sbp)
+    amount = tx.Money(series.id, unit)
+    body = tx.Transfer(source=lot.holder.securities, target=buyer.securities, amount=amount)
+    for _ in range(3):
+        cycle.add(lot.holder.id, body)
+    cycle.wait()
 
 
 def _circulate(cycle: Cycle, lot: Lot) -> None:

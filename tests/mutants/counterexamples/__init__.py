@@ -101,6 +101,16 @@ def _only(*kinds: str) -> str:
 QBFT = "consensus.protocol=qbft"
 _TWINS = {"base": "explore-twins", "strategy": "twins"}
 _MONEY = {"base": "explore-money"}
+_LIMITS = {
+    "base": "explore-money",
+    "strategy": "ledger",
+    "settings": (
+        "genesis.rules_version=10",
+        'workload[0].features=["limits"]',
+        "workload[0].cycles=1",
+        "workload[0].near_misses=0",
+    ),
+}
 _UNJUSTIFIED = {"category": "unjustified-proposal", "settings": (QBFT,)}
 _LOCKED_OUT = {"check": "no-needless-view-change", "strategy": "random"}
 _ATTACKS = (_only(*ATTACKS), "explore.slow_network=0")
@@ -131,6 +141,10 @@ COUNTEREXAMPLES = (
     _mutant(".recovery", 517, category="no-quorum", settings=(QBFT,)),
     _mutant(".recovery", 522, check="chain-integrity", words="is not a member"),
     _mutant(".recovery", 523, check="chain-integrity", words="signature is wrong"),
+    _mutant(".ledger", 607, check="no-wrongful-refusal", words="E_ABROAD", **_LIMITS),
+    _mutant(".ledger", 608, check="eligibility", words="max_share", **_LIMITS),
+    _mutant(".ledger", 609, check="eligibility", words="max_investors", **_LIMITS),
+    _mutant(".ledger", 610, check="registers", words="as locks", **_LIMITS),
     _mutant(".conformance", 701, check="liveness", settings=(QBFT,)),
     _mutant(".conformance", 702, check="liveness", settings=(QBFT,)),
     _mutant(".conformance", 703, check=BROKEN, settings=(QBFT,)),
