@@ -16,7 +16,6 @@ from nodes.ledger.compliance import limits
 from nodes.ledger.context import TxContext
 from nodes.ledger.issuance import auction_outcome, offer_settlement
 from nodes.ledger.settlement import matching, restraint
-from nodes.ledger.store import tally
 from nodes.ledger.values.records import Rules
 from tests.mutants.edits import Edit, table
 from tests.unit.checks.ledger_story import TracedDesk
@@ -158,6 +157,7 @@ ABROAD = purchases(max_abroad_e4=300_000)
 SHARE = purchases(max_share_e4=300_000)
 NEVER_WAKES = (matching, "blockers", "dict.fromkeys(probe.read, 0)", "{}")
 UNCHECKED_SEIZURE = (restraint, "forced_transfer", "check_limits(", "(lambda *_, **__: None)(")
+NEVER_ENDS = (TxContext, "lockups", "self.today_or_first()", "date.min")
 REFUSAL = "no-wrongful-refusal"
 
 CASES: dict[str, tuple[Script, Edit, str]] = {
@@ -179,7 +179,7 @@ CASES: dict[str, tuple[Script, Edit, str]] = {
         REFUSAL,
     ),
     "a seizure in a holding period": (resales, edited(" and not is_forced", ""), REFUSAL),
-    "a period's last day": (resales, (tally, "running_lockups", "> today", ">= today"), REFUSAL),
+    "a period that never ends": (resales, NEVER_ENDS, REFUSAL),
     "a revived period": (
         resales,
         (limits, "_end_holding_periods", "ctx.put(key, None)", "pass"),
