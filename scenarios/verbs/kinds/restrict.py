@@ -36,6 +36,9 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
     if is_stateless and verb.max_abroad not in (None, LIFTED):
         problem = f"the issuer {issuer} has no country, so no holder counts as abroad"
         raise VerbError("max_abroad", f"{problem}; give it a `country`, or set genesis.country")
+    if isinstance(verb.hold_days, int) and not planning.surroundings.days.has_days:
+        problem = "without business days, a holding period never ends"
+        raise VerbError("hold_days", f'{problem}; add the workload {{ kind = "days" }}')
     order = Part(sender, _body(verb), (planning.names.with_role("sbp"),))
     if genesis.rules_version >= _VERSION:
         return [order]

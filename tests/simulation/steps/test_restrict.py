@@ -88,11 +88,17 @@ def test_the_kit_upgrades_once_and_its_saved_run_repeats():
 
 
 def test_the_last_of_several_changes_prevails_although_none_is_awaited():
-    net = started(market())
+    net = started(pinned(10))
+    net.byzantine("v0", "reorder-transactions")  # It reverses the requests of each block.
     ministry = net.party("ministry")
     sent = [ministry.send.restrict("BOND", max_investors=count) for count in (3, 2, 0)]
     assert all(result.ok for result in ministry.wait(*sent))
     assert sell(net, "north", "ann", 1) == "E_HOLDERS"
+
+
+def test_a_typed_holding_period_needs_business_days():
+    with pytest.raises(WrongUse, match="a holding period never ends"):
+        started(market(workload=[])).party("ministry").restrict("BOND", hold_days=1)
 
 
 def test_a_reference_repeats_the_same_limits_and_refuses_others():
