@@ -89,10 +89,10 @@ def test_the_kit_upgrades_once_and_its_saved_run_repeats():
 
 def test_the_last_of_several_changes_prevails_although_none_is_awaited():
     net = started(pinned(10))
-    net.byzantine("v0", "reorder-transactions")  # It reverses the requests of each block.
     ministry = net.party("ministry")
     sent = [ministry.send.restrict("BOND", max_investors=count) for count in (3, 2, 0)]
-    assert all(result.ok for result in ministry.wait(*sent))
+    first, second, third = (result.height for result in ministry.wait(*sent))
+    assert first < second < third, "a leader could reorder the changes of one block"
     assert sell(net, "north", "ann", 1) == "E_HOLDERS"
 
 
