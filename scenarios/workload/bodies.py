@@ -192,7 +192,7 @@ def write_body(body: Body) -> dict[str, Any]:
     )
     del fields["type"]
     if isinstance(body, SeriesRestrict):
-        fields |= {name: LIFTED for name in LIMITS if getattr(body, name) is None}
+        fields |= dict.fromkeys(body.lifted, LIFTED)
     return fields
 
 

@@ -147,6 +147,8 @@ def _default(transaction: str, name: str, field: inspect.Field) -> str:
         return "that of `denomination`, else `PKR`"
     if field.required:
         return "required"
+    if transaction == "SERIES_RESTRICT":
+        return "unchanged"
     value: Any = field.default
     if value in (None, msgspec.NODEFAULT, "", (), OPEN_ENDED) or isinstance(value, msgspec.Struct):
         return "none"

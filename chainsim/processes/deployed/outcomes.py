@@ -16,9 +16,10 @@ from chainsim.checks.results import Outcome
 from chainsim.processes.deployed.intents import FORGOTTEN, Intent, Result, is_conflict
 from chainsim.processes.deployed.orders import Order
 from nodes.ledger.request_checks import references
-from nodes.ledger.transactions import RulesUpgrade, Transaction, decode
+from nodes.ledger.transactions import RulesUpgrade, SeriesRestrict, Transaction, decode
 from nodes.ledger.values.codes import E_DUP
 from nodes.ledger.values.records import Referenced
+from scenarios.values.units import LIFTED
 
 
 def to_sign(intent: Intent) -> bytes:
@@ -78,6 +79,8 @@ def named(result: Result, transaction: Transaction | None) -> Result:
     if transaction is None or result.type:
         return result
     body = _hexadecimal(msgspec.to_builtins(transaction.body, builtin_types=(bytes,)))
+    if isinstance(transaction.body, SeriesRestrict):  # Its None is no default, but lifts a limit.
+        body |= dict.fromkeys(transaction.body.lifted, LIFTED)
     return replace(result, type=body.pop("type"), body=body)
 
 

@@ -103,10 +103,9 @@ def test_the_highest_rate_is_shown_as_a_percentage() -> None:
 
 NO_AMOUNTS = """
     EARLIEST_YEAR IN_PROGRESS LATEST_YEAR MAX_COUPONS MAX_HOLD_DAYS MAX_HOLDER_RATES MAX_INVESTORS
-    MAX_WAITING
-    MAX_WAITING_PER_PARTY MAX_WEEKS MAX_WHOLE_YEARS MAX_YEARS OPEN_ENDED PKR SUBSCRIBE USD
-    __module__ __name__ account any_currency asset backing buyer code counterparty country coupons
-    culprit currencies currency custom_terms date effective entered epoch exchanges expires
+    MAX_WAITING MAX_WAITING_PER_PARTY MAX_WEEKS MAX_WHOLE_YEARS MAX_YEARS OPEN_ENDED PKR SUBSCRIBE
+    USD __module__ __name__ account any_currency asset backing buyer code counterparty country
+    coupons culprit currencies currency custom_terms date effective entered epoch exchanges expires
     expiry_height field firm goods height hex id id_ isin keeper key kind lei licence metal name
     noun number numbers oldest owner partition party payer payment_date place prices record_date
     reference remedy sealed serial series settlement_date signers since source start state status
