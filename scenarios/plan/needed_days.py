@@ -24,6 +24,7 @@ from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.raw import Raw, expectations, tables
 from scenarios.values.units import CLOCK_DAY_US, show_duration
+from scenarios.verbs.spec import Verb
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.commodity import Commodity
 from scenarios.workload.coupons import Coupons
@@ -54,6 +55,11 @@ def unmet_need(document: Raw, scenario: Scenario, *, is_valid: bool) -> str:
     for path, workload in entries("workload", scenario.workload, Workload):
         if workload.NEEDS_DAYS:
             return path
+        # Without days, a verb that sets a holding period makes its scenario invalid.
+        if isinstance(workload, Verbs) and not is_valid:
+            for place, verb in entries(f"{path}.steps", workload.steps, Verb):
+                if isinstance(verb.hold_days, int) and not verb.typed:
+                    return place
         # Without days, a row that settles on a later day makes its scenario invalid.
         if isinstance(workload, Log) and not is_valid:
             rows = entries("rows", workload.rows, LogRow)
@@ -104,8 +110,6 @@ def _dated_steps(scenario: Scenario) -> Iterator[str]:
 def _candidates(workload: Workload, context: Context, has_limits: bool) -> Iterator[Submission]:
     """The submissions that may need a day. Bulk load is planned only if a series has a limit."""
     steps = workload.steps if isinstance(workload, Script) else ()
-    if isinstance(workload, Verbs) and any(verb.hold_days for verb in workload.steps):
-        has_limits = True
     if has_limits or any(step.tx in _DATED or _DATE_FIELDS & step.body.keys() for step in steps):
         yield from workload.submissions(context)
 

@@ -262,8 +262,31 @@ def e_lei() -> str:
     return Desk().do("sbp", "PARTY_REGISTER", **fields, lei="506700GE1G29325QX364").code
 
 
+def _sell_to_ali(genesis: Genesis) -> tuple[Desk, str]:
+    desk = Desk(genesis)
+    return desk, _pay(desk, MILLION, PIB.id, target="ali/main")
+
+
+def e_abroad() -> str:
+    """a purchase that would exceed `max_abroad`"""
+    parties = with_party("ali", country="AE").parties
+    return _sell_to_ali(replace(_ruled(max_abroad_e4=0), parties=parties))[1]
+
+
+def e_holders() -> str:
+    """a new investor beyond `max_investors`"""
+    return _sell_to_ali(_ruled(max_investors=0))[1]
+
+
+def e_locked() -> str:
+    """a sale within `hold_days`"""
+    desk, _ = _sell_to_ali(_ruled(hold_days=7))
+    sale = {"source": "ali/main", "target": "dealer-1/main", "amount": money(MILLION, PIB.id)}
+    return desk.do("ali", "TRANSFER", **sale).code
+
+
 def e_maxbal() -> str:
-    """a holder that would exceed the series' `max_balance`"""
+    """a holder that would exceed the series' `max_balance` or `max_share`"""
     return _pay(Desk(_ruled(max_balance=20 * MILLION)), 30 * MILLION, "pib-51-3y")
 
 
