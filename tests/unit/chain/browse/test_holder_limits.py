@@ -25,6 +25,9 @@ from chainsim.report.summary.overview import overview_of
 from chainsim.report.wording.names import names_of
 from chainsim.support.text.holder_limits import excess
 from chainsim.testing import Cluster
+from nodes.ledger.store import kinds
+from tests.cases import sized
+from tests.properties.limited_markets import limited_market
 from tests.unit.chain.browse.market import day, sent
 from tests.unit.dashboard.support import live, screen, until
 
@@ -190,6 +193,8 @@ def test_a_lapsed_allotment_gives_them_too(sale):
     assert "elm, NOTE: max 30 % abroad; 140.00 USD fits" in frame(run.scenario)
     [row] = (row for row in run.summary.money.details.worst if row.outcome == "failed")
     assert row.reason == "lapsed: E_ABROAD"
+    # The buyer had the cash, so the failure counts for the issuer.
+    assert [line.party for line in run.summary.money.payers if line.failed] == ["mof"]
 
 
 @pytest.mark.parametrize(
@@ -263,3 +268,21 @@ def test_after_a_seizure_the_latest_holding_periods_bind_what_is_left():
     chain = chainsim.run(market({"hold_days": 7}, *steps, seizure("zed", "ash", 90))).chain
     parts = [(part.amount.major, part.first_day.day) for part in chain.account("zed").sellable]
     assert parts == [(10, 8), (20, 9)]
+
+
+@pytest.mark.parametrize("seed", sized([0, 1], range(40)))
+def test_a_generated_market_has_the_ledgers_counts_and_a_reason_for_each_excess(tmp_path, seed):
+    run = chainsim.run(limited_market(seed), out=tmp_path)
+    limits = run.chain.programme().limits
+    with opened(run.folder / "chain.sqlite") as database:
+        state = read_state(database, read_origin(database))
+    for limit in limits:
+        tally = state.get(kinds.TALLY, limit.series)
+        if limit.name == "max_abroad":
+            assert limit.held.minor == tally.abroad
+        if limit.name == "max_investors":
+            assert limit.used == tally.investors
+        assert bool(limit.reasons) == limit.is_above
+    shown = [(limit.name, limit.used, limit.reasons) for limit in limits if limit.is_above]
+    summarised = run.summary.highlights.above_limits or ()
+    assert [(limit.name, limit.used, limit.reasons) for limit in summarised] == shown
