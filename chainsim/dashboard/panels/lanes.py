@@ -218,7 +218,7 @@ def _legend(states: set[LaneState], body: list[Row], width: int) -> Row:
     for glyph, style, meaning in looks:
         width -= len(f" {glyph} {meaning}")
         if width >= 0:
-            for mark in glyph.split():
-                spans += [span(" "), span(mark, named_style(mark) if mark.isalnum() else style)]
+            spans.append(span(" "))
+            spans += (span(mark, named_style(mark) if mark.isalnum() else style) for mark in glyph)
             spans.append(span(f" {meaning}", "dim"))
     return row(*spans)
