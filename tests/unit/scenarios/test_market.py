@@ -146,6 +146,13 @@ def test_every_generated_step_is_read_back_from_a_script_unchanged(genesis: str 
 
 
 @pytest.mark.slow
+def test_generated_limits_that_are_set_lifted_or_invalid_round_trip_through_toml():
+    limits = ("genesis.rules_version=10", 'workload[0].features=["limits"]')
+    base = money(*limits, "workload[0].near_misses=1")
+    assert planned(load_text(resolved_toml(spelt_out(base)))) == planned(base)
+
+
+@pytest.mark.slow
 def test_generated_step_with_an_empty_list_round_trips_through_toml():
     base = money('workload[0].features=["holidays"]', "workload[0].near_misses=1")
     text = resolved_toml(spelt_out(base))

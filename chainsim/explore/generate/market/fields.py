@@ -23,6 +23,8 @@ S = TypeVar("S", bound=msgspec.Struct)
 
 MAX_INTEGER: Final = 2**62
 """The bound of an integer field that states none."""
+MAX_DECIMAL_E4: Final = 10**16
+"""The bound of such a field in ten-thousandths. A saved script can't state a larger decimal."""
 
 
 @lru_cache(maxsize=1 << 12, typed=True)
@@ -152,7 +154,8 @@ class Fields:
     def _integer(self, type_: inspect.IntType, name: str, old: int) -> int:
         pick = self._stream.pick
         low = next(it for it in (type_.ge, type_.gt and type_.gt + 1, 0) if it is not None)
-        high = type_.le or (type_.lt or MAX_INTEGER) - 1
+        bound = MAX_DECIMAL_E4 if name.endswith("_e4") else MAX_INTEGER
+        high = type_.le or (type_.lt or bound) - 1
         if self._one_in(5):
             return pick((low, low + 1, high, pick((low - 1, high + 1))))
         if name.endswith("_us") and self._times_us:
