@@ -104,10 +104,9 @@ def _served(
     results, still_open = codes.total(), sum(row.open for row in rows)
     length_us = sum(stop_us - start_us for start_us, stop_us in (it.planned_us for it in periods))
     behind = [period for period in periods if period.is_behind]
+    counted = Fraction(results * HOUR_US, max(1, length_us))
     # The last arrival's interval may reach past the end, which must not raise the rate.
-    served: Fraction | int | None = min(
-        Fraction(results * HOUR_US, max(1, length_us)), workload.rate
-    )
+    served: Fraction | None = min(counted, Fraction(workload.rate))
     if behind:
         # The periods in which the network kept up say nothing about its limit.
         paced_us = sum(period.pace_us for period in behind)
