@@ -17,6 +17,7 @@ import trio
 from click.testing import CliRunner
 from msgspec.structs import replace
 
+from chainsim.checks.money.terms import business_day
 from chainsim.cli import submit
 from chainsim.explore.generate.market.ledger import seeded
 from chainsim.explore.generate.market.small_market import small_market
@@ -346,6 +347,12 @@ def compare_with_the_register(seed: int) -> int:
                             owed["sale", it.reference] = it.due.date
                     elif it.reference not in books.matched:
                         owed["trade", it.reference] = it.due.date
+            for id_, offer in books.offers.items():
+                if offer.terms.direct and offer.status == "OPEN" and ("sale", id_) in owed:
+                    # It takes orders for one more business day, and routine waits for those.
+                    owed["sale", id_] = business_day(owed["sale", id_], 2, books.closed)
+                    if today < owed["sale", id_]:
+                        del owed["sale", id_]
             assert owed.keys() <= listed.keys(), (seed, owed.keys() - listed.keys())
             for subject, step in listed.items():
                 if subject[0] == "trade":
