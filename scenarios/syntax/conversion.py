@@ -195,7 +195,9 @@ class Converter:
             return self._member({str(t.tag): t.cls for t in tables}, value, path)
         fitting = [t for t in members if _fits(t, value)]
         if not fitting:
-            return self.reject(path, f"expected {wanted(type_)}, got {kind_of(value)}")
+            is_out_of_range = type(value) is int and isinstance(members[0], inspect.IntType)
+            got = value if is_out_of_range else kind_of(value)
+            return self.reject(path, f"expected {wanted(type_)}, got {got}")
         member, usual = fitting[0], members[0]
         has_parts = isinstance(usual, inspect.StructType | inspect.VarTupleType)
         if has_parts and isinstance(member, inspect.LiteralType):
