@@ -178,10 +178,8 @@ def _show(compared: Comparison, *, everything: bool) -> None:
         console.print(Text(compared.title, style="bold"))
         console.print(Text(f"{compared.words}\n"))
     rows = compared.rows if everything else compared.differing
-    if any(
-        row.name == METRICS[LOAD_THROUGHPUT].label and ABSENT not in row.values
-        for row in compared.rows
-    ):
+    served = (row for row in compared.rows if row.name == METRICS[LOAD_THROUGHPUT].label)
+    if not everything and any(ABSENT not in row.values for row in served):
         understated = {METRICS[name].label for name in WHOLE_RUN_RATES}
         rows = tuple(row for row in rows if row.name not in understated)
     money = [row for row in compared.rows if row.section == MONEY] if rows else []

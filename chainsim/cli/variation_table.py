@@ -134,7 +134,7 @@ def load_tables(
     settings = [it for path, it in zip(paths, settings, strict=True) if not path.endswith("].rate")]
     loads = [[run.load for run in runs if run.load] for runs in groups]
     settings.append(("offered", *(rate(own[0].offered_per_hour) if own else "-" for own in loads)))
-    main = [_served(groups)]
+    main = [*further, _served(groups)]
     for heading, name in LOAD_PERCENTILES.items():
         main.append((heading, *(str(median_figure(name, runs) or "-") for runs in groups)))
     refused = [max((load.refused for load in own), default=0) for own in loads]
@@ -142,7 +142,8 @@ def load_tables(
         main.append(("refused", *(f"{count:,}" for count in refused)))
     if any(verdict_of(row) != VERDICTS[0] for row in rows):
         main.append(("verdict", *map(_verdict, groups)))
-    main += further or [_limits(groups)]
+    if not further:
+        main.append(_limits(groups))
     yield from _split(settings, main, width)
     if not is_brief:
         told = {LIMIT, *(two_lines(METRICS[it].label) for it in ("finality_p50", "finality_p99"))}

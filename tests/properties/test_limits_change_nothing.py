@@ -6,7 +6,7 @@ from chainsim.runs.build import build
 from scenarios.loader import load_text
 from scenarios.support.rng import Stream
 from scenarios.syntax.toml_writer import to_toml
-from scenarios.tables.metrics import METRICS
+from scenarios.tables.metrics import LOAD_FIGURES, METRICS
 from tests.cases import sized
 from tests.properties.governed_markets import governed_market
 from tests.properties.moving_markets import moving_market
@@ -31,12 +31,12 @@ def options_of(draw, duration_s):
     return options + draw.pick(([], [], ["expect.beside=undisturbed"]))
 
 
-def limits_of(draw, has_baseline):
+def limits_of(draw, has_baseline, has_load):
     """A limit on each figure, met or not."""
     return [
         f"{name} {draw.pick(('<', '<=', '==', '!=', '>=', '>'))} {BOUNDS[metric.unit]}"
         for name, metric in METRICS.items()
-        if has_baseline or not metric.needs_baseline
+        if (has_baseline or not metric.needs_baseline) and (has_load or name not in LOAD_FIGURES)
     ]
 
 
@@ -50,7 +50,8 @@ def test_limits_change_neither_the_digest_nor_a_figure(seed):
     generate, duration_s = draw.pick(((moving_market, 150), (governed_market, 300)))
     market, options = generate(seed), options_of(draw, duration_s)
     market.pop("network", None)  # Idle time on lossy links is slow to simulate.
-    limits = limits_of(draw, "expect.beside=undisturbed" in options)
+    has_load = any("rate" in workload for workload in market.get("workload", ()))
+    limits = limits_of(draw, "expect.beside=undisturbed" in options, has_load)
     in_file = draw.sample(limits, len(limits) // 2)
     typed = [f"--limit={limit}" for limit in limits if limit not in in_file]
     typed += draw.sample(OTHER_LIMITS, 3)

@@ -117,7 +117,10 @@ def test_compare_does_not_truncate_changes_at_80_columns(
     asked = ("compare", runs[0], runs[2])
     rows = json.loads(chainsim(*asked, "--json").stdout)["rows"]
     changes = [row["change"] for row in rows if not row["equal"]]
-    shown = chainsim(*asked, COLUMNS="80").stdout
+    shown = chainsim(*asked, "--all", COLUMNS="80").stdout
+    # Beside the rate served, the rates of the whole run would understate the load.
+    assert "final rate" in shown
+    assert "final rate" not in chainsim(*asked).stdout
     assert any(changes)
     assert [change for change in changes if change not in shown] == []
 

@@ -41,7 +41,6 @@ def test_only_the_row_that_misses_a_limit_is_unmet(chainsim: Chainsim, small: st
         ("--screen", "--limit doesn't work with"),
         ("--rank=height", "--limit doesn't work with"),
         ("--vary=faults[0].at=every:2h", "--limit doesn't work with"),
-        ("--vary=network.loss=0..0.5", "a single value for every other setting"),
         ("--limit=speed < 1", 'unknown figure "speed"'),
     ],
 )

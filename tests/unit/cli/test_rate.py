@@ -73,6 +73,7 @@ def test_load_in_opening_hours_lasts_from_the_opening():
         (("--duration", "20"), '--duration "20": expected'),
         (("--rate", "500..5000"), 'add --limit "p99 < 1s"'),
         (("--rate", "1..2,3"), "or one range"),
+        (("--rate", "1..9", "--vary", "network.loss=0..0.5", "--limit", "p99 < 1s"), "one range"),
         (("--rate", "1,2", "--live"), "several values of --rate"),
         (("quick", "--set", "workload=[]", "--rate", "5"), "no workload with a rate"),
         (("quick", "--set", "workload=[]", "--limit", "p99 < 1s"), "needs a workload with a rate"),

@@ -21,10 +21,14 @@ from chainsim.studies.planning.setting_labels import headings, labels
 from chainsim.studies.planning.variation import MAX_RUNS, RunRow, Search, grid, measure, parse_limit
 from chainsim.trace.recorder import Recorder
 from scenarios import loader
-from scenarios.tables.metrics import METRICS
+from scenarios.tables.metrics import METRICS, WHOLE_RUN_RATES
 from tests.cases import sized
 from tests.unit.cli.conftest import SMALL, Chainsim
 
+COLUMNS_WITH_A_LOAD = [
+    "load_throughput",
+    *(name for name, it in METRICS.items() if it.has_column and name not in WHOLE_RUN_RATES),
+]
 CSV = (
     "network.loss,seed,offered_per_hour,sent_per_hour,final_per_hour,finality_p50,finality_p99,"
     "view_changes,availability_ppm,bytes_sent,exit_code,"
@@ -123,7 +127,7 @@ def test_vary_moves_columns_that_do_not_fit_to_a_further_table(
     assert failing.split("holds")[0].strip() == "pause v1 + crash v1"
     headings = [line for line in narrow if line.split()[:1] == ["faults"]]
     assert len(headings) > 1
-    last_words = [metric.label.split()[-1] for metric in METRICS.values() if metric.has_column]
+    last_words = [METRICS[name].label.split()[-1] for name in COLUMNS_WITH_A_LOAD]
     assert heading.split() == ["faults", "verdict", *last_words, *(it.split()[-1] for it in COSTS)]
     assert [word for line in headings for word in line.split()[1:]] == heading.split()[1:]
 
@@ -140,7 +144,7 @@ def test_vary_table_shortens_labels_and_never_figures(width: int) -> None:
     text = console.file.getvalue()
     assert "…" not in text
     assert max(map(len, text.splitlines())) <= width
-    for name in (name for name, metric in METRICS.items() if metric.has_column):
+    for name in COLUMNS_WITH_A_LOAD:
         assert text.count(str(row.figure(name))) >= 2
     first, second = text.splitlines()[-2:]
     assert first != second
@@ -295,7 +299,7 @@ def test_vary_prints_one_table_on_a_terminal_and_all_tables_with_verbose(
     piped = chainsim(*varied).stdout
     monkeypatch.setattr(output, "on_terminal", lambda: True)
     _, heading, pbft, _, hint = chainsim(*varied).stdout.splitlines()
-    assert heading.split()[:4] == ["protocol", "verdict", "p50", "p99"]
+    assert heading.split()[:5] == ["protocol", "verdict", "served", "p50", "p99"]
     assert piped.splitlines()[2].split()[:6] == pbft.split()[:6]
     assert "--verbose" in hint
     assert chainsim(*varied, "--verbose").stdout == piped
