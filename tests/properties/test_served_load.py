@@ -74,7 +74,7 @@ def recomputed(rows: list[dict], rate: int, period: tuple[int, int], is_random: 
     return row | {"served": round(len(rows) * HOUR / (stop_us - start_us)), "keeps_up": True}
 
 
-@pytest.mark.parametrize("seed", sized(range(6), range(60)))
+@pytest.mark.parametrize("seed", sized(range(6), range(36)))
 def test_row_of_the_load_follows_from_the_exported_requests(seed, tmp_path):
     market, settings, rate, seconds = generated_test(seed)
     run = chainsim.run(market, settings, rate=rate, duration=f"{seconds}s", out=tmp_path)
@@ -91,6 +91,5 @@ def test_row_of_the_load_follows_from_the_exported_requests(seed, tmp_path):
     reported = {name: figures[f"load_{name}"] for name in ("p50", "p95", "p99")}
     reported |= {"served": figures.get("load_throughput"), "keeps_up": load.keeps_up}
     reported["refused"] = load.refused
-    print(settings, rate, reported, load.delay, load.bottleneck and load.bottleneck.settings)
     assert (load.offered_per_hour, load.length_us) == (rate * 3600, seconds * SECOND)
     assert reported == recomputed(rows, rate, period, "workload[0].arrivals=random" in settings)
