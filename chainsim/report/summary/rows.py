@@ -155,7 +155,9 @@ def load_rows(summary: RunSummary) -> Iterator[Row]:
             text = load_text(load, summary.measured if is_first else {})
             if len(loads) > 1:
                 text = f"workload[{load.workload}]: {text}"
-            yield Row("load", text, "figure", "warning" if is_behind else "")
+            # A mere figure gives way to losses on a full screen; the answer to a load test doesn't.
+            noun = "load" if is_behind or _is_all_load(summary) else "figure"
+            yield Row("load", text, noun, "warning" if is_behind else "")
 
 
 def _is_all_load(summary: RunSummary) -> bool:

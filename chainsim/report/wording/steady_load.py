@@ -29,7 +29,7 @@ class Limit(NamedTuple):
 _OF_DELAYS: Final[dict[Delay, Limit]] = {
     "outage": Limit("an outage"),
     "absent-client": Limit("a client without service"),
-    "earlier-steps": Limit("waits for earlier steps", "not the network"),
+    "earlier-steps": Limit("waits for earlier steps", "not the network's capacity"),
     "request_window": Limit("the clients' windows", f"not the network; raise {WINDOW_SETTING}"),
     "network": Limit("the network"),
 }

@@ -102,13 +102,23 @@ def test_wrong_load_is_refused_before_any_run(chainsim: Chainsim, arguments, mes
         ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=2s"], "served unknown · falls behind"),
         ("sandbox", 40, ["--fault=partition groups=bank-a at=1s for=5s"], "a client without"),
         ("sandbox", 20, HUGE_PAYMENTS, "ran out of cash"),
-        ("programme", 60, [], "limit: waits for earlier steps (not the network)"),
+        ("programme", 60, [], "limit: waits for earlier steps (not the network"),
         ("programme", 10, ["workload[0].start=20s"], "30 transactions/s served 10 trades/s"),
     ],
 )
 def test_row_says_whether_the_network_kept_up_and_why_not(market, rate, settings, told):
     run = api.run(market, [*CHEAP[1::2], *settings], rate=rate, duration="2s")
     assert told in brief_words(run.summary, run.scenario)
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore")
+def test_row_of_a_load_that_fell_behind_stays_on_a_full_screen():
+    faults = [f"--fault=crash node=v{n % 4} at={2 + n}s for=3s" for n in range(6)]
+    run = api.run("sandbox", [*CHEAP[1::2], *HUGE_PAYMENTS, *faults], rate=20, duration="4s")
+    printed = brief_words(run.summary, run.scenario)
+    assert " more " in printed
+    assert "falls behind" in printed
 
 
 @pytest.mark.slow
