@@ -38,7 +38,7 @@ def lanes(text):
 def test_calm_run_has_no_timeline_and_no_row_without_news(calm):
     text = brief(calm, encoding="ascii")
     assert not lanes(text)
-    assert re.findall(r"^  (\w+)  ", text, re.MULTILINE) == ["blocks", "finality"]
+    assert re.findall(r"^  (\w+)  ", text, re.MULTILINE) == ["load", "blocks", "finality"]
     assert re.search(r"everything holds: \d+ checks and 2 expectations\n", text)
 
 

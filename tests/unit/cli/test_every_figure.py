@@ -14,13 +14,22 @@ from chainsim.runs.baseline import BESIDE
 from chainsim.studies.stress.page.heat_map import HeatMap, figure_of
 from chainsim.studies.stress.ranking import Ranking
 from scenarios.tables.metrics import METRICS
-from tests.unit.cli.stress_market import MARKET, RATE
+from tests.unit.cli.stress_market import MARKET as STEPS
+from tests.unit.cli.stress_market import RATE
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
 LOWEST = {"count": 0, "share": 0, "duration": "0s", "rate": "1/h", "money": "0.00 EUR"}
 URGENT = ("genesis.rules_version=7", "workload[1].steps[4].body.urgent=true")
 HALT = "faults[0].node=city:north"
+MARKET = f"""{STEPS}
+[[workload]]
+kind = "transfers"
+rate = "6/h"
+largest = "2.00 EUR"
+start = 2027-03-11T10:15:00
+stop = 2027-03-11T10:45:00
+"""
 
 
 @cache
@@ -74,9 +83,7 @@ def test_a_figure_has_one_value_in_an_expectation_a_ranking_and_a_chart(name):
 def test_the_table_of_settings_shows_the_wait_for_cash_only_if_payments_queue():
     def table(*settings):
         starts = {"workload[1].steps[4].at": ["10h", "930m"]}
-        return printed(
-            brief_table(chainsim.vary(MARKET, starts, ["faults=[]", *settings]).rows, 80)
-        )
+        return printed(brief_table(chainsim.vary(STEPS, starts, ["faults=[]", *settings]).rows, 80))
 
     # Half of the value in EUR waits from 10:00 until 15:00.
     assert "holds 2 h 30 min (EUR)" in table()

@@ -199,11 +199,11 @@ def test_summary_of_slow_service_names_the_overloaded_resource(tmp_path: Path) -
 
 
 def is_calm(observed: Observed) -> bool:
-    """Whether the summary has no lane, and only the rows that every run has."""
+    """Whether the summary has no lane, and only the rows of every run with a steady load."""
     overview = overview_of(observed.summary, observed.scenario)
     labels = [row.label for row in (*overview.figures, *overview.details)]
     is_plain = overview.opening == "No faults were injected." and overview.timeline is None
-    return is_plain and labels == ["blocks", "finality"]
+    return is_plain and labels == ["load", "blocks", "finality"]
 
 
 def test_a_run_without_faults_gives_no_cause(tmp_path: Path) -> None:
