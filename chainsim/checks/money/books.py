@@ -397,7 +397,7 @@ class Books:
                 security.census.add(self.owner_of(account), self.held(account, series.id))
 
     def running_periods(self, security: Security, owner: str) -> dict[date, int]:
-        """What an investor must still keep of a series, by the first day on which it may sell."""
+        """An investor's amounts within holding periods, keyed by the first day of sale."""
         today = self.today or self.genesis.first_business_day
         periods = security.holding_periods.get(owner, {})
         return {end: amount for end, amount in periods.items() if today < end}

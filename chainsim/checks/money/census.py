@@ -20,7 +20,7 @@ def has_limits(rules: Rules) -> bool:
 
 
 class Census(msgspec.Struct):
-    """What each owner holds of a series in all its accounts and partitions, and the totals."""
+    """Each owner's holding of one series, over all accounts and partitions, with the totals."""
 
     home: str
     """The issuer's country."""

@@ -33,7 +33,7 @@ MIN_IDLE_US: Final = 4 * HOUR_US
 
 
 class LaneState(IntEnum):
-    """What a cell of a lane shows. Of several states in one cell, the last one here wins."""
+    """A validator's state in one cell of its lane. If several apply, the highest value is shown."""
 
     IDLE = auto()
     EXECUTES = auto()

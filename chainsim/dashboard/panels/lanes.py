@@ -48,7 +48,7 @@ FRAME_ROWS: Final = 5
 MAX_CHART_ROWS: Final = 3
 MAX_FAULT_ROWS: Final = 4
 MIN_LANES: Final = 7
-"""So many lanes get their rows before the labels of faults get a second one."""
+"""The number of rows reserved for lanes before the labels of faults may use more than one row."""
 LABEL_CELLS: Final = range(20, 28)
 """The possible widths of the column of names."""
 

@@ -27,7 +27,7 @@ class Labels(NamedTuple):
     state: tuple[str, str]
     letters: str
     note: str
-    """What the validator wants or lacks; empty if it has the block."""
+    """The reason why the validator lacks the block, such as a missing vote; empty if it has it."""
 
 
 def waterfall(scene: Scene, ballot: Ballot, width: int, height: int) -> list[Row]:

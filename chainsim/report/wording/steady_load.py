@@ -19,7 +19,7 @@ WHOLE_FROM_PER_HOUR: Final = 100 * 3600
 
 
 class Limit(NamedTuple):
-    """What held a load back."""
+    """The resource, setting or fault that limited the rate served, in words."""
 
     name: str
     detail: str = ""
@@ -46,7 +46,7 @@ def rate(per_hour: int | None, things: str = "") -> str:
 
 
 def limit_of(load: ServedLoad) -> Limit | None:
-    """What limited a load that fell behind; None for any other.
+    """The limit on a load's rate; None unless the network fell behind.
 
     A saturated resource or a full block also fills the clients' windows and holds up later steps,
     so those count only without one.

@@ -1,4 +1,4 @@
-"""How a network served a steady load, and what limited it if it fell behind."""
+"""The outcome of a steady load: the rate served, the backlog and the bottleneck."""
 
 from typing import Final, Literal
 
