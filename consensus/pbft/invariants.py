@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from itertools import islice
 from typing import Final
 
+from consensus.certificates import signed_by_member
 from consensus.common import invariants as common
 from consensus.common.invariants import Timers, signs, support
-from consensus.messages import Message
+from consensus.messages import NULL_DIGEST, Message, NewView, PrePrepare, ViewChange
 from consensus.pbft.core import Core
+from consensus.pbft.new_view import new_view_is_well_formed, select
 from consensus.pbft.normal_case import HELD
 from consensus.pbft.proposing import BATCH, PACE
 from consensus.pbft.slot import Phase, Slot
 from consensus.pbft.timeouts import FILL, NEW_VIEW, REQUEST
+from consensus.pbft.view_entrance import PendingNewView
 from consensus.promises import Promises
+from consensus.records import AcceptedRecord
 
 _SLOTS_TRIED: Final = 4
 """The number of slots whose COMMITs are tried as evidence against the replica."""
@@ -53,6 +58,8 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
     }
     yield from common.unset(timers, awaited)
     yield from _buffers(core)
+    yield from _new_views(core)
+    yield from _prepared_batches(core)
     low, high, executed = core.stable, core.stable + core.parameters.window, core.executed
     for sequence, slot in core.slots.items():
         if not low < sequence <= high:
@@ -88,6 +95,86 @@ def _buffers(core: Core) -> Iterator[str]:
     for entry in core.entrance.entries.values():
         if (entry.new_view.view, False) < (core.view, core.active):
             yield f"still examines the NEW-VIEW of the past view {entry.new_view.view} (rule 12)"
+
+
+def _new_views(core: Core) -> Iterator[str]:
+    """A valid NEW-VIEW is kept until it is complete, and then entered with all its proposals."""
+    entries, offered = core.entrance.entries, core.entrance.offered
+    for entry in entries.values():
+        if _is_complete(core, entry):
+            yield f"has all it needs for view {entry.new_view.view}, and has not entered (rule 15)"
+    if offered is not None and offered.sender not in entries and _is_acceptable(core, offered):
+        yield f"has dropped the valid NEW-VIEW of view {offered.view} (rule 15)"
+    if core.active and core.current_view.began is not None:
+        for proposal in core.current_view.began.new_view.pre_prepares:
+            slot = core.slots.get(proposal.sequence)
+            if core.stable < proposal.sequence <= core.high and not (slot and slot.pre_prepare):
+                yield f"entered view {core.view} without its slot {proposal.sequence} (rule 15)"
+
+
+def _named(core: Core, new_view: NewView) -> list[ViewChange]:
+    """The valid VIEW-CHANGEs at hand that ``new_view`` names."""
+    received = core.views.received.values()
+    return [it for it in received if (it.sender, it.digest_bytes) in new_view.view_changes]
+
+
+def _is_complete(core: Core, entry: PendingNewView) -> bool:
+    """Whether the VIEW-CHANGEs, the checkpoint and the batches of a NEW-VIEW are all at hand."""
+    # An own VIEW-CHANGE that was signed only after a primary named it is fetched like any other.
+    voters = {it.sender: it for it in _named(core, entry.new_view) if it.sender != core.id}
+    voters.update(entry.view_changes)
+    if len(voters) < core.committee.quorum:
+        return False
+    # A replica whose state is wrong can't adopt a checkpoint, although it has executed that far.
+    reached = core.stable if core.suspect else max(core.stable, core.executed)
+    if any(change.stable > reached for change in voters.values()):
+        return False
+    return all(_has_batch(core, entry, proposal) for proposal in entry.new_view.pre_prepares)
+
+
+def _has_batch(core: Core, entry: PendingNewView, proposal: PrePrepare) -> bool:
+    """Whether a re-proposal needs no batch, or the replica must have noticed that it has it."""
+    if proposal.sequence <= core.stable or proposal.digest in (NULL_DIGEST, *entry.batches):
+        return True
+    slot = core.slots.get(proposal.sequence)
+    if slot is None or slot.known_batch(proposal.digest) is None or core.execution.running:
+        return False
+    # A batch that a late proposal of an earlier view brings is noticed only at the status timer.
+    return entry.received_us is None or slot.accepted_us < entry.received_us
+
+
+def _is_acceptable(core: Core, new_view: NewView) -> bool:
+    """Whether the VIEW-CHANGEs at hand prove ``new_view`` valid, and its view is still to come."""
+    view, committee = new_view.view, core.committee
+    if (view, False) < (core.view, core.active) or new_view.uncovered:
+        return False
+    if new_view.sender != committee.primary(view) or new_view.sender == core.id:
+        return False
+    voters = [change for change in _named(core, new_view) if change.view == view]
+    if len(voters) < committee.quorum or new_view.epoch != core.configurations.newest.epoch:
+        return False
+    authentic = partial(signed_by_member, core.chain, committee, core._verify)  # counts nothing
+    return (
+        select(voters).proposals == tuple((it.sequence, it.digest) for it in new_view.pre_prepares)
+        and authentic(new_view)
+        and new_view_is_well_formed(new_view, committee, core.parameters.window, authentic)
+    )
+
+
+def _prepared_batches(core: Core) -> Iterator[str]:
+    """A later view may need the batch of any prepared certificate, and no peer need have it."""
+    for sequence, slot in core.slots.items():
+        certificate, proposal = slot.certificate, slot.pre_prepare
+        if certificate is None or certificate.digest == NULL_DIGEST:
+            continue
+        batch = slot.known_batch(certificate.digest)
+        if batch is None:
+            yield f"has lost the batch that it prepared for slot {sequence} (rule 13)"
+        elif sequence > core.executed and (proposal is None or proposal.batch is not batch):
+            # The vote log has this batch only in the proposal of an earlier view.
+            kept = (it.pre_prepare.batch for it in core.records() if type(it) is AcceptedRecord)
+            if batch not in kept:
+                yield f"would drop the prepared batch of slot {sequence} from its log (rule 23)"
 
 
 def _evidence(core: Core) -> Iterator[str]:

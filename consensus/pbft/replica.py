@@ -85,7 +85,7 @@ class Replica(replica.Replica):
                 Prepare: core.normal.on_prepare,
                 Commit: core.normal.on_commit,
                 ViewChange: core.views.on_view_change,
-                NewView: core.entrance.on_new_view,
+                NewView: core.entrance.receive,
                 FetchViewChange: core.entrance.on_fetch_view_change,
                 FetchBatch: core.entrance.on_fetch_batch,
                 BatchReply: core.entrance.on_batch,

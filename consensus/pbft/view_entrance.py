@@ -34,6 +34,8 @@ class PendingNewView:
         self.selection: Selection | None = None
         """The re-proposals, set once all referenced VIEW-CHANGEs are present and confirm them."""
         self.batches: dict[Digest, Batch] = {}
+        self.received_us: int | None = None
+        """Local time at which a peer's NEW-VIEW arrived; kept only for the invariants."""
 
 
 class Entrance:
@@ -44,6 +46,8 @@ class Entrance:
         self.entries: dict[NodeId, PendingNewView] = {}
         """NEW-VIEWs that are being checked, the highest of each primary. One per primary, so that a
         false one for a far view can't displace an honest one (rule 32)."""
+        self.offered: NewView | None = None
+        """The last NEW-VIEW received, even if it was refused; kept only for the invariants."""
         self._answers: Final = Answers(core.parameters.status_interval_us // 2)
 
     def epoch_entered(self) -> None:
@@ -64,6 +68,12 @@ class Entrance:
         self.check_entries()
 
     # -- the backups (rule 15) --------------------------------------------------------
+
+    def receive(self, message: NewView) -> None:
+        """Note a NEW-VIEW for the invariants, and handle it."""
+        # Of two NEW-VIEWs of one primary, either may rightly be dropped.
+        self.offered = None if message.sender in self.entries else message
+        self.on_new_view(message)
 
     def on_new_view(self, message: NewView) -> None:
         """Check a NEW-VIEW's form, then collect the VIEW-CHANGEs that it names."""
@@ -86,6 +96,7 @@ class Entrance:
             self._refuse(message)
             return
         entry = self.entries[message.sender] = PendingNewView(message)
+        entry.received_us = core.now_us
         for sender, digest in message.view_changes:
             known_change = core.views.received.get(sender)
             if known_change is not None and known_change.digest_bytes == digest:

@@ -56,6 +56,11 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
     yield from _buffers(core, is_open=is_open)
     if current.proposal is not None:
         yield from common.invalid(core, current.proposal)
+    for height in filter(None, (current, agreement.restored)):
+        # A later round may need the prepared block, and no peer need have it.
+        prepared = height.prepared and height.prepared.proposal
+        if prepared and (prepared.batch is None or prepared.batch.digest != prepared.digest):
+            yield f"has lost the block that it prepared at height {height.sequence} (rule 8)"
     if is_open and signs(core) and agreement.restored is None:
         yield from _votes(core, current)
         yield from _round(core, current, timers)

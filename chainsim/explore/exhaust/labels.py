@@ -50,7 +50,7 @@ SKIPPED: Final = frozenset(
         "out", "_signatures", "_verifications", "_delivery", "_kinds",
         # Evidence, statistics and rate limits.
         "_reported", "offered", "_peak", "_early_peak", "_answers", "_followers", "_forwarded",
-        "reject",
+        "reject", "received_us",
         # Keys.
         "_verify", "_own_keys", "_signer", "_keys", "_acceptable",
     }

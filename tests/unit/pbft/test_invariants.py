@@ -7,11 +7,12 @@ from msgspec.structs import replace
 
 from consensus.common.ballot import Ballot
 from consensus.common.invariants import invalid
-from consensus.messages import Batch, Checkpoint, Commit, Message, Prepare, PrePrepare
+from consensus.messages import Batch, Checkpoint, Commit, Message, Prepare, PrePrepare, signed
 from consensus.pbft.invariants import violations
 from consensus.pbft.view_entrance import PendingNewView
+from consensus.records import AcceptedRecord
 from tests.unit.pbft.bench import CHAIN, Bench, Host
-from tests.unit.pbft.view_messages import new_view, view_change
+from tests.unit.pbft.view_messages import certificate, new_view, view_change
 
 
 def broken(host: Host) -> list[str]:
@@ -104,6 +105,86 @@ def test_pending_new_view_of_a_view_that_was_entered_is_reported() -> None:
     assert broken(host) == []
     host.replica.core.entrance.entries["r1"] = PendingNewView(started)
     assert broken(host) == ["still examines the NEW-VIEW of the past view 1 (rule 12)"]
+
+
+def view_with_a_batch(bench: Bench) -> tuple[PrePrepare, list[Message]]:
+    """A proposal of view 0, and the messages of a view 1 that proposes it again in slot 2."""
+    batch = Batch(0, (bench.request(1),))
+    prepared = certificate(bench, batch, sequence=2)
+    voters = [view_change(bench, name, prepared=(prepared,)) for name in ("r0", "r1", "r3")]
+    return prepared.pre_prepare.with_batch(batch), [*voters, new_view(bench, voters)]
+
+
+@pytest.mark.parametrize(
+    ("skipped", "text"),
+    [
+        ("_enter", "has all it needs for view 1, and has not entered (rule 15)"),
+        ("check_entries", "has all it needs for view 1, and has not entered (rule 15)"),
+        ("on_new_view", "has dropped the valid NEW-VIEW of view 1 (rule 15)"),
+        ("_is_well_formed", "has dropped the valid NEW-VIEW of view 1 (rule 15)"),
+        ("_reagree", "entered view 1 without its slot 1 (rule 15)"),
+    ],
+)
+def test_valid_new_view_that_is_not_entered_is_reported(
+    skipped: str, text: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    bench = Bench(4)
+    host, (proposal, messages) = bench["r2"], view_with_a_batch(bench)
+    monkeypatch.setattr(host.replica.core.entrance, skipped, lambda *_arguments: None)
+    monkeypatch.setattr(host.replica.core.timeouts, "give_up", lambda _cause: None)
+    host.receive(proposal)
+    bench.now_us += 1
+    for message in messages:
+        assert broken(host) == []
+        host.receive(message)
+    assert broken(host)[0] == text
+
+
+def test_new_view_whose_batch_comes_late_in_the_old_view_may_wait_for_the_timer() -> None:
+    bench = Bench(4)
+    host, (proposal, messages) = bench["r2"], view_with_a_batch(bench)
+    host.replica.core.transferring = True  # so that it stays in view 0
+    for message in (*messages, proposal):
+        host.receive(message)
+    host.replica.core.transferring = False
+    assert host.replica.view == 0
+    assert not any("rule 15" in text for text in broken(host))
+    host.replica.core.catch_up.fetch_missing()
+    assert host.replica.view == 1
+
+
+def test_invalid_new_view_may_be_dropped() -> None:
+    bench = Bench(4)
+    *voters, valid = view_with_a_batch(bench)[1]
+    forged = signed(replace(valid, signature=b""), bench.signers["r3"])
+    for message in (*voters, forged, new_view(bench, voters, offers=())):
+        bench["r2"].receive(message)
+        assert broken(bench["r2"]) == []
+
+
+def prepared_in_an_earlier_view() -> Host:
+    """A replica in view 2, whose NEW-VIEW omits the batch that it prepared in view 0."""
+    host, _ = backup_without(Commit)
+    voters = [view_change(host.bench, name, 2) for name in ("r0", "r2", "r3")]
+    for message in (*voters, new_view(host.bench, voters, 2)):
+        host.receive(message)
+    assert broken(host) == []
+    return host
+
+
+@pytest.mark.parametrize("batch", [None, Batch(1, ())])
+def test_prepared_certificate_without_its_batch_is_reported(batch: Batch | None) -> None:
+    host = prepared_in_an_earlier_view()
+    host.replica.core.slots[1].certificate_batch = batch
+    assert broken(host) == ["has lost the batch that it prepared for slot 1 (rule 13)"]
+
+
+def test_compaction_that_would_drop_a_prepared_batch_is_reported() -> None:
+    host = prepared_in_an_earlier_view()
+    core = host.replica.core
+    kept = [record for record in core.records() if not isinstance(record, AcceptedRecord)]
+    core.records = lambda: kept
+    assert broken(host) == ["would drop the prepared batch of slot 1 from its log (rule 23)"]
 
 
 def test_primary_that_does_not_propose_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
 from consensus.common.ballot import Ballot
 from consensus.qbft.invariants import violations
@@ -92,3 +93,10 @@ def test_proposer_that_does_not_propose_is_reported(
     assert broken(bench["r0"]) == [
         "may propose in round 0, has work, and doesn't propose (rules 3 and 9)"
     ]
+
+
+def test_prepared_certificate_without_its_block_is_reported(bench: Bench) -> None:
+    host, _ = awaiting(bench, Commit)
+    height = host.replica.core.agreement.current
+    height.prepared = replace(height.prepared, proposal=height.prepared.proposal.header)
+    assert broken(host) == ["has lost the block that it prepared at height 1 (rule 8)"]
