@@ -52,11 +52,13 @@ if TYPE_CHECKING:
     from chainsim.api.attack import AttackTest
     from chainsim.api.capacity import Capacity
     from chainsim.api.costs import Costs
-    from chainsim.api.functions import attack, load, open_run, run, stress, sweep, vary
+    from chainsim.api.functions import attack, stress, sweep, vary
     from chainsim.api.node import Node
     from chainsim.api.party import AsyncParty, Party
     from chainsim.api.planning import capacity, costs, seats
-    from chainsim.api.results import Run, Sweep, Variation
+    from chainsim.api.results import Sweep, Variation
+    from chainsim.api.run import load, open_run, run
+    from chainsim.api.run_outcome import Run
     from chainsim.api.seats import Seats
     from chainsim.api.stress import StressTest
     from chainsim.api.table import Table
@@ -67,11 +69,9 @@ if TYPE_CHECKING:
     from scenarios.user_code.users_checks import Block, Check, ViewChange, Vote
 else:
     _MODULES = {
-        **dict.fromkeys(
-            ("attack", "load", "open_run", "run", "stress", "sweep", "vary"),
-            "chainsim.api.functions",
-        ),
-        **dict.fromkeys(("Run", "Sweep", "Variation"), "chainsim.api.results"),
+        **dict.fromkeys(("load", "open_run", "run"), "chainsim.api.run"),
+        **dict.fromkeys(("attack", "stress", "sweep", "vary"), "chainsim.api.functions"),
+        **dict.fromkeys(("Sweep", "Variation"), "chainsim.api.results"),
         **dict.fromkeys(("capacity", "costs", "seats"), "chainsim.api.planning"),
         **dict.fromkeys(
             ("Block", "Check", "ViewChange", "Vote"), "scenarios.user_code.users_checks"
@@ -80,6 +80,7 @@ else:
         "AttackTest": "chainsim.api.attack",
         "Capacity": "chainsim.api.capacity",
         "Costs": "chainsim.api.costs",
+        "Run": "chainsim.api.run_outcome",
         "Seats": "chainsim.api.seats",
         "StressTest": "chainsim.api.stress",
         "Node": "chainsim.protocols.external.node",

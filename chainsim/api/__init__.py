@@ -1,7 +1,7 @@
 """The Python API, whose public names ``chainsim`` exports (docs/guides/python.md).
 
-``functions`` and ``planning`` have the entry points, ``results`` and ``table`` the values that they
-return. The command line and the test kit use the same ``loading``, ``varying``, ``exploring``,
-``seats``, ``costs`` and ``capacity``. Nothing here prints or installs a signal handler, and only
-``party`` starts an event loop.
+``run``, ``functions`` and ``planning`` have the entry points; ``run_outcome``, ``results`` and
+``table`` have the values that they return. The command line and the test kit use the same
+``loading``, ``varying``, ``exploring``, ``seats``, ``costs`` and ``capacity``. Nothing here prints
+or installs a signal handler, and only ``party`` starts an event loop.
 """

@@ -10,7 +10,7 @@ from typing import Final, get_args
 from msgspec.structs import astuple, replace
 
 from chainsim.api.arguments import whole_number
-from chainsim.api.results import Outcome
+from chainsim.api.run_outcome import Outcome
 from chainsim.api.table import Table
 from chainsim.runs.forecast import Watch
 from chainsim.studies.planning.cost_figures import Costs as Figures

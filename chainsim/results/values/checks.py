@@ -6,7 +6,7 @@ import msgspec
 
 from chainsim.checks.base import Stall
 from chainsim.results.values.changes import Overtake
-from chainsim.support.text.verbs import Remark
+from chainsim.support.text.remarks import Remark
 from scenarios.tables.metrics import METRICS
 
 Subject = Literal[

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final, Literal
-
-import msgspec
+from typing import Final
 
 from chainsim.support.text.refusals import refusal
+from chainsim.support.text.remarks import Remark, RemarkKind
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PLAIN_UNITS, Units
 from nodes.ledger.governance.validators import FEWEST
@@ -16,23 +15,6 @@ from scenarios.support.short_lists import listed
 from scenarios.verbs.outcome import Remainder, VerbOutcome
 from scenarios.verbs.spec import Leftover, PlannedVerb, Seat, Verb
 from scenarios.workload.base import Submission
-
-RemarkKind = Literal["old-account", "left-behind", "unfinished", "caveat", "success"]
-"""Worst first: a delivery to an account that a move had left, holdings that a move did not take
-along, what a failed verb left on the ledger, an effect that the verb's author may not expect, and a
-confirmation of what the verb asked for."""
-
-
-class Remark(msgspec.Struct, frozen=True):
-    """One clause on a verb's outcome, beyond its code."""
-
-    kind: RemarkKind
-    text: str
-
-    @property
-    def is_warning(self) -> bool:
-        return self.kind != "success"
-
 
 _REMAINDERS: Final = {
     Remainder.PROPOSED_TRADE: "the trade stays proposed until its deadline",

@@ -1,0 +1,126 @@
+"""The functions that ``chainsim`` exports for a single run; ``functions`` has those for many.
+
+Invalid input raises ``Refused`` with the command line's message. A failing check is a result, not
+an exception. An external protocol's command may run only during the call that names it.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import tempfile
+import weakref
+from contextlib import suppress
+from datetime import timedelta
+from pathlib import Path
+from typing import get_args
+
+import msgspec
+
+from chainsim.api import loading
+from chainsim.api.arguments import (
+    load_with_warnings,
+)
+from chainsim.api.loading import Source
+from chainsim.api.run_outcome import Run
+from chainsim.api.values import Settings, as_text, overrides
+from chainsim.protocols.external import commands
+from chainsim.report.observed import read_summary
+from chainsim.results.storage import run_folder
+from chainsim.runs.recorded import RunFailed, record, record_steps
+from chainsim.support.exit_codes import Refused
+from chainsim.trace.recorder import Level
+from consensus.protocol import without_users_code
+from scenarios.errors import did_you_mean
+from scenarios.files.summary import FileSummary
+from scenarios.reading.by_hand import DURATION, RATE, SANDBOX
+from scenarios.schema import Scenario
+
+
+def load(
+    scenario: Source,
+    settings: Settings = (),
+    *,
+    seed: int | None = None,
+    command: str | None = None,
+) -> Scenario:
+    """Loads and validates a scenario: a shipped name, a file, TOML text, a dict or a ``Scenario``.
+
+    ``settings`` override its values like ``--set``, and ``command`` is ``--exec``. A table is a
+    dict, as in ``{"faults": [{"kind": "crash", "node": "primary", "at": "5s"}]}``. A fault can also
+    be the text of ``--fault``, as in ``{"faults": ["crash node=primary at=5s"]}``.
+    """
+    with commands.temporary_permissions():
+        return load_with_warnings(scenario, overrides(settings), seed, command, to_run=False)[0]
+
+
+def run(
+    scenario: Source | None = None,
+    settings: Settings = (),
+    *,
+    seed: int | None = None,
+    out: str | os.PathLike[str] | None = None,
+    trace: Level = "milestones",
+    command: str | None = None,
+    rate: float | str | None = None,
+    duration: str | timedelta | None = None,
+) -> Run:
+    """Runs a scenario like ``chainsim run``; the first arguments are those of ``load``.
+
+    With ``out``, the run folder is saved in that directory, with a trace of the detail ``trace``.
+    ``rate`` and ``duration`` set the steady load, like ``--rate`` and ``--duration``. With them,
+    the scenario may be left out, and is then ``sandbox``.
+    """
+    if trace not in get_args(Level):
+        raise Refused(f'unknown trace level "{trace}"{did_you_mean(trace, get_args(Level))}')
+    given = {RATE: rate, DURATION: duration}
+    options = [f"{it}={as_text(value, it[2:])}" for it, value in given.items() if value is not None]
+    if scenario is None and not options:
+        raise Refused('name a scenario, as in run("quick"), or a load, as in run(rate="200/s")')
+    scenario = SANDBOX if scenario is None else scenario
+    changes = (*options, *overrides(settings))
+    with commands.temporary_permissions():
+        loaded, inputs = load_with_warnings(scenario, changes, seed, command)
+        if out is not None:
+            saved = _run(loaded, inputs, Path(out), trace, is_kept=True)
+            with suppress(OSError):  # the copies are only for reference
+                loading.keep_inputs(Path(saved.summary.run_dir), scenario, changes)
+            return saved
+        scratch = Path(tempfile.mkdtemp(prefix="chainsim-"))
+        try:
+            unsaved = _run(loaded, inputs, scratch, "off", is_kept=False)
+        except BaseException:
+            shutil.rmtree(scratch, ignore_errors=True)
+            raise
+    weakref.finalize(unsaved, shutil.rmtree, scratch, ignore_errors=True)
+    return unsaved
+
+
+def _run(
+    scenario: Scenario, inputs: list[FileSummary], out: Path, trace: Level, *, is_kept: bool
+) -> Run:
+    try:
+        if scenario.schedule is not None:
+            summary, result = record_steps(scenario, out, trace)
+        else:
+            summary, played = record(scenario, out, trace)
+            played.simulation.discard()
+            result = played.result
+    except RunFailed as failed:
+        cause = failed.__cause__ or failed
+        if is_kept:
+            cause.add_note(f"Partial output is in {failed.folder}.")
+        raise cause from None
+    files = Path(summary.run_dir)
+    if not is_kept:
+        summary = msgspec.structs.replace(summary, run_dir="")
+    return Run(scenario, summary, files, result, inputs)
+
+
+def open_run(run: str | os.PathLike[str] = run_folder.LAST) -> Run:
+    """Opens a stored run without running anything: its folder, or in ``runs/`` a prefix of its
+    name or ``@last``."""
+    folder = run_folder.find(run if isinstance(run, str) else run_folder.as_argument(Path(run)))
+    summary = msgspec.structs.replace(read_summary(folder), run_dir=folder.as_posix())
+    with without_users_code():
+        return Run(loading.load_recorded(folder), summary, folder)

@@ -1,0 +1,267 @@
+"""The result of a single run, and the base class of all results of the API."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from chainsim.api.ledger_tables import Ledger, not_recorded
+from chainsim.api.table import Table, as_html, without_math
+from chainsim.chain.schema import NO_LEDGER
+from chainsim.report.wording import money as wording
+from chainsim.report.wording.complaints import complaints
+from chainsim.report.wording.names import names_of
+from chainsim.report.wording.verdict import counted, full_verdict
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.storage import run_folder
+from chainsim.results.values.summary import RunSummary
+from chainsim.support.exit_codes import ExitCode
+from chainsim.support.text.foreign import harmless
+from scenarios.files.summary import FileSummary
+from scenarios.schema import Scenario
+
+if TYPE_CHECKING:
+    from chainsim.api.browsing import RunChain
+
+
+class Outcome:
+    """Base class of the API's results: their verdict, exit code and display."""
+
+    exit_code: ExitCode
+    """The exit code that the command line gives for the same result."""
+    verdict: str
+    """The result in one line."""
+    failures: tuple[str, ...]
+    """One line for each unexpected violation and each unmet expectation."""
+
+    @property
+    def ok(self) -> bool:
+        """Whether nothing fails, apart from what the scenario expects or ignores."""
+        return self.exit_code == ExitCode.OK
+
+    def check(self) -> None:
+        """Raises ``AssertionError`` with the failures unless ``ok``; for tests."""
+        if not self.ok:
+            raise AssertionError(repr(self))
+
+    def _heading(self) -> str:
+        return self.verdict
+
+    def _details(self) -> Table | None:
+        return None
+
+    def _lead(self) -> str:
+        """Lines that come before the heading; usually none."""
+        return ""
+
+    def __repr__(self) -> str:
+        lines = "\n  ".join((self._heading(), *self.failures))
+        return harmless("\n\n".join(filter(None, (self._lead(), lines))))
+
+    def _mark(self) -> str:
+        return "✓" if self.ok else "✗"
+
+    def _repr_html_(self) -> str:
+        items = "".join(f"<li>{as_html(line)}</li>" for line in self.failures)
+        lead, details = self._lead(), self._details()
+        return without_math(
+            (f"<pre>{as_html(lead)}</pre>" if lead else "")
+            + f"<p><b>{self._mark()}</b> {as_html(self._heading())}</p>"
+            + (f"<ul>{items}</ul>" if items else "")
+            + (details._repr_html_() if details else "")
+        )
+
+
+class Run(Outcome):
+    """A fresh or stored run. Tables are read on first use; times are virtual microseconds.
+
+    ``summary`` has the fields of ``summary.json``, such as ``run.summary.height``. To read any
+    figure by name, use ``dict(zip(run.figures["name"], run.figures["value"]))["finality_p50"]``.
+    """
+
+    def __init__(
+        self,
+        scenario: Scenario,
+        summary: RunSummary,
+        files: Path,
+        result: RunResult | None = None,
+        inputs: Sequence[FileSummary] = (),
+    ) -> None:
+        self.scenario: Final = scenario
+        self.summary: Final = summary
+        """The fields of ``summary.json`` (docs/reference/run-folder.md)."""
+        self.result: Final = result
+        """The simulation's own result, with blocks and metrics; None for a stored run."""
+        self.folder: Final = files.absolute() if summary.run_dir else None
+        """The run folder; None if the run wasn't saved."""
+        self.inputs: Final = tuple(inputs)
+        """The rows, totals and assumptions of each data file that the call of ``run`` read."""
+        self.warnings: Final = summary.warnings
+        """Warnings about the data files, such as unread columns, or about a schedule's steps."""
+        self.digest: Final = summary.digest
+        self.fork: Final = summary.fork or None
+        """The branches, their differences and the culprits if the ledger forked; else None. A run
+        of the protocol alone has no ledger, and so has None even after conflicting decisions. So
+        does a run stored by release 0.9.0 or earlier."""
+        self.exit_code = ExitCode(summary.exit_code)
+        self.verdict = full_verdict(summary)
+        self.failures = tuple(complaints(summary, scenario.expect))
+        self._ledger: Final = Ledger(files.absolute() / run_folder.CHAIN, scenario)
+        self._files: Final = files.absolute()
+
+    @cached_property
+    def chain(self) -> RunChain:
+        """The blocks, transactions, accounts and assets, as ``chainsim show`` has them."""
+        from chainsim.api.browsing import RunChain
+
+        return RunChain(self._files, self.summary, owner=self)
+
+    def _noted(self, table: Table) -> Table:
+        """Add to a table of the ledger or its clients the reason why it is empty, if any."""
+        if self.summary.schedule:
+            table.note = NO_LEDGER
+        return table
+
+    @cached_property
+    def transactions(self) -> Table:
+        """The ordered transactions, each with its block's time and its receipt's code."""
+        return self._noted(self._ledger.transactions())
+
+    @cached_property
+    def postings(self) -> Table:
+        """Every change of a balance, in the order of the chain."""
+        return self._noted(self._ledger.postings())
+
+    @cached_property
+    def balances(self) -> Table:
+        """The final balances other than zero."""
+        return self._noted(self._ledger.balances())
+
+    @cached_property
+    def settlements(self) -> Table:
+        """Every planned, owed or executed movement of value, with its legs and its outcome."""
+        return self._noted(self._ledger.settlements())
+
+    @cached_property
+    def liquidity(self) -> Table:
+        """Each party's largest net debit of each day, with the faults and without them."""
+        return self._noted(self._ledger.liquidity())
+
+    @cached_property
+    def credit(self) -> Table:
+        """Each bank's credit line, peak use and overnight debt of each day."""
+        return self._noted(self._ledger.credit())
+
+    @cached_property
+    def obligations(self) -> Table:
+        """Every coupon, redemption, allotment, trade and queued payment, with its outcome."""
+        return self._noted(self._ledger.obligations())
+
+    @cached_property
+    def requests(self) -> Table:
+        """Every planned transaction, sent or not, with its times and its wait by cause."""
+        return self._noted(self._ledger.table("requests"))
+
+    @cached_property
+    def service(self) -> Table:
+        """The periods of the network's availability, each with its state and cause."""
+        return self._noted(self._ledger.table("service"))
+
+    @cached_property
+    def figures(self) -> Table:
+        """Every measured figure: its raw value (µs, per hour, millionths, minor units) and text."""
+        return Table.of(
+            ("name", "value", "unit", "at_least", "text", "definition"),
+            (
+                (it.name, it.value, it.metric.unit, it.at_least, str(it), it.metric.meaning)
+                for it in self.summary.measured.values()
+            ),
+        )
+
+    @cached_property
+    def log(self) -> Table:
+        """The rows of the payment log that the run replayed, with their outcomes; else empty."""
+        return self._noted(self._ledger.log())
+
+    @cached_property
+    def outages(self) -> Table:
+        """The times without service; the length of one that isn't over is a lower bound."""
+        summary = self.summary
+        if not (summary.service.periods or summary.schedule) and summary.virtual_time_us:
+            raise not_recorded("service periods")
+        table = Table.of(
+            ("from_us", "until_us", "length_us", "is_over", "state", "cause"),
+            (
+                (
+                    it.from_us,
+                    it.until_us,
+                    it.length_us,
+                    it.is_over,
+                    it.origin.state,
+                    it.origin.cause,
+                )
+                for it in summary.service.outages()
+            ),
+        )
+        return self._noted(table)
+
+    @cached_property
+    def checks(self) -> Table:
+        """Each check's verdict: holds, violated, not judged or not applicable."""
+        rows = []
+        for check in counted(self.summary):
+            found = "violated" if not check.ok else "holds" if check.judged else check.abstention
+            rows.append((check.name, check.kind, found, check.detail))
+        return Table.of(("name", "kind", "verdict", "detail"), rows)
+
+    def check(self, *names: str) -> None:
+        """Raises ``AssertionError`` unless ``ok``, or else unless the given checks, groups of
+        checks and limits hold, as in ``check("safety", "longest outage <= 3s")``."""
+        from chainsim.results.judging.named import (
+            named_complaints,
+            warn_if_missed,
+            warn_if_unjudged,
+        )
+
+        if not names:
+            super().check()
+            warn_if_missed(self.summary.expectations)
+        if found := named_complaints(self.result or self.summary, self.scenario, names):
+            raise AssertionError("\n".join(found))
+        warn_if_unjudged(names, self.summary.checks)
+
+    def _mark(self) -> str:
+        from chainsim.report.terminal.layout import UNICODE
+
+        return UNICODE.of(outcome_of(self.summary).tone)
+
+    def _lead(self) -> str:
+        from chainsim.report.story.facts import fork_account
+        from chainsim.report.terminal.fork import fork_text
+
+        account = self.fork and fork_account(self.summary, names_of(self.summary, self.scenario))
+        return fork_text(account) if account else ""
+
+    def _heading(self) -> str:
+        summary = self.summary
+        title = f" ({summary.title})" if summary.title else ""
+        return f"{summary.scenario}{title}, seed {summary.seed}: {self.verdict}"
+
+    def _details(self) -> Table:
+        money = self.summary.money
+        rows = [
+            (
+                wording.heading(money, column),
+                f"{wording.value(money, part, line.asset)} ({part.count:,})",
+            )
+            for line in money.totals
+            for column in wording.HEADINGS
+            if (part := line.part(column))
+        ]
+        if rows and (limit := wording.SOURCES[money.source]):
+            rows.append(("note", limit))
+        rows += [(it.metric.label, str(it)) for it in self.summary.shown("is_listed")]
+        return Table.of(("figure", "value"), [*rows, ("digest", self.digest[:16])])
