@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
-from xml.etree import ElementTree
 
 from chainsim.report.wording import money as wording
 from chainsim.report.wording.verdict import UNTESTED_LIMIT, full_verdict
@@ -187,6 +186,8 @@ def _group(group: Group) -> str:
 
 def to_xml(suites: Sequence[Suite]) -> bytes:
     """Serialises the suites as one JUnit XML document in UTF-8."""
+    from xml.etree import ElementTree
+
     root = ElementTree.Element("testsuites", {"name": "chainsim", **_totals(suites)})
     del root.attrib["skipped"]  # Jenkins' schema allows it only on a suite
     for suite, name in zip(suites, _distinct(suite.name for suite in suites), strict=True):

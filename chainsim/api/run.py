@@ -25,7 +25,6 @@ from chainsim.api.loading import Source
 from chainsim.api.run_outcome import Run
 from chainsim.api.values import Settings, as_text, overrides
 from chainsim.protocols.external import commands
-from chainsim.report.observed import read_summary
 from chainsim.results.storage import run_folder
 from chainsim.runs.recorded import RunFailed, record, record_steps
 from chainsim.support.exit_codes import Refused
@@ -120,6 +119,8 @@ def _run(
 def open_run(run: str | os.PathLike[str] = run_folder.LAST) -> Run:
     """Opens a stored run without running anything: its folder, or in ``runs/`` a prefix of its
     name or ``@last``."""
+    from chainsim.report.observed import read_summary
+
     folder = run_folder.find(run if isinstance(run, str) else run_folder.as_argument(Path(run)))
     summary = msgspec.structs.replace(read_summary(folder), run_dir=folder.as_posix())
     with without_users_code():

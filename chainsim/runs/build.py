@@ -9,7 +9,6 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.checks.suite import CheckResult, CheckSuite, checks_of
-from chainsim.protocols.external.session import SEEMS_DISKLESS
 from chainsim.results.figures.downtime.yearly import Downtime
 from chainsim.results.figures.reference import Reference, reference_of
 from chainsim.results.figures.run_result import RunResult
@@ -21,7 +20,6 @@ from chainsim.runs.baseline import SHARED, BaselineUse, undisturbed
 from chainsim.runs.check_context import check_context
 from chainsim.runs.digest_guard import DigestGuard
 from chainsim.runs.dispatching import connect_dispatcher, schedule_plan
-from chainsim.runs.failover import yearly_downtime
 from chainsim.runs.hostility import hostile_validators, turns_validators
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.message_cap import MessageCap
@@ -305,6 +303,8 @@ class Simulation(Setup):
             warning = self.session.check_determinism(has_failed=has_failed, must_return=is_violated)
             result = replace(result, nondeterminism=warning)
             if is_violated and self.session.seems_diskless:
+                from chainsim.protocols.external.session import SEEMS_DISKLESS
+
                 result = replace(result, warnings=(*result.warnings, SEEMS_DISKLESS))
         return result
 
@@ -360,6 +360,8 @@ def _bounded_downtime(scenario: Scenario) -> Downtime | None:
         or scenario.reliability is None
     ):
         return None
+    from chainsim.runs.failover import yearly_downtime
+
     return yearly_downtime(scenario, seats(scenario), scenario.reliability)
 
 

@@ -8,8 +8,6 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.protocols.external.replica import ExternalReplica
-from chainsim.protocols.external.session import Session
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.memory import require_memory
 from chainsim.runs.nodes import NodeFactories
@@ -92,16 +90,17 @@ class Setup:
             spec = replace(spec, directory=(*spec.directory, *newcomers(scenario).nodes))
         if spec.protocol in legacy.replicas:
             spec = replace(spec, replica=find_protocol(legacy.replicas[spec.protocol]))
-        self.session: Final = (
-            Session(spec.protocol, scenario.seed, self._note)
-            if is_external(spec.protocol)
-            else None
-        )
+        session = None
+        if is_external(spec.protocol):
+            from chainsim.protocols.external.replica import ExternalReplica
+            from chainsim.protocols.external.session import Session
+
+            session = Session(spec.protocol, scenario.seed, self._note)
+            spec = replace(spec, replica=partial(ExternalReplica, session))
+            session.on_invariant = self._trace_invariant
+            session.take_census = self._take_census
+        self.session: Final = session
         """The link to an external protocol's process."""
-        if self.session is not None:
-            spec = replace(spec, replica=partial(ExternalReplica, self.session))
-            self.session.on_invariant = self._trace_invariant
-            self.session.take_census = self._take_census
         self.spec: Final = spec
         self.parameters: Final = self.spec.parameters
         require_memory(scenario)

@@ -13,7 +13,6 @@ from typing import Final
 from chainsim.simulation.devices.cpu import CLIENTS, CONSENSUS, SENDER_LIMIT
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.network.datagrams import Network
-from chainsim.simulation.network.ordered import OrderedNetwork
 from chainsim.simulation.processor import OF_CLIENTS
 from chainsim.simulation.scheduler import INSTANCE_SHIFT
 from consensus.events import Receive
@@ -33,7 +32,7 @@ class Backlog:
         self._network: Final = network
         self._host: Final = host
         self._period_us: Final = period_us
-        self._has_flow_control: Final = isinstance(network, OrderedNetwork)
+        self._has_flow_control: Final = network.ORDERED
         self._limit: float = SENDER_LIMIT
         if self._has_flow_control:
             self._limit = MAX_UNAWAITED if _runs_quorum(network) else inf

@@ -29,8 +29,6 @@ from chainsim.simulation.host import SimHost
 from chainsim.simulation.inbox import Inbox
 from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.network.datagrams import Network
-from chainsim.simulation.network.ordered import OrderedNetwork
-from chainsim.simulation.network.tcp import TcpNetwork
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.scheduler import FAULT, INSTANCES, KERNEL, Scheduler
 from chainsim.simulation.settings import SimulationError, WorldSettings
@@ -138,8 +136,12 @@ class World:
     def _network(self, declared: bool) -> Network:
         scheduler, settings, recorder = self.scheduler, self.settings, self.recorder
         if self.MODELS_CONNECTIONS and settings.network.transport == "tcp":
+            from chainsim.simulation.network.tcp import TcpNetwork
+
             return TcpNetwork(scheduler, settings, self.draws, recorder, reports=declared)
         if self.MODELS_CONNECTIONS and (declared or settings.network.transport == "ordered"):
+            from chainsim.simulation.network.ordered import OrderedNetwork
+
             return OrderedNetwork(scheduler, settings, self.draws, recorder, reports=declared)
         return Network(scheduler, settings, self.draws, recorder)
 

@@ -9,10 +9,6 @@ import msgspec
 from consensus.declaration import Declaration
 from consensus.protocol import is_withheld
 from nodes.byzantine import BEHAVIOURS, Behaviour, is_users, traits_of
-from nodes.byzantine.behaviours.alter_messages import AlterMessages
-from nodes.byzantine.behaviours.mutate_round import MUTABLE
-from nodes.byzantine.behaviours.stall_view import StallView
-from nodes.byzantine.behaviours.wrong_field import WrongField
 from nodes.ledger.transactions import BODIES
 from scenarios.errors import did_you_mean
 from scenarios.faults.base import NodeFault, Selector, Whole
@@ -21,9 +17,9 @@ from scenarios.market.genesis_spec import PartyId
 from scenarios.user_code.users_classes import find_attack
 from scenarios.values.units import Duration, Probability
 
-ALTER: Final = AlterMessages.NAME
-STALL: Final = StallView.NAME
-ONE_FIELD: Final = WrongField.NAME
+ALTER: Final = "alter-messages"
+STALL: Final = "stall-view"
+ONE_FIELD: Final = "wrong-field"
 
 
 class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
@@ -97,6 +93,8 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
         return tuple(field.name for field in options if getattr(self, field.name) != field.default)
 
     def check(self) -> None:
+        from nodes.byzantine.behaviours.mutate_round import MUTABLE
+
         if self.behaviour not in BEHAVIOURS and not is_users(self.behaviour):
             names = ", ".join((*BEHAVIOURS, "or your own as module:Class"))
             raise ValueError(f'unknown behaviour "{self.behaviour}"; one of {names}')

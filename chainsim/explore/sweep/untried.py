@@ -34,7 +34,7 @@ from scenarios.plan.context import cheap_context
 from scenarios.schema import Scenario, declared
 from scenarios.tables.qbft_spec import Qbft
 from scenarios.user_code.users_code import users_code
-from scenarios.workload.market import drawn_kinds, excluded_features
+from scenarios.workload.market.scope import drawn_kinds, excluded_features
 
 
 def strategies_not_tried(job: Job, found: Sweep) -> tuple[str, ...]:

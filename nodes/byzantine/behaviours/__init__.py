@@ -2,77 +2,69 @@
 
 from __future__ import annotations
 
-from typing import Final
+from collections import UserDict
+from collections.abc import MutableMapping
+from importlib import import_module
+from typing import Any, Final
 
 from nodes.byzantine.base import Behaviour
-from nodes.byzantine.behaviours.accomplice import Accomplice
-from nodes.byzantine.behaviours.alter_messages import AlterMessages
-from nodes.byzantine.behaviours.bad_block_time import BadBlockTime
-from nodes.byzantine.behaviours.bogus_checkpoint import BogusCheckpoint
-from nodes.byzantine.behaviours.bogus_new_view import BogusNewView
-from nodes.byzantine.behaviours.bogus_state import BogusState
-from nodes.byzantine.behaviours.bogus_view_change import BogusViewChange
-from nodes.byzantine.behaviours.censor import Censor
-from nodes.byzantine.behaviours.collude import Collude
-from nodes.byzantine.behaviours.conflicting_votes import ConflictingVotes
-from nodes.byzantine.behaviours.delay_proposals import DelayProposals
-from nodes.byzantine.behaviours.equivocate import Equivocate
-from nodes.byzantine.behaviours.fake_payment import FakePayment
-from nodes.byzantine.behaviours.false_proofs import FalseProofs
-from nodes.byzantine.behaviours.false_reply import FalseReply
-from nodes.byzantine.behaviours.forge_payment import ForgePayment
-from nodes.byzantine.behaviours.future_flood import FutureFlood
-from nodes.byzantine.behaviours.mutate_round import MutateRound
-from nodes.byzantine.behaviours.random_mutation import RandomMutation
-from nodes.byzantine.behaviours.reorder_transactions import ReorderTransactions
-from nodes.byzantine.behaviours.replay_proofs import ReplayProofs
-from nodes.byzantine.behaviours.silent import Silent
-from nodes.byzantine.behaviours.spend_twice import SpendTwice
-from nodes.byzantine.behaviours.stale_replay import StaleReplay
-from nodes.byzantine.behaviours.stall_view import StallView
-from nodes.byzantine.behaviours.twins import RunTwins
-from nodes.byzantine.behaviours.usurp_view import UsurpView
-from nodes.byzantine.behaviours.veto import Veto
-from nodes.byzantine.behaviours.withhold import Withhold
-from nodes.byzantine.behaviours.wrong_allotment import WrongAllotment
-from nodes.byzantine.behaviours.wrong_digest import WrongDigest
-from nodes.byzantine.behaviours.wrong_field import WrongField
 
 # The dashboard's keys and the draws of sweeps follow this order, so a new behaviour comes last.
-_CLASSES: Final[tuple[type[Behaviour], ...]] = (
-    Accomplice,
-    BadBlockTime,
-    BogusCheckpoint,
-    BogusNewView,
-    BogusState,
-    BogusViewChange,
-    Censor,
-    Collude,
-    ConflictingVotes,
-    DelayProposals,
-    Equivocate,
-    FalseProofs,
-    FalseReply,
-    FutureFlood,
-    MutateRound,
-    RandomMutation,
-    ReorderTransactions,
-    Silent,
-    StaleReplay,
-    UsurpView,
-    Withhold,
-    WrongAllotment,
-    WrongDigest,
-    WrongField,
-    RunTwins,
-    ReplayProofs,
-    AlterMessages,
-    StallView,
-    Veto,
-    SpendTwice,
-    FakePayment,
-    ForgePayment,
-)
+_CLASS_NAMES: Final = {
+    "accomplice": "Accomplice",
+    "bad-block-time": "BadBlockTime",
+    "bogus-checkpoint": "BogusCheckpoint",
+    "bogus-new-view": "BogusNewView",
+    "bogus-state": "BogusState",
+    "bogus-view-change": "BogusViewChange",
+    "censor": "Censor",
+    "collude": "Collude",
+    "conflicting-votes": "ConflictingVotes",
+    "delay-proposals": "DelayProposals",
+    "equivocate": "Equivocate",
+    "false-proofs": "FalseProofs",
+    "false-reply": "FalseReply",
+    "future-flood": "FutureFlood",
+    "mutate-round": "MutateRound",
+    "random-mutation": "RandomMutation",
+    "reorder-transactions": "ReorderTransactions",
+    "silent": "Silent",
+    "stale-replay": "StaleReplay",
+    "usurp-view": "UsurpView",
+    "withhold": "Withhold",
+    "wrong-allotment": "WrongAllotment",
+    "wrong-digest": "WrongDigest",
+    "wrong-field": "WrongField",
+    "twins": "RunTwins",
+    "replay-proofs": "ReplayProofs",
+    "alter-messages": "AlterMessages",
+    "stall-view": "StallView",
+    "veto": "Veto",
+    "spend-twice": "SpendTwice",
+    "fake-payment": "FakePayment",
+    "forge-payment": "ForgePayment",
+}
+"""The class of each behaviour, which is in the module with the behaviour's name."""
 
-BEHAVIOURS: Final = {kind.NAME: kind for kind in _CLASSES}
+
+class _Registry(UserDict[str, Any]):
+    """Imports a behaviour's class when it is first looked up, because most runs need none."""
+
+    def __getitem__(self, name: str) -> type[Behaviour]:
+        if isinstance(self.data[name], str):
+            module = import_module(f"{__name__}.{name.replace('-', '_')}")
+            self.data[name] = getattr(module, _CLASS_NAMES[name])
+        kind: type[Behaviour] = self.data[name]
+        return kind
+
+
+BEHAVIOURS: Final[MutableMapping[str, type[Behaviour]]] = _Registry(_CLASS_NAMES)
 """The shipped behaviours, by their name in scenarios."""
+
+
+def __getattr__(class_name: str) -> type[Behaviour]:
+    """Keeps the classes importable from this package, as in earlier releases."""
+    for name, listed in _CLASS_NAMES.items():
+        if listed == class_name:
+            return BEHAVIOURS[name]
+    raise AttributeError(f"module {__name__!r} has no attribute {class_name!r}")

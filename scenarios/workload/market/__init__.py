@@ -18,9 +18,6 @@ from scenarios.values.units import Probability, Time
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
 from scenarios.workload.evidence import EvidenceDesk
-from scenarios.workload.market.cycle import Cycle
-from scenarios.workload.market.envelopes import add_envelopes
-from scenarios.workload.market.features import FEATURES, excluded, open_days, unmet
 from scenarios.workload.market.participants import Participants
 from scenarios.workload.market.plan import Plan
 from scenarios.workload.script import Script
@@ -61,35 +58,18 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
 
     def plan(self, context: Context) -> Plan:
         """Generate the workload's random holidays and transactions."""
+        from scenarios.workload.market.drawing import draw_deals
+
         days = next((other for other in context.workloads if isinstance(other, Days)), None)
         start_us = self.start if days is None else days.start
-        plan = Plan(context, _participants(context), start_us, self.stop, self.near_misses)
-        names = self._drawn_features(plan)
-        if "holidays" in names:  # the dates of all other steps depend on them
-            _draw(plan, "holidays")
-        if days is None:
-            open_days(plan)
-        for name in names:
-            if name != "holidays":
-                _draw(plan, name)
-        add_envelopes(plan)
+        plan = Plan(context, participants_of(context), start_us, self.stop, self.near_misses)
+        draw_deals(plan, self.features, self.cycles, opens_days=days is None)
         return plan
 
-    def _drawn_features(self, plan: Plan) -> list[str]:
-        """Choose at random the kind of each transaction sequence, sorted in planning order."""
-        names = [
-            name
-            for name in self.features or _defaults(plan.context)
-            if not unmet(FEATURES[name], plan.participants)
-        ]
-        if not self.features:
-            names = plan.stream.sample(names, (len(names) + 1) // 2)
-        weighted = [name for name in names for _ in range(FEATURES[name].weight)]
-        drawn = [plan.stream.pick(weighted) for _ in range(self.cycles if names else 0)]
-        return sorted(drawn, key=list(FEATURES).index)
-
     def problems(self, context: Context) -> Iterator[ScenarioError]:
-        participants = _participants(context)
+        from scenarios.workload.market.features import FEATURES, unmet
+
+        participants = participants_of(context)
         if not participants.sbp:
             needed = 'a party with role = "central-bank" that is free to send transactions'
             yield ScenarioError("", f"this workload needs {needed}")
@@ -107,39 +87,7 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
                 yield ScenarioError(path, f'"{name}" needs {" and ".join(lacking)} in genesis')
 
 
-def excluded_features(context: Context) -> tuple[str, ...]:
-    """Describe the kinds of activity that ``market`` workloads omit because of genesis."""
-    participants = _participants(context)
-    return tuple(text for name in _wanted(context) for text in excluded(name, participants))
-
-
-def drawn_kinds(context: Context) -> list[str]:
-    """The transaction kinds that can succeed in the ``market`` workloads, sorted."""
-    participants = _participants(context)
-    drawn = [FEATURES[name] for name in _wanted(context) if not unmet(FEATURES[name], participants)]
-    return sorted({kind for it in drawn if it.succeeds for kind in it.kinds.split()})
-
-
-def _defaults(context: Context) -> list[str]:
-    """The kinds of activity that the rules of the genesis know."""
-    version = context.genesis.rules_version
-    return [name for name, feature in FEATURES.items() if feature.since <= version]
-
-
-def _wanted(context: Context) -> list[str]:
-    markets = [each for each in context.workloads if isinstance(each, Market)]
-    wanted = {name for market in markets for name in market.features or _defaults(context)}
-    return [name for name in FEATURES if name in wanted]
-
-
-def _draw(plan: Plan, name: str) -> None:
-    """Plan one transaction sequence of the kind ``name``, starting in a random round."""
-    feature = FEATURES[name]
-    latest = max(1, len(plan.rounds) - feature.rounds)
-    feature.draw(Cycle(plan, plan.stream.between(1, latest)))
-
-
-def _participants(context: Context) -> Participants:
+def participants_of(context: Context) -> Participants:
     """The parties that the workload may use: all except attackers and senders of evidence."""
     others = context.workloads
     desks = {other.from_ for other in others if isinstance(other, EvidenceDesk)}

@@ -1,0 +1,27 @@
+"""Tells a sweep what the ``market`` workloads of a scenario can and can't draw."""
+
+from __future__ import annotations
+
+from scenarios.workload.base import Context
+from scenarios.workload.market import Market, participants_of
+from scenarios.workload.market.drawing import default_features
+from scenarios.workload.market.features import FEATURES, excluded, unmet
+
+
+def excluded_features(context: Context) -> tuple[str, ...]:
+    """Describe the kinds of activity that ``market`` workloads omit because of genesis."""
+    participants = participants_of(context)
+    return tuple(text for name in _wanted(context) for text in excluded(name, participants))
+
+
+def drawn_kinds(context: Context) -> list[str]:
+    """The transaction kinds that can succeed in the ``market`` workloads, sorted."""
+    participants = participants_of(context)
+    drawn = [FEATURES[name] for name in _wanted(context) if not unmet(FEATURES[name], participants)]
+    return sorted({kind for it in drawn if it.succeeds for kind in it.kinds.split()})
+
+
+def _wanted(context: Context) -> list[str]:
+    markets = [each for each in context.workloads if isinstance(each, Market)]
+    wanted = {name for market in markets for name in market.features or default_features(context)}
+    return [name for name in FEATURES if name in wanted]
