@@ -328,6 +328,12 @@ PROTOCOLS: Final[dict[str, Shipped]] = {
 }
 """The built-in protocols, by their name in a scenario's ``consensus.protocol``."""
 
+_DECLARATIONS: Final = {
+    "pbft": "consensus.pbft.declaration:PBFT",
+    "qbft": "consensus.qbft.declaration:QBFT",
+}
+"""The declarations that can be imported without their replicas."""
+
 DEFAULT: Final = "pbft"
 """The default protocol; its messages also apply to protocols without a declaration."""
 
@@ -382,6 +388,13 @@ def declaration_of(name: str) -> Declaration:
     if log_record is declared.log_record:
         return declared
     return msgspec.structs.replace(declared, log_record=log_record)
+
+
+def built_in_declaration(name: str) -> Declaration | None:
+    """Return the ``Declaration`` of a built-in protocol, or None. For readers that run nothing."""
+    if name in _DECLARATIONS:
+        return cast(Declaration, _resolved(_DECLARATIONS[name], "declaration"))
+    return declaration_of(name) if name in PROTOCOLS else None
 
 
 def known(name: str) -> Declaration:

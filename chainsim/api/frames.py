@@ -11,11 +11,6 @@ from typing import Any
 from scenarios.files.sheets import typed
 
 
-def is_frame(value: object) -> bool:
-    """Whether a value is a DataFrame; pandas is not imported for this."""
-    return all(hasattr(value, it) for it in ("itertuples", "columns", "reset_index"))
-
-
 def as_csv(frame: Any) -> str:
     """Formats a DataFrame as CSV. Its index becomes a column, unless it is unnamed and integer."""
     has_index = any(frame.index.names) or frame.index.dtype.kind not in "iu"

@@ -13,7 +13,6 @@ from typing import Any, TypeAlias
 
 import msgspec
 
-from chainsim.api.frames import as_csv, is_frame
 from chainsim.support.exit_codes import Refused
 from scenarios.errors import join
 from scenarios.files.references import FRAME
@@ -34,9 +33,9 @@ def overrides(settings: Settings) -> tuple[str, ...]:
 def _entries(settings: Mapping[str, object]) -> Iterator[tuple[str, object]]:
     """Yields the settings; a DataFrame given as ``file`` replaces only that key of its table."""
     for path, value in settings.items():
-        if path.endswith(".file") and is_frame(value):
+        if path.endswith(".file") and _is_frame(value):
             yield path, FRAME
-            yield f"{path.removesuffix('file')}text", _Text(as_csv(value))
+            yield f"{path.removesuffix('file')}text", _Text(_as_csv(value))
         else:
             yield path, value
 
@@ -83,13 +82,24 @@ def importable_name(code: object, path: str) -> str:
     return f"{module}:{name}"
 
 
+def _is_frame(value: object) -> bool:
+    """Whether a value is a DataFrame; pandas is not imported for this."""
+    return all(hasattr(value, it) for it in ("itertuples", "columns", "reset_index"))
+
+
+def _as_csv(frame: object) -> str:
+    from chainsim.api.frames import as_csv
+
+    return as_csv(frame)
+
+
 def _container(value: object, path: str) -> Any:
     if isinstance(value, msgspec.Struct):
         return to_document(value)
-    if is_frame(value):
-        return {"file": FRAME, "text": as_csv(value)}
+    if _is_frame(value):
+        return {"file": FRAME, "text": _as_csv(value)}
     if isinstance(value, Mapping):
-        if is_frame(value.get("file")):
+        if _is_frame(value.get("file")):
             value = {**value, **_container(value["file"], path)}
         entries = ((str(key), item) for key, item in value.items() if item is not None)
         return {key: plain(item, join(path, key)) for key, item in entries}

@@ -16,7 +16,6 @@ from msgspec.structs import replace
 
 from chainsim.api.attributes import refuse_unknown
 from chainsim.checks.base import moment
-from chainsim.protocols.external.replica import ExternalReplica
 from chainsim.report.wording.complaints import complaints
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.request_log import Ticket
@@ -196,6 +195,8 @@ class Cluster(MessageRules):
         Don't keep it: restarts replace it, and so does any operation that has to replay the run.
         On a new cluster, this call uses the first microsecond to start the nodes.
         """
+        from chainsim.protocols.external.replica import ExternalReplica
+
         self._boot()
         validator = self._validator(node)
         if validator is None:

@@ -13,7 +13,7 @@ For example::
 Schedules use the fault model of ``chainsim explore``, with choices that Hypothesis can shrink.
 """
 
-from __future__ import annotations
+# Annotations are evaluated here, because the wrappers of Hypothesis lack this module's names.
 
 from typing import Final
 

@@ -27,7 +27,6 @@ from scenarios.calendar.business_days import LAST_DAY
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.calendar.timetable import Timetable, timetable_of
 from scenarios.errors import ScenarioError, quoted, unknown
-from scenarios.files.quantities.quotes import PRICE_FIELDS
 from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.market.genesis import first_business_day
 from scenarios.market.genesis_merge import merged
@@ -47,6 +46,7 @@ from scenarios.values.money import (
     show_amount,
     with_point,
 )
+from scenarios.values.price_doubts import PRICE_FIELDS
 from scenarios.values.units import (
     LOWEST_YIELD_FRACTION,
     UnitError,

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import csv
 import datetime
-import tomllib
 from functools import cache
 from importlib import resources
 from typing import Final, NamedTuple
@@ -43,6 +42,8 @@ class Heading(NamedTuple):
 
 def headings() -> list[Heading]:
     """The heading of each shipped scenario, which is read without loading the scenario."""
+    import tomllib
+
     rows = []
     for name in shipped():
         # The fields precede the first table, and parsing all tables would take most of the time.

@@ -9,9 +9,9 @@ from msgspec.structs import replace
 
 from nodes.ledger.conventions.currencies import OUNCES, commodity_unit
 from scenarios.errors import quoted
-from scenarios.files.quantities.quotes import price_doubt
 from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.values.money import WEIGHT
+from scenarios.values.price_doubts import price_doubt
 from scenarios.values.units import UnitError
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import Verb, VerbError

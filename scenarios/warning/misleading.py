@@ -10,11 +10,11 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from nodes.ledger.conventions.currencies import COMMODITY_UNITS
 from scenarios.errors import ScenarioError
-from scenarios.files.quantities.quotes import PRICE_FIELDS, price_doubt
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.reading.sources import Source
 from scenarios.syntax.raw import Raw, tables
 from scenarios.tables.meanings import Meanings
+from scenarios.values.price_doubts import PRICE_FIELDS, price_doubt
 
 Origin = Callable[[str], Source | None]
 """Gives the file that states the value at a path; None for an override."""

@@ -10,6 +10,7 @@ import inspect
 import re
 from collections.abc import Iterator
 from pathlib import Path
+from types import ModuleType
 from typing import Any, Union, get_args, get_origin, get_type_hints
 
 import click
@@ -104,15 +105,20 @@ def _fields(path: str, kind: Any, above: tuple[Any, ...]) -> Iterator[str]:
             yield from _fields(path, part, above)
 
 
-def _module(name: str) -> Iterator[str]:
-    module = importlib.import_module(name)
-    public = getattr(module, "__all__", None) or [
+def public_names(module: ModuleType) -> list[str]:
+    """The names in a module's ``__all__``, or else those that it defines without an underscore."""
+    name = module.__name__
+    return getattr(module, "__all__", None) or [
         found
         for found, value in vars(module).items()
         if not found.startswith("_") and getattr(value, "__module__", name) == name
         if not inspect.ismodule(value)
     ]
-    for found in public:
+
+
+def _module(name: str) -> Iterator[str]:
+    module = importlib.import_module(name)
+    for found in public_names(module):
         value = getattr(module, found)
         yield f"{name}.{found}"
         yield from _parameters(f"{name}.{found}", value)

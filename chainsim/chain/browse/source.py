@@ -30,7 +30,7 @@ from chainsim.support.text.moments import Clock
 from chainsim.support.text.prose import sentences
 from chainsim.support.text.subjects import DEFINING, Subjects
 from consensus.declaration import Declaration
-from consensus.protocol import PROTOCOLS, declaration_of
+from consensus.protocol import built_in_declaration
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.issuance.series import from_body
@@ -122,7 +122,7 @@ class Source:
     def protocol(self) -> Declaration | None:
         """The declaration of a built-in protocol. A user's protocol is never imported."""
         named = self.origin or self.summary
-        return declaration_of(named.protocol) if named and named.protocol in PROTOCOLS else None
+        return built_in_declaration(named.protocol) if named else None
 
     @property
     def view_word(self) -> str:

@@ -27,8 +27,6 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import BODIES, Transaction
 from nodes.ledger.versions import RULES_V1
-from scenarios.files.quantities.money_words import is_unit
-from scenarios.files.quantities.quotes import PRICE_FIELDS, price_doubt
 from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.support.keys import Keys
 from scenarios.support.unicode_files import read_unicode
@@ -44,6 +42,7 @@ from scenarios.values.money import (
     show_amount,
     with_point,
 )
+from scenarios.values.price_doubts import PRICE_FIELDS, price_doubt
 from scenarios.values.units import UnitError, parse_duration
 from scenarios.workload.bodies import convert_amounts, convert_fields, read_body, stated_units
 
@@ -140,6 +139,8 @@ def order_of(folder: Folder | ChainNow, type_name: str, body: Any, reference: An
 def _plain_amount(genesis: Genesis, warnings: list[str], typed: str, tokens: Decimals) -> str:
     """Rewrites a typed amount in plain notation, with a series in minor units. A node's folder
     knows only the series of the genesis, so a face value must name its currency."""
+    from scenarios.files.quantities.money_words import is_unit
+
     series = genesis_units(genesis).series
     # The last word may be a later series, whose currency is unknown.
     last = typed.strip().rpartition(" ")[2]

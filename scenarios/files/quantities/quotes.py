@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection
 from decimal import Decimal
 from math import prod
@@ -22,20 +21,6 @@ FACTORS: Final = {
 }  # fmt: skip
 """Multipliers that convert a quote to percent."""
 BASES: Final = '"per 100" of face value, "per 1000", or "per unit", as for shares'
-PRICE_FIELDS: Final = {"BID": ("price",), "OFFER_OPEN": ("price",), "COLLATERAL_SET": ("value",)}
-"""The fields of transactions that take a price per 100 of face value."""
-
-
-def price_doubt(value: object) -> str:
-    """A warning if a price per 100 looks like a price per unit or per 1,000; otherwise ""."""
-    if not re.fullmatch(r"[0-9]{1,20}(\.[0-9]+)?", str(value)):
-        return ""
-    price = Decimal(str(value))
-    if not price or 2 <= price <= 300:
-        return ""
-    meant = price * 100 if price < 2 else price / 10
-    advice = f"did you mean {meant.normalize():f}?" if 2 <= meant <= 300 else "check its unit"
-    return f"{price} is read as a price per 100 of face value; {advice}"
 
 
 def factor_of(unit: str, counted: str = "") -> Decimal | None:

@@ -1,10 +1,12 @@
-"""A command imports what it executes. These tests count modules, and use no clock.
+"""A command or call imports what it executes. These tests count modules, and use no clock.
 
+Everything runs in new processes, even the run that a command reads, so earlier tests don't matter.
 To find the importer of an unwanted module, run the command under ``python -X importtime``.
 """
 
 from __future__ import annotations
 
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -12,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from chainsim.cli.group import COMMANDS
+from consensus.protocol import PROTOCOLS, built_in_declaration, declaration_of
 from tests.unit.cli.conftest import Chainsim, environment
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("children_without_coverage")]
@@ -21,7 +24,17 @@ MANY_RUNS = ("chainsim.explore", "chainsim.studies.planning", "chainsim.studies.
 OTHER_USES = (*LIBRARIES, *MANY_RUNS, "chainsim.processes", "chainsim.dashboard.app")
 SIMULATOR = ("chainsim.checks.suite", "chainsim.simulation.world", "nodes.validator")
 LOADER = ("scenarios.loader", "scenarios.schema", "scenarios.files", "nodes.byzantine")
-DATA_FILES = "scenarios.files.formats"
+DATA_FILES = ("scenarios.files.formats", "scenarios.files.quantities.money_words")
+RARE_PARTS = (
+    *DATA_FILES,
+    "chainsim.protocols.external.session",
+    "chainsim.runs.failover",
+    "chainsim.simulation.network.ordered",
+    "nodes.byzantine.behaviours.equivocate",
+    "scenarios.workload.market.features",
+    "xml",
+)
+"""What only some scenarios or options need."""
 UNWANTED = {
     "--help": (
         *LIBRARIES,
@@ -34,17 +47,51 @@ UNWANTED = {
     ),
     "--version": ("rich", "msgspec", "nodes", "scenarios"),
     "list": ("nodes", "scenarios.loader"),
-    "validate SCENARIO": (*OTHER_USES, *SIMULATOR, DATA_FILES, "rich"),
+    "validate SCENARIO": (*OTHER_USES, *SIMULATOR, *RARE_PARTS, "rich"),
     "run SCENARIO": (
         *OTHER_USES,
-        DATA_FILES,
+        *RARE_PARTS,
         "chainsim.report.page",
         "chainsim.protocols.protocol_run",
     ),
-    "show @last": (*OTHER_USES, *SIMULATOR, *LOADER),
+    "show @last": (
+        *OTHER_USES,
+        *SIMULATOR,
+        *LOADER,
+        "chainsim.support.text.verbs",
+        "consensus.pbft.replica",
+    ),
     "verify @last": (*OTHER_USES, *SIMULATOR, *LOADER, "rich"),
 }
 """The packages and modules that each everyday command must not import."""
+
+UNWANTED_IN_PYTHON = (
+    *LIBRARIES,
+    *MANY_RUNS,
+    *RARE_PARTS,
+    "chainsim.dashboard",
+    "chainsim.chain.browse",
+    "rich",
+)
+CALLS = {
+    "run": "import chainsim; chainsim.run('./small.toml').check()",
+    "cluster": "from chainsim.testing import cluster; c = cluster(4); c.run_for('1s'); c.check()",
+}
+UNWANTED_IN_CALL = {
+    "run": (*UNWANTED_IN_PYTHON, "chainsim.studies", "chainsim.processes", "chainsim.testing"),
+    "cluster": (*UNWANTED_IN_PYTHON, "chainsim.processes.deployed.reading"),
+}
+
+BROWSING = ["chainsim.Run.chain", "chainsim.testing.Cluster.programme"]
+"""The members whose return types would load the whole browser of chains, which few calls use."""
+
+
+@pytest.fixture(autouse=True)
+def without_inherited_settings(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A variable that the shell or an earlier test has set could switch on further code."""
+    for name in list(os.environ):
+        if name.startswith("CHAINSIM_"):
+            monkeypatch.delenv(name)
 
 
 def modules_after(program: str, *arguments: str, folder: Path) -> list[str]:
@@ -64,22 +111,40 @@ def within(modules: list[str], packages: tuple[str, ...]) -> list[str]:
 
 @pytest.mark.parametrize("command", UNWANTED)
 def test_an_everyday_command_imports_only_what_it_needs(
-    chainsim: Chainsim, tmp_path: Path, small: str, command: str
+    process: Chainsim, tmp_path: Path, small: str, command: str
 ) -> None:
     if "@last" in command:
-        assert chainsim("run", small).returncode == 0
+        assert process("run", small).returncode == 0
     arguments = [small if word == "SCENARIO" else word for word in command.split()]
     modules = modules_after("import chainsim.cli; chainsim.cli.main()", *arguments, folder=tmp_path)
     assert "chainsim.cli.entry" in modules
     assert within(modules, UNWANTED[command]) == []
 
 
-def test_a_first_test_with_a_cluster_imports_only_what_it_needs(tmp_path: Path) -> None:
-    program = "from chainsim.testing import cluster; c = cluster(4); c.run_for('1s'); c.check()"
-    modules = modules_after(program, folder=tmp_path)
-    unwanted = (*LIBRARIES, *MANY_RUNS, DATA_FILES, "chainsim.dashboard", "chainsim.chain.browse")
+@pytest.mark.usefixtures("small")
+@pytest.mark.parametrize("call", CALLS)
+def test_a_first_call_in_python_imports_only_what_it_needs(tmp_path: Path, call: str) -> None:
+    modules = modules_after(CALLS[call], folder=tmp_path)
     assert "chainsim.simulation.world" in modules
-    assert within(modules, (*unwanted, "chainsim.processes.deployed.reading", "rich")) == []
+    assert within(modules, UNWANTED_IN_CALL[call]) == []
+
+
+def test_every_public_signature_resolves_although_imports_are_deferred(tmp_path: Path) -> None:
+    program = "from tests.stored.signatures import unresolved; print(*unresolved())"
+    done = subprocess.run(
+        [sys.executable, "-c", program],
+        cwd=tmp_path,
+        env=environment(),
+        capture_output=True,
+        text=True,
+        check=True,
+    )
+    assert done.stdout.split() == BROWSING
+
+
+@pytest.mark.parametrize("name", PROTOCOLS)
+def test_a_declaration_imported_without_its_replica_is_that_of_the_replica(name: str) -> None:
+    assert built_in_declaration(name) is declaration_of(name)
 
 
 def test_the_pytest_plugin_imports_nothing_of_the_simulator(tmp_path: Path) -> None:
@@ -91,6 +156,7 @@ def test_the_pytest_plugin_imports_nothing_of_the_simulator(tmp_path: Path) -> N
 def test_every_unwanted_module_of_the_project_exists() -> None:
     """A module that has moved would otherwise drop out of these tests unnoticed."""
     root = Path(__file__).parents[3]
-    for name in {name for names in UNWANTED.values() for name in names if "." in name}:
+    lists = (*UNWANTED.values(), *UNWANTED_IN_CALL.values())
+    for name in {name for names in lists for name in names if "." in name}:
         path = root.joinpath(*name.split("."))
         assert path.is_dir() or path.with_suffix(".py").is_file(), name

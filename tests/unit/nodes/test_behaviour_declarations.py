@@ -13,7 +13,7 @@ from nodes.byzantine import BEHAVIOURS, behaviours, twins
 from nodes.byzantine.coalition import Coalition
 from nodes.byzantine.forging import alteration_plan
 from scenarios.errors import ScenarioErrors
-from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.byzantine import ALTER, ONE_FIELD, STALL, ByzantineFault
 from scenarios.loader import load_text
 
 HELPERS = {"veto": (Coalition,), "twins": [twins], "alter-messages": [alteration_plan]}
@@ -53,6 +53,19 @@ def warnings_of(fault: str) -> list[str]:
 def test_each_module_of_the_folder_is_a_listed_behaviour_of_its_name():
     modules = {module.name for module in pkgutil.iter_modules(behaviours.__path__)}
     assert modules == {name.replace("-", "_") for name in BEHAVIOURS}
+    assert [kind.NAME for kind in BEHAVIOURS.values()] == list(BEHAVIOURS)
+    assert {ALTER, STALL, ONE_FIELD} <= set(BEHAVIOURS)
+
+
+def test_the_package_exports_each_behaviour_by_the_name_of_its_class():
+    for kind in BEHAVIOURS.values():
+        assert getattr(behaviours, kind.__name__) is kind
+    assert not hasattr(behaviours, "Missing")
+
+
+def test_a_behaviour_can_be_added_to_the_registry(monkeypatch):
+    monkeypatch.setitem(BEHAVIOURS, "mine", BEHAVIOURS["silent"])
+    assert BEHAVIOURS.get("mine") is dict(BEHAVIOURS)["silent"]
 
 
 @pytest.mark.parametrize("name", BEHAVIOURS)

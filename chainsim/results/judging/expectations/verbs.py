@@ -20,8 +20,8 @@ from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.moments import clock_of
 from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.refusals import limit_in, refusal
+from chainsim.support.text.remarks import Remark
 from chainsim.support.text.verbs import (
-    Remark,
     remarks,
     shortfall,
     stop_reason,
