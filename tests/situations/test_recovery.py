@@ -132,3 +132,18 @@ def test_five_validators_go_on_without_one(cluster):
     c.crash("r0")
     decide(c, "fghij")
     agree(c, "abcdefghij", others(c, "r0"))
+
+
+def test_checkpoints_that_were_signed_before_a_restart_become_stable_after_it(cluster):
+    """PBFT's rules 9 and 23. The window is full, so no later checkpoint can stand in."""
+    c = cluster()
+    with c.drop("checkpoint"):
+        decide(c, "abcdefgh")
+        agree(c, "abcdefgh")
+        c.run_for("100ms")  # the CHECKPOINTs reach the disks
+        c.restart(*c.nodes)
+        c.run_until("up", count=4)
+        assert {c.replica(node).stable for node in c.nodes} == {0}
+    c.run_until(lambda c: all(c.replica(node).stable == 8 for node in c.nodes))
+    decide(c, "i")
+    agree(c, "abcdefghi")

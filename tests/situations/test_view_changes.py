@@ -178,3 +178,36 @@ def test_a_validator_joins_a_later_view_that_it_never_asked_for(cluster):
     c.crash("r0")  # so that r3 must vote
     decide(c, "a")
     assert set(c.views.values()) == {2}
+
+
+@pytest.mark.pbft_only("QBFT has no NEW-VIEW")
+def test_a_new_view_that_waits_for_a_state_transfer_is_entered_after_it(cluster):
+    """PBFT's rules 15 and 22."""
+    c = cluster()
+    with c.isolate("r3"):
+        decide(c, "abcdefghijklm")
+    with c.hold("state"):
+        c.run_until(lambda c: c.replica("r3").fetching)
+        c.change_view(*others(c, "r3"))
+        enter_view(c, 1, others(c, "r3"))
+        c.run_for("1s")
+        assert c.views["r3"] == 0
+    enter_view(c, 1)
+    c.crash("r0")  # so that r3 must vote
+    decide(c, "n")
+    assert set(c.views.values()) == {1}
+
+
+def test_a_prepared_block_outlives_a_proposer_that_never_returns(cluster):
+    """PBFT's rules 13 and 15. The next leader can get the block only from other backups."""
+    c = cluster(messages=True)
+    c.drop("pre-prepare", to="r1", view=0, sequence=1)
+    c.drop("commit", view=0, sequence=1)
+    c.submit("a")
+    c.run_until("prepared", count=3)
+    c.crash("r0")
+    agree(c, "a", others(c, "r0"))
+    proposed = next(m.message.digest for m in c.messages if m.type == "prepare")
+    assert c.chain("r1")[0].batch.digest == proposed
+    decide(c, "bcde")  # under QBFT, r0 has another turn
+    agree(c, "abcde", others(c, "r0"))

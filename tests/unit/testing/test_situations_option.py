@@ -18,6 +18,13 @@ pytestmark = pytest.mark.slow
         ("StoresNoPrepared", "restarts_while_prepared", "CheckFailed: "),
         ("OmitsPrepared", "one_decided_survives", "breaks agreement"),
         ("TrustsFetchedBlocks", "forged_votes", "assert 1 == 0"),
+        ("ForgetsUnstableStates", "signed_before_a_restart", "NotReached: "),
+        ("TrustsNewViews", "contradicts_its_view_changes", "== {0, 2}"),
+        ("TrustsJustifications", "contradicts_its_view_changes", "== {0, 2}"),
+        ("ParksNewViews", "waits_for_a_state_transfer", "on its way to view 2"),
+        ("TrustsFetchedBatches", "falsified_batch", "NotReached: "),
+        ("TrustsAttachedBlocks", "falsified_batch", "assert 4 == 1"),
+        ("LeavesBatchesToTheProposer", "never_returns", "r1 at height 0"),
     ],
 )
 def test_a_variant_with_a_bug_fails_a_situation(variant, situation, failure, tmp_path):
