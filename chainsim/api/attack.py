@@ -11,7 +11,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim import __version__
-from chainsim.explore.sweep.executors import workers
+from chainsim.explore.sweep.executors import OnFallback, workers
 from chainsim.report.templates import environment
 from chainsim.runs.idle_cost import long_test_warning
 from chainsim.studies.attack.demonstration import Conditions, demonstrate
@@ -67,7 +67,12 @@ class AttackJob:
         bid_us = min((bid.at_us for bid in market.rival_bids), default=0)
         return long_test_warning(market.base, len(Aim) * market.opening.at_us + 2 * bid_us)
 
-    def run(self, jobs: int, progress: Progress = lambda _done, _total: None) -> None:
+    def run(
+        self,
+        jobs: int,
+        progress: Progress = lambda _done, _total: None,
+        on_fallback: OnFallback = None,
+    ) -> None:
         """Make the attacks in ``jobs`` processes, and keep each result as soon as it exists."""
         plans = []
         for aim in Aim:
@@ -77,7 +82,7 @@ class AttackJob:
             else:
                 self.rows[aim] = plan
         progress(0, len(plans))
-        for done, (row, text) in enumerate(self._demonstrate(plans, jobs), 1):
+        for done, (row, text) in enumerate(self._demonstrate(plans, jobs, on_fallback), 1):
             file = self.folder / f"{row.goal}.toml"
             write_or_refuse(file, text)
             assert row.demonstration is not None
@@ -86,15 +91,17 @@ class AttackJob:
             progress(done, len(plans))
         self._is_complete = True
 
-    def _demonstrate(self, plans: list[AttackPlan], jobs: int) -> Iterator[tuple[GoalResult, str]]:
+    def _demonstrate(
+        self, plans: list[AttackPlan], jobs: int, on_fallback: OnFallback
+    ) -> Iterator[tuple[GoalResult, str]]:
         market = self.market
         conditions = Conditions(market.base, market.members, market.watch_us, market.reaction_us)
-        if jobs == 1 or not plans:
-            for plan in plans:
-                stopping.checkpoint()
-                yield demonstrate(plan, conditions)
-            return
-        with workers(min(jobs, len(plans))) as (executor, _):
+        with workers(min(jobs, len(plans)) or 1, on_fallback=on_fallback) as (executor, count):
+            if count == 1:
+                for plan in plans:
+                    stopping.checkpoint()
+                    yield demonstrate(plan, conditions)
+                return
             pending = {executor.submit(demonstrate, plan, conditions) for plan in plans}
             while pending:
                 stopping.checkpoint()

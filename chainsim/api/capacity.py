@@ -9,7 +9,7 @@ from functools import partial
 from typing import Final
 
 from chainsim.api.results import Variation
-from chainsim.explore.sweep.executors import require_importable, workers
+from chainsim.explore.sweep.executors import OnFallback, require_importable, workers
 from chainsim.studies.planning.capacity import Capacity as OneSeed
 from chainsim.studies.planning.capacity import CapacitySearch, Steps, Trial
 from chainsim.studies.planning.steady_load import LENGTHENING, MAX_REQUESTS
@@ -43,6 +43,7 @@ def search(
     burst: bool,
     limit_s: float | None = None,
     progress: Callable[[str], None] = lambda _line: None,
+    on_fallback: OnFallback = None,
 ) -> Capacity:
     """Finds the highest value of the setting ``path``, between ``ends``, that meets ``limit``.
     ``load`` builds the scenario for a seed (None: its own) and overrides. After ``limit_s``,
@@ -66,7 +67,7 @@ def search(
     answer = partial(Capacity, path, bound, number=number, has_faults=bool(first.faults))
     found: dict[int, OneSeed] = {}
     try:
-        with time_limit(limit_s), workers(jobs) as (executor, _):
+        with time_limit(limit_s), workers(jobs, on_fallback=on_fallback) as (executor, _):
             for result in _finished(
                 executor, [it.steps(Search(*ends)) for it in searches.values()]
             ):

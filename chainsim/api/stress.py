@@ -13,6 +13,7 @@ import msgspec
 from chainsim.api.results import Variation
 from chainsim.api.variation_export import as_csv
 from chainsim.api.varying import rank_cells
+from chainsim.explore.sweep.executors import OnFallback
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.confirmation import CONFIRMING, ScreenedRuns
 from chainsim.studies.stress.findings import opening
@@ -118,13 +119,21 @@ class StressJob:
         if self._preview:
             self._preview(analysis, self.folder / PAGE)
 
-    def run(self, jobs: int, where: str, progress: Progress | None, *, resume: bool) -> None:
+    def run(
+        self,
+        jobs: int,
+        where: str,
+        progress: Progress | None,
+        *,
+        resume: bool,
+        on_fallback: OnFallback = None,
+    ) -> None:
         """Run the outages, as ``Runs.run`` does, and keep each row in the folder's journal."""
         with closing(Journal(self.folder, self.variants, resume=resume)) as journal:
             self.folder = journal.folder
             if journal.note:
                 self._say(journal.note)
-            self.runs.run(jobs, progress, where, journal)
+            self.runs.run(jobs, progress, where, journal, on_fallback)
 
     def save(self) -> Analysis:
         """Analyse the finished rows, of which there must be one, and write them and the page."""

@@ -10,8 +10,8 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import complete, load
-from chainsim.support.cores import available_cores
 from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.system.cores import available_cores
 from chainsim.support.text.columns import aligned
 from scenarios.support import shell
 
@@ -58,9 +58,10 @@ def command(
     job = AttackJob(loaded, who, out)
     if warning := job.long_run_warning():
         output.note(f"warning: {scenario}: {warning}")
+    on_fallback = None if jobs else output.note
     jobs = jobs or available_cores()
     with watching("attacks") as show:
-        stop_code = until_stopped(partial(job.run, jobs, show), jobs)
+        stop_code = until_stopped(partial(job.run, jobs, show, on_fallback), jobs)
     wording = job.save()
     test = AttackTest(wording, job.folder)
     if as_json:

@@ -14,8 +14,8 @@ from click.exceptions import Exit
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import complete, load
-from chainsim.support.cores import available_cores
 from chainsim.support.exit_codes import DISK_FULL, ExitCode, Refused
+from chainsim.support.system.cores import available_cores
 
 if TYPE_CHECKING:
     from chainsim.api.stress import StressJob
@@ -115,6 +115,7 @@ def command(
         if as_json and as_csv:
             raise Refused("--json and --csv exclude each other")
         options.refuse_unwritable_folder(out)
+        on_fallback = None if jobs else output.note
         if jobs is None:
             jobs = available_cores() if where == LOCAL else 1
         chosen = Options(
@@ -145,7 +146,8 @@ def command(
         ):
             output.note(f"warning: {warning}")
         with _resumable(job), watching("runs") as show:
-            stop_code = until_stopped(partial(job.run, jobs, where, show, resume=resume), jobs)
+            work = partial(job.run, jobs, where, show, resume=resume, on_fallback=on_fallback)
+            stop_code = until_stopped(work, jobs)
 
         if job.runs.rows:
             with _resumable(job):

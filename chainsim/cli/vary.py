@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from typing import Final
 
@@ -36,9 +36,9 @@ from chainsim.studies.stress.outages.variants import Variants, Varied
 from chainsim.studies.stress.ranking import Ranking
 from chainsim.studies.stress.runs import Runs
 from chainsim.studies.stress.selection import leading_rows, quoted_rows
-from chainsim.support.cores import available_cores
 from chainsim.support.exit_codes import ExitCode, Refused, decisive
 from chainsim.support.output_files import write_or_refuse
+from chainsim.support.system.cores import available_cores
 from scenarios.reading.by_hand import LIMIT
 from scenarios.schema import Scenario
 from scenarios.support import shell
@@ -124,8 +124,9 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
     if screens:
         confirms = [leading_rows, quoted_rows] if _is_page(request.chart) else [leading_rows]
         runs = ScreenedRuns(variants, request.seeds, output.note, confirms=confirms)
+    on_fallback = None if request.jobs else output.note
     with watching("runs") as show:
-        stop_code = until_stopped(partial(runs.run, jobs, show), jobs)
+        stop_code = until_stopped(partial(runs.run, jobs, show, on_fallback=on_fallback), jobs)
     if runs.rows and variants.figure is None:
         _print_in_order(request, runs.rows, is_interrupted=not runs.is_complete)
     elif runs.rows:
@@ -282,6 +283,7 @@ def _searches(
         output.note(
             f"A search lengthens some of its loads, to at most {MAX_REQUESTS:,} transactions."
         )
+    on_fallback = None if request.jobs else cache(output.note)  # one note for all searches
     answers: dict[Point, Capacity] = {}
     for other in others:
         if other:
@@ -298,6 +300,7 @@ def _searches(
                     burst=request.burst,
                     limit_s=limit_s and limit_s / len(others),
                     progress=output.note,
+                    on_fallback=on_fallback,
                 )
         except SearchInterrupted as interrupted:
             return answers | {other: interrupted.so_far}

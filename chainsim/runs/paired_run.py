@@ -40,8 +40,8 @@ from chainsim.runs.child_processes import Children, await_readable, exit_if_orph
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import BaselineProgress, BaselineTurn, Progress
 from chainsim.support import system
-from chainsim.support.cores import available_cores
 from chainsim.support.stopping import POLL_S
+from chainsim.support.system.cores import available_cores
 from consensus.external import command_of
 
 _COUNTERS: Final = Struct("4q")

@@ -24,6 +24,7 @@ from msgspec.structs import astuple, replace
 from chainsim.results.storage import run_folder
 from chainsim.runs.recording import Recording
 from chainsim.support import system
+from chainsim.support.system import own_python
 from chainsim.testing import kept_runs
 from scenarios.faults import Fault
 from scenarios.schema import Scenario
@@ -37,7 +38,7 @@ STOP: Final = b"\0"
 INITIAL_SIZE: Final = 1 << 16
 """The file's initial size in bytes. Mapped writes need no system call, and survive a kill."""
 READ: Final = "import sys; from chainsim.testing import black_box; black_box.recover(sys.argv[1])"
-WAIT: Final = 'read -r _; test -s "$1" && exec "$2" -c "$3" "$1"'
+WAIT: Final = 'read -r _; test -s "$1" && shift && exec "$@"'
 """The watchdog script: ``read`` returns when the test process ends and its pipe closes."""
 
 
@@ -76,10 +77,10 @@ class BlackBox:
         os.pwrite(self._file, STOP * INITIAL_SIZE, 0)  # a sparse file risks SIGBUS on a full disk
         self._memory = mmap.mmap(self._file, INITIAL_SIZE)
         self.shell: Final = subprocess.Popen(
-            ["/bin/sh", "-c", WAIT, "sh", self._path, sys.executable, READ],
+            ["/bin/sh", "-c", WAIT, "sh", self._path, *own_python.PYTHON, "-c", READ, self._path],
             stdin=subprocess.PIPE,
             stdout=subprocess.DEVNULL,
-            env={**os.environ, "PYTHONPATH": os.pathsep.join(filter(None, sys.path))},
+            env=own_python.environment(),
             start_new_session=True,  # out of reach of the terminal's signals
         )
         self.test = ""

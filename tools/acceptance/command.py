@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from chainsim.support.cores import available_cores
+from chainsim.support.system.cores import available_cores
 
 ROOT: Final = Path(__file__).parents[2]
 CORES: Final = available_cores()

@@ -23,6 +23,7 @@ from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.strategies import STRATEGIES, scenario_of
 from chainsim.protocols.external import commands
+from chainsim.protocols.external.session import DETERMINISM_GAPS
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Interrupted
@@ -82,6 +83,8 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
     schedule_events: int = 0
     reach: Reach = Reach()
     """Empty in journals up to release 0.9.0."""
+    determinism_gap: str | None = None
+    """Why no new process repeated a run of the protocol; empty if one did, None if none tried."""
 
     @property
     def feedback(self) -> Sequence[object]:
@@ -142,6 +145,7 @@ def run_chunk(
         reach=sum((each.reach for each in outcomes), Reach()).with_lines(node_lines, len(outcomes)),
         transactions=sum(each.transactions for each in outcomes),
         effects=tuple(each.effect_if_passed for each in outcomes if job.goal),
+        determinism_gap=DETERMINISM_GAPS.get(job.base.consensus.protocol),
     )
 
 

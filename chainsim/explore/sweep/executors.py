@@ -13,14 +13,24 @@ from typing import Any, Final
 
 from chainsim.explore.sweep.cluster import PREFIX, NoCluster, dask_executor
 from chainsim.explore.sweep.determinism import Twice
-from chainsim.explore.sweep.pools import OnDemand, WithoutMain, Workers, executor_for
+from chainsim.explore.sweep.pools import (
+    Here,
+    OnDemand,
+    WithoutMain,
+    Workers,
+    executor_for,
+    workers_if_possible,
+)
 from chainsim.protocols.external import hash_seed
-from chainsim.support.cores import available_cores
 from chainsim.support.exit_codes import Refused
+from chainsim.support.system.cores import available_cores
 from consensus.external import command_of
 from scenarios.schema import Scenario
 from scenarios.user_code.users_code import UsersCode, code_in
 
+OnFallback = Callable[[str], None] | None
+"""Gets the note that local workers can't start, so that the work stays in this process. With None,
+as for a number of jobs that the user chose, that is an error."""
 LOCAL: Final = "local"
 HASH_SEEDS: Final = ("1", "2")
 """PYTHONHASHSEED for the first and second run; fixed so that failures are reproducible."""
@@ -55,10 +65,12 @@ def workers(
     say: Callable[[str], None] = print,
     scenarios: Iterable[Scenario] = (),
     drawn: Collection[str] = (),
+    on_fallback: OnFallback = None,
 ) -> Iterator[tuple[Executor, int]]:
     """Open the executor ``local`` or ``dask:ADDRESS``, and yield it with its number of workers.
 
     If ``jobs`` is None, local work uses every core, once a sweep proves long (``OnDemand``).
+    If those workers can't start, ``say`` gets a note, and the work stays in this process.
     ``twice`` repeats each chunk and compares digests, under two hash seeds unless the protocol may
     rely on a fixed one. A cluster's workers must have the user's code in ``scenarios`` and among
     the ``drawn`` behaviours; ``say`` reports those that are rejected. Raises ``Refused``.
@@ -75,7 +87,11 @@ def workers(
             yield WithoutMain(Twice(first, second)), jobs
     elif is_automatic and jobs > 1:
         with ExitStack() as pools:
-            yield OnDemand(lambda: WithoutMain(pools.enter_context(Workers(jobs)))), jobs
+            yield OnDemand(lambda: workers_if_possible(jobs, pools, say)), jobs
+    elif where == LOCAL and on_fallback and jobs > 1:
+        with ExitStack() as pools:
+            started = workers_if_possible(jobs, pools, on_fallback)
+            yield (started, jobs) if started else (Here(), 1)
     elif where == LOCAL:
         with executor_for(jobs) as pool:
             yield (WithoutMain(pool) if jobs > 1 else pool), jobs

@@ -7,9 +7,10 @@ import gc
 import os
 import sys
 import threading
-from collections.abc import Callable
-from concurrent.futures import Executor, Future, ProcessPoolExecutor
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from concurrent.futures import BrokenExecutor, Executor, Future, ProcessPoolExecutor, wait
+from contextlib import ExitStack, contextmanager
+from functools import partial
 from importlib.machinery import ModuleSpec
 from multiprocessing import get_context, parent_process
 from typing import Any, Final
@@ -17,7 +18,8 @@ from typing import Any, Final
 from chainsim.protocols.external.commands import allowed, call_allowing
 from chainsim.support import standard_streams, wall_clock
 from chainsim.support.guard import outgoing
-from chainsim.support.stopping import Abandoned, signals_postponed
+from chainsim.support.stopping import Abandoned, left_s, signals_postponed
+from chainsim.support.system import own_python
 from chainsim.support.system.children import MAX_WORKERS
 from chainsim.support.system.signals import sigint_blocked
 
@@ -26,6 +28,8 @@ FORECAST_S: Final = 2.0
 LONG_WORK_S: Final = 8.0
 """The expected duration from which workers save more than the second or two that they need to
 start."""
+START_S: Final = 60.0
+"""The time after which workers that haven't answered count as unable to start."""
 _MAIN_LOCK: Final = threading.Lock()
 
 
@@ -48,13 +52,15 @@ class Workers(ProcessPoolExecutor):
 
     def __init__(self, count: int) -> None:
         count = min(count, MAX_WORKERS)
+        self._import_path: Final = own_python.import_path()
+        prepare = partial(_prepare_worker, os.environ.get(own_python.SAFE_PATH))
         # This starts multiprocessing's resource tracker, which must outlive a SIGHUP to the group.
-        with signals_postponed():
-            super().__init__(count, mp_context=get_context("spawn"), initializer=_prepare_worker)
+        with signals_postponed(), _starting(), own_python.spawning(self._import_path):
+            super().__init__(count, mp_context=get_context("spawn"), initializer=prepare)
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
         """Submit a task; any worker process that it spawns ignores Ctrl-C."""
-        with sigint_blocked():
+        with sigint_blocked(), _starting(), own_python.spawning(self._import_path):
             return super().submit(_call_in_worker, allowed(), fn, *args, **kwargs)
 
     def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
@@ -70,7 +76,7 @@ class Workers(ProcessPoolExecutor):
             for process in processes.values():
                 process.terminate()
             results._writer.close()  # noqa: SLF001 - or the manager may wait for a torn result
-            if manager is not None:
+            if manager is not None and manager.is_alive():
                 manager.join()
 
 
@@ -95,8 +101,10 @@ class WithoutMain(Executor):
 class OnDemand(Executor):
     """Runs tasks in this process until the work proves long enough to pay for starting workers."""
 
-    def __init__(self, start_workers: Callable[[], Executor]) -> None:
+    def __init__(self, start_workers: Callable[[], Executor | None]) -> None:
+        """``start_workers`` returns None if they can't start. It is called at most once."""
         self._start_workers: Final = start_workers
+        self._has_tried = False
         self._start_ns: Final = wall_clock.now_ns()
         self._current: Executor = Here()
         self.has_workers = False
@@ -104,18 +112,54 @@ class OnDemand(Executor):
     def expect(self, remaining_s: float) -> None:
         """Take a forecast of the work that remains, and start the workers if they are worth it."""
         elapsed_s = wall_clock.seconds_since(self._start_ns)
-        if self.has_workers or elapsed_s < FORECAST_S or elapsed_s + remaining_s < LONG_WORK_S:
+        if self._has_tried or elapsed_s < FORECAST_S or elapsed_s + remaining_s < LONG_WORK_S:
             return
-        # Nobody asked for workers, so a system without semaphores just goes on in this process.
-        with suppress(OSError, NotImplementedError):
-            self._current = self._start_workers()
+        self._has_tried = True
+        if pool := self._start_workers():
+            self._current = pool
             self.has_workers = True
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
         return self._current.submit(fn, *args, **kwargs)
 
 
-def _prepare_worker() -> None:
+@contextmanager
+def _starting() -> Iterator[None]:
+    """Turn a lack of files, processes, threads or semaphores into an error with a remedy."""
+    try:
+        yield
+    except BrokenExecutor:
+        raise
+    except (OSError, RuntimeError) as error:
+        remedy = "lower --jobs, or raise the system's limits on open files and processes"
+        raise BrokenExecutor(f"worker processes can't start ({error}); {remedy}") from error
+
+
+def workers_if_possible(
+    count: int, resources: ExitStack, say: Callable[[str], None]
+) -> Executor | None:
+    """Start workers that the user didn't ask for, or ``say`` why they can't and return None.
+
+    They answer a trivial task first. So a worker that dies later was killed by its work, which
+    must not be repeated in this process.
+    """
+    reason = "they ended or hung before their first task"
+    try:
+        with ExitStack() as attempt:
+            pool = WithoutMain(attempt.enter_context(Workers(count)))
+            probes = [pool.submit(os.getpid) for _ in range(count)]
+            done, silent = wait(probes, min(START_S, left_s()))
+            if left_s() <= 0 or not (silent or any(probe.exception() for probe in done)):
+                resources.push(attempt.pop_all())
+                return pool
+    except BrokenExecutor as error:
+        reason = str(error.__cause__ or reason)
+    say(f"Worker processes can't start ({reason}), so the work continues in one process.")
+    return None
+
+
+def _prepare_worker(safe_path: str | None) -> None:
+    own_python.set_safe_path(safe_path)  # a script behind --exec may import the files beside it
     standard_streams.protect()  # a user's protocol may print
     atexit.register(gc.freeze)  # or the pool would wait while Python scans all modules for garbage
     _end_with_parent()

@@ -126,6 +126,8 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     makes no such runs."""
     not_drawn: dict[str, str] = {}
     """The faults and options that the sweep's own settings rule out, each with the reason."""
+    determinism_not_tested: str = ""
+    """Why no new process repeated a run; empty if one did."""
 
     def ran_like(self, other: SweepReport) -> bool:
         """Whether two sweeps are known to have made the same runs."""
@@ -201,7 +203,16 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         own_checks={name: found.coverage[OWN_CHECK + name] for name in expect.checks or ()},
         unspecified=_unspecified(job),
         not_drawn=not_drawn(job),
+        determinism_not_tested=_determinism_not_tested(job, found),
     )
+
+
+def _determinism_not_tested(job: Job, found: Sweep) -> str:
+    if job.digests and found.runs:  # --twice
+        return ""
+    if not found.determinism_gaps:
+        return "no run was repeated; `chainsim explore --twice` repeats every seed"
+    return max(found.determinism_gaps)  # any worker's reason outweighs another's success
 
 
 def _unspecified(job: Job) -> Unspecified | None:

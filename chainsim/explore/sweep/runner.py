@@ -67,6 +67,7 @@ class Sweep:
         self.strategies: Counter[str] = Counter()
         self.unrecorded = 0
         """The seeds from an older journal, which names neither their strategies nor claims."""
+        self.determinism_gaps: Final[set[str]] = set()
         self.transactions = 0
         self.late = 0
         self.late_seeds: tuple[int, ...] = ()
@@ -107,6 +108,8 @@ class Sweep:
         self.reach += chunk.reach
         self.strategies.update(chunk.strategies)
         self.unrecorded += 0 if chunk.strategies else chunk.runs
+        if chunk.determinism_gap is not None:
+            self.determinism_gaps.add(chunk.determinism_gap)
         self.transactions += chunk.transactions
         self.late += len(chunk.late)
         self.late_seeds = (*self.late_seeds, *chunk.late)[:LATE_LISTED]

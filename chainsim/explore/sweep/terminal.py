@@ -213,6 +213,8 @@ def caveats(one: SweepReport) -> Iterator[str]:
         yield f"strategies not tried: {', '.join(one.strategies_not_tried)}"
     for what, reason in (one.attacks_not_made | one.not_drawn).items() if one.runs else ():
         yield f"not tested: {what}, because {reason}"
+    if one.determinism_not_tested and one.runs:
+        yield f"determinism was not tested in a new process, because {one.determinism_not_tested}"
     if one.reach and one.reach.uncopyable:
         yield (
             "the node can't be copied, because pickle fails on "

@@ -8,7 +8,6 @@ from __future__ import annotations
 import os
 import pickle
 import subprocess
-import sys
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -16,6 +15,7 @@ from typing import Final
 from chainsim.processes.frames import frame
 from chainsim.processes.journal import DiskFaultTriggered, Reader, Report, Snapshot
 from chainsim.processes.local.commands import EXIT_IO_ERROR, ActiveFault, Command, Prepare
+from chainsim.support.system import own_python
 from consensus.protocol import declaration_of
 
 
@@ -37,17 +37,16 @@ class Child:
         journal.touch()
         self.reader: Final = Reader(journal, declaration_of(prepare.scenario.consensus.protocol))
         self._errors: Final = journal.with_suffix(".errors")
-        paths = os.pathsep.join(sys.path)  # so that it finds a protocol of the caller's own, too
         with self._errors.open("wb") as errors:
             self.process: Final = subprocess.Popen(
-                [sys.executable, "-P", "-m", "chainsim.processes.local"],
+                [*own_python.PYTHON, "-m", "chainsim.processes.local"],
                 bufsize=0,
                 stdin=subprocess.PIPE,
                 stdout=errors,
                 stderr=errors,
                 process_group=0,
                 pass_fds=() if prepare.listener is None else (prepare.listener,),
-                env={**os.environ, "PYTHONPATH": paths},
+                env=own_python.environment(),
             )
         assert self.process.stdin is not None
         self._pipe: Final = self.process.stdin

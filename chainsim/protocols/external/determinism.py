@@ -20,6 +20,7 @@ from chainsim.protocols.external.wire import without_notes
 from chainsim.support import stopping
 from chainsim.support.advisories import Untested, advise
 from chainsim.support.guard import timeout_s
+from chainsim.support.system import own_python
 from scenarios.support import shell
 
 Transcript = Sequence[tuple[bytes, bytes]]
@@ -49,16 +50,18 @@ def check_in_process(first: ObjectHost, transcript: Transcript) -> None:
             _compare(second, line, answer, second.exchange(line), advice)
 
 
-def check_in_new_process(host: ObjectHost, transcript: Transcript) -> None:
-    """Repeat the events with the hashes of strings that a replay has. Raises ``ChildFailure``, and
-    warns with ``Untested`` if no new process can repeat them all."""
+def check_in_new_process(host: ObjectHost, transcript: Transcript) -> str:
+    """Repeat the events with the hashes of strings that a replay has. Raises ``ChildFailure``. If
+    no new process can repeat them all, it warns with ``Untested`` and returns the reason."""
     if NESTED_VARIABLE in os.environ or not transcript:
-        return
+        return ""
     try:
         _compare_new_processes(host, transcript)
     except _NotRepeated as reason:
         text = f"{host.protocol} was not tested for determinism in a new process, because {reason}"
         advise(Untested(text), stacklevel=1)
+        return str(reason)
+    return ""
 
 
 def _compare_new_processes(host: ObjectHost, transcript: Transcript) -> None:
@@ -107,17 +110,13 @@ def _answers_of_new_process(protocol: str, lines: list[bytes], hash_seed: int) -
     """The answers up to the process's first failure. Raises ``_NotRepeated`` if there are none."""
     if protocol.startswith("__"):  # such as __main__, which is another module in each process
         raise _NotRepeated(_NOT_IMPORTABLE)
-    variables = {
-        NESTED_VARIABLE: "1",
-        "PYTHONHASHSEED": str(hash_seed),
-        "PYTHONPATH": os.pathsep.join(map(str, sys.path)),
-    }
+    variables = {NESTED_VARIABLE: "1", "PYTHONHASHSEED": str(hash_seed)}
     try:
         done = subprocess.run(
-            [sys.executable, "-m", __name__, protocol],
+            [*own_python.PYTHON, "-m", __name__, protocol],
             input=b"\n".join(lines),
             capture_output=True,
-            env=os.environ | variables,
+            env=own_python.environment() | variables,
             timeout=min(timeout_s(), stopping.left_s()),
             check=False,
         )

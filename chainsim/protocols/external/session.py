@@ -46,6 +46,8 @@ _line_by_line: Final[set[str]] = set()
 """The protocols for which a replay in bulk has failed in this process."""
 _repeated_elsewhere: Final[set[tuple[str, bool]]] = set()
 """The ``Node`` classes of which a new process has repeated a passing (False) or failing run."""
+DETERMINISM_GAPS: Final[dict[str, str]] = {}
+"""For each protocol that this process has checked, why no new process repeated it; or empty."""
 
 
 class Session:
@@ -201,6 +203,7 @@ class Session:
         _runs[self._protocol] += 1
         if not has_failed and _runs[self._protocol] % CHECK_EVERY != 1:
             return ""
+        DETERMINISM_GAPS.setdefault(self._protocol, "")
         try:
             if self.host is not None:
                 self._repeat_nodes(self.host, has_failed=has_failed)
@@ -214,7 +217,8 @@ class Session:
     def _repeat_nodes(self, host: ObjectHost, *, has_failed: bool) -> None:
         determinism.check_in_process(host, self._transcript)
         if (self._protocol, has_failed) not in _repeated_elsewhere:  # Python starts slowly
-            determinism.check_in_new_process(host, self._transcript)
+            if reason := determinism.check_in_new_process(host, self._transcript):
+                DETERMINISM_GAPS[self._protocol] = reason
             _repeated_elsewhere.add((self._protocol, has_failed))
 
     def _repeats_in_bulk(self) -> bool:

@@ -9,7 +9,7 @@ from itertools import chain
 from math import ceil
 from typing import Final
 
-from chainsim.explore.sweep.executors import LOCAL, workers
+from chainsim.explore.sweep.executors import LOCAL, OnFallback, workers
 from chainsim.runs.baseline import SHARED, undisturbed
 from chainsim.runs.branching import start_us
 from chainsim.runs.build import run_undisturbed
@@ -70,7 +70,7 @@ class ScreenedRuns(Runs):
     def is_complete(self) -> bool:
         return super().is_complete and not self._unconfirmed()
 
-    def _work(self, jobs: int, where: str) -> None:
+    def _work(self, jobs: int, where: str, on_fallback: OnFallback) -> None:
         if where == LOCAL and system.can_fork():
             with Forks[RunRow](jobs, self._report) as forks:
                 try:
@@ -80,7 +80,8 @@ class ScreenedRuns(Runs):
                         self._shared.popitem()[1].close()
         else:
             scenarios = self._variants.scenarios.values()
-            with workers(jobs, where, say=self._say, scenarios=scenarios) as (executor, count):
+            pool = workers(jobs, where, say=self._say, scenarios=scenarios, on_fallback=on_fallback)
+            with pool as (executor, count):
                 screen_rows = partial(self._screen_on, executor, count)
                 self._test(screen_rows, partial(self._run_on, executor))
 

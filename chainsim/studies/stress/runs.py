@@ -11,7 +11,7 @@ from typing import Final, TypeVar
 
 from msgspec.structs import replace
 
-from chainsim.explore.sweep.executors import LOCAL, workers
+from chainsim.explore.sweep.executors import LOCAL, OnFallback, workers
 from chainsim.report.wording.settings import Settings
 from chainsim.runs.baseline import SHARED
 from chainsim.studies.planning.variation import Point, RunRow, measure, require_small_grid
@@ -139,6 +139,7 @@ class Runs:
         progress: Progress | None = None,
         where: str = LOCAL,
         journal: Journal | None = None,
+        on_fallback: OnFallback = None,
     ) -> None:
         """Run in ``jobs`` processes, or on the cluster ``where``. Raises ``Abandoned`` after the
         deadline, and ``BrokenExecutor`` if a worker is lost."""
@@ -149,21 +150,23 @@ class Runs:
                 self._grid, self._variants, self._screenings, journal, jobs, self._on_searched
             )
         try:
-            self._work(jobs, where)
+            self._work(jobs, where, on_fallback)
         finally:
             self._screenings.close()
             SHARED.forget()
 
-    def _work(self, jobs: int, where: str) -> None:
-        if jobs == 1 and where == LOCAL:  # this process can't be polled, so each run reports
+    def _work(self, jobs: int, where: str, on_fallback: OnFallback) -> None:
+        if on_fallback and self._grid is None:  # all workers start at once, so start no idle ones
+            jobs = min(jobs, self.total)
+        scenarios = self._variants.scenarios.values()
+        pool = workers(jobs, where, say=self._say, scenarios=scenarios, on_fallback=on_fallback)
+        with pool as (executor, count):
             for indexes in self._rounds():
-                for market in self._by_market(indexes):
-                    for index in self._restore(market, is_screened=False):
-                        self._save(index, measure(*self._tasks[index], progress=self._report))
-        else:
-            scenarios = self._variants.scenarios.values()
-            with workers(jobs, where, say=self._say, scenarios=scenarios) as (executor, _):
-                for indexes in self._rounds():
+                if count == 1 and where == LOCAL:  # it can't be polled, so each run reports
+                    for market in self._by_market(indexes):
+                        for index in self._restore(market, is_screened=False):
+                            self._save(index, measure(*self._tasks[index], progress=self._report))
+                else:
                     for_workers = [index for own in self._by_market(indexes) for index in own]
                     self._run_on(executor, self._restore(for_workers, is_screened=False))
 

@@ -2,6 +2,12 @@
 
 from __future__ import annotations
 
+import sys
+from concurrent.futures import ProcessPoolExecutor
+from multiprocessing import spawn
+from multiprocessing.context import SpawnProcess
+from pathlib import Path
+
 import pytest
 
 from chainsim.explore.sweep import executors, pools
@@ -9,7 +15,7 @@ from chainsim.explore.sweep.executors import workers
 from chainsim.explore.sweep.pools import Here, OnDemand
 from chainsim.explore.sweep.runner import sweep
 from chainsim.support import wall_clock
-from tests.unit.explore.support import a_job, facts
+from tests.unit.explore.support import QUICK, a_job, facts
 
 
 @pytest.mark.parametrize(
@@ -23,15 +29,53 @@ def test_workers_start_only_for_long_work(monkeypatch, elapsed_s, remaining_s, s
     assert executor.has_workers == starts
 
 
-def test_work_stays_in_this_process_if_the_system_has_no_pools(monkeypatch):
-    def refuse():
-        raise NotImplementedError
+def refuse(monkeypatch, owner, name, error):
+    def fail(*_args, **_options):
+        raise error
 
-    monkeypatch.setattr(wall_clock, "seconds_since", lambda _: 60)
-    executor = OnDemand(refuse)
-    executor.expect(600)
-    assert not executor.has_workers
-    assert executor.submit(abs, -1).result() == 1
+    monkeypatch.setattr(owner, name, fail)
+
+
+@pytest.fixture(params=["semaphores", "files"])
+def no_workers(request, monkeypatch):
+    if request.param == "semaphores":
+        refuse(monkeypatch, ProcessPoolExecutor, "__init__", NotImplementedError("no sem_open"))
+    else:
+        refuse(monkeypatch, SpawnProcess, "start", OSError("too many open files"))
+
+
+def test_a_sweep_whose_workers_cannot_start_continues_and_says_so_once(monkeypatch, no_workers):
+    monkeypatch.setattr(executors, "available_cores", lambda: 2)
+    monkeypatch.setattr(pools, "FORECAST_S", 0)
+    monkeypatch.setattr(pools, "LONG_WORK_S", 0)
+    notes = []
+    with workers(None, say=notes.append) as (executor, jobs):
+        found = sweep(a_job(), 15, 18, executor, jobs=jobs, limit_s=600)  # one seed at a time
+    assert facts(found) == facts(sweep(a_job(), 15, 18, Here()))
+    [note] = notes
+    assert note.endswith("so the work continues in one process.")
+
+
+def test_workers_that_die_at_their_start_are_given_up(monkeypatch, tmp_path):
+    monkeypatch.setattr(spawn, "get_command_line", lambda **_: [sys.executable, "-S", "-c", ""])
+    notes = []
+    with workers(2, on_fallback=notes.append) as (executor, jobs):
+        assert (type(executor), jobs, len(notes)) == (Here, 1, 1)
+
+
+def test_jobs_that_the_user_chose_fail_with_a_remedy(chainsim, no_workers):
+    done = chainsim("explore", "explore-base", "--seeds", "2", "--jobs", "2")
+    assert done.returncode == 70
+    assert "lower --jobs" in " ".join((done.stdout + done.stderr).split())
+
+
+def test_a_comparison_without_workers_has_the_same_rows(chainsim, monkeypatch, no_workers):
+    monkeypatch.setattr("chainsim.cli.vary.available_cores", lambda: 2)
+    Path("small.toml").write_text(QUICK)
+    arguments = ("run", "small.toml", "--vary", "validators=4,5", "--csv")
+    done = chainsim(*arguments)
+    assert (done.returncode, done.stdout) == (0, chainsim(*arguments, "--jobs", "1").stdout)
+    assert done.stderr.count("continues in one process") == 1
 
 
 @pytest.mark.parametrize(

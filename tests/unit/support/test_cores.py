@@ -2,16 +2,51 @@
 
 import os
 
-from chainsim.support.cores import available_cores
+import pytest
+
+from chainsim.support.system.cores import available_cores
 
 
-def test_affinity_limits_the_cores(monkeypatch) -> None:
+def test_affinity_limits_the_cores(monkeypatch, tmp_path) -> None:
     monkeypatch.setattr(os, "cpu_count", lambda: 64)
     monkeypatch.setattr(os, "sched_getaffinity", lambda _pid: {3, 5, 8}, raising=False)
-    assert available_cores() == 3
+    assert available_cores(tmp_path) == 3
 
 
-def test_system_without_affinity_has_all_its_cores(monkeypatch) -> None:
+def test_system_without_affinity_has_all_its_cores(monkeypatch, tmp_path) -> None:
     monkeypatch.setattr(os, "cpu_count", lambda: 64)
     monkeypatch.delattr(os, "sched_getaffinity", raising=False)
-    assert available_cores() == 64
+    assert available_cores(tmp_path) == 64
+
+
+def version_1(folder, quota_us):
+    return {f"{folder}/cpu.cfs_quota_us": f"{quota_us}\n", f"{folder}/cpu.cfs_period_us": "100\n"}
+
+
+@pytest.mark.parametrize(
+    ("groups", "files", "cores"),
+    [
+        ("0::/", {"cpu.max": "200 100\n"}, 2),
+        ("0::/", {"cpu.max": "250 100\n"}, 3),
+        ("0::/", {"cpu.max": "10 100\n"}, 1),
+        ("0::/", {"cpu.max": "9900 100\n"}, 8),
+        ("0::/", {"cpu.max": "max 100\n"}, 8),
+        ("0::/a/b", {"a/cpu.max": "300 100", "a/b/cpu.max": "max 100", "c/cpu.max": "1 100"}, 3),
+        ("0::/a/b:c", {"a/cpu.max": "300 100", "a/b:c/cpu.max": "200 100"}, 2),
+        ("0::/a", {"cpu.max": "400 100", "a/cpu.max": "broken"}, 4),
+        ("0::/", {"cpu.max": "100 0"}, 8),
+        ("0::/", {"cpu.max/is-a-folder": ""}, 8),
+        ("broken", {"cpu.max": "100 100"}, 8),
+        ("2:cpu,cpuacct:/docker/id\n0::/", version_1("cpu", 200), 2),
+        ("2:cpu:/a/b", version_1("cpu/a", 300) | version_1("cpu/a/b", -1), 3),
+        ("3:cpuset:/a\n2:cpu:/", version_1("cpu/a", 100) | version_1("cpu", -1), 8),
+    ],
+)
+def test_the_lowest_readable_quota_limits_the_cores(monkeypatch, tmp_path, groups, files, cores):
+    monkeypatch.setattr(os, "cpu_count", lambda: 8)
+    monkeypatch.delattr(os, "sched_getaffinity", raising=False)
+    texts = {f"sys/fs/cgroup/{name}": text for name, text in files.items()}
+    for name, text in (texts | {"proc/self/cgroup": groups}).items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    assert available_cores(tmp_path) == cores

@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-import os
 import platform
 import subprocess
-import sys
 from pathlib import Path
 from typing import Final
 
 import msgspec
 
 from chainsim import __version__
-from chainsim.cli.selftest import ROOT
 from chainsim.cli.selftest.bench.measure import BenchmarkFailed, BenchRow
+from chainsim.support.system import own_python
 from chainsim.support.text.json_input import decode_json
 
 FORMAT: Final = 2
@@ -36,8 +34,8 @@ class NotSaved(Exception):
 def measured(name: str) -> BenchRow:
     """Measures the row ``name`` in a subprocess. Raises ``BenchmarkFailed``."""
     done = subprocess.run(
-        [sys.executable, "-m", "chainsim.cli.selftest.bench", name],
-        env={**os.environ, "PYTHONPATH": str(ROOT)},
+        [*own_python.PYTHON, "-m", "chainsim.cli.selftest.bench", name],
+        env=own_python.environment(),
         capture_output=True,
         encoding="utf-8",
         errors="replace",
