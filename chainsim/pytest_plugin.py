@@ -194,17 +194,12 @@ def pytest_runtest_setup() -> None:
 
 
 @pytest.hookimpl(trylast=True)
-def pytest_runtest_call(item: pytest.Item) -> None:
+def pytest_runtest_call() -> None:
     """Warns of what a test has overlooked. pytest comes here only after the test has passed."""
-    if "chainsim.testing" not in sys.modules:
-        return
-    if getattr(getattr(item, "obj", None), "is_hypothesis_test", False):
-        return  # drawn faults often do nothing
-    from chainsim.testing import Cluster, black_box
+    if "chainsim.testing" in sys.modules:
+        from chainsim.testing import used_clusters
 
-    for each in dict.fromkeys([*_CLUSTERS.get(item, ()), *black_box.last_used()]):
-        if isinstance(each, Cluster):
-            each._warn_of_oversights()  # noqa: SLF001 - tests do not call it
+        used_clusters.warn_of_oversights()
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -224,9 +219,9 @@ def pytest_runtest_makereport(
         if culprit is not None and not any(each is culprit for each in clusters):
             clusters.append(culprit)
         if "chainsim.testing" in sys.modules:
-            from chainsim.testing import black_box, kept_runs
+            from chainsim.testing import kept_runs, used_clusters
 
-            saved = clusters or black_box.last_used()  # by a test that takes no fixture
+            saved = clusters or used_clusters.last()  # by a test that takes no fixture
             report.sections.extend(("chainsim", kept_runs.kept(each)) for each in saved)
 
 
@@ -242,8 +237,9 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, Result[object]
 def _set_current_test(config: pytest.Config, test: str) -> None:
     if "chainsim.testing" not in sys.modules:
         return
-    from chainsim.testing import black_box
+    from chainsim.testing import black_box, used_clusters
 
+    used_clusters.begin(test)
     if black_box.begin(test, lambda: _uncaptured(config)):
         config.add_cleanup(black_box.close)
 

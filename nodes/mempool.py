@@ -127,6 +127,14 @@ class Mempool:
         """The number of requests in the pool, selected or not."""
         return len(self._digests)
 
+    def requests(self) -> list[Request]:
+        """The requests in the pool, selected or not, by client and number."""
+        requests: list[Request] = []
+        for client in sorted(self._queues):
+            queue = self._queues[client]
+            requests += (queue.waiting[number] for number in queue.numbers)
+        return requests
+
     def add(self, request: Request) -> bool:
         """Add ``request``; False if its number is taken, it is stale, or the pool is full."""
         client, number = request.sender, request.number

@@ -91,6 +91,8 @@ class Touched:
         """The number of messages that passed the fault's filter, affected or not."""
         self.unchanged: Final[set[str]] = set()
         """The kinds of message that a Byzantine validator sent before the fault's first effect."""
+        self.late_arrival_us: int | None = None
+        """The earliest arrival of a message that the fault has delayed or replayed."""
         self.why = ""
         """The reason why the fault has no effect, if known."""
         self.nodes: Final[dict[str, Deeds]] = {}

@@ -51,15 +51,21 @@ def _issue(category: type[Warning], warn: Callable[[], None]) -> None:
             warn()
 
 
+def _filters() -> Any:
+    """The filters in force. Python 3.14 may keep them per context, and has no public reader."""
+    of_context = getattr(warnings, "_get_filters", None)
+    return warnings.filters if of_context is None else of_context()
+
+
 def _is_error_by_name(category: type[Warning]) -> bool:
-    return any(rule[0] == "error" and rule[2] is category for rule in warnings.filters)
+    return any(rule[0] == "error" and rule[2] is category for rule in _filters())
 
 
 def exempt_from_blanket_error(category: type[Warning]) -> None:
     """Change the current filters, so that others can issue an advisory again without raising it."""
     if _is_error_by_name(category):
         return
-    filters: Any = warnings.filters
+    filters = _filters()
     for position, rule in enumerate(filters):
         if rule[0] == "error" and issubclass(category, rule[2]):
             filters.insert(position, ("always", None, category, None, 0))

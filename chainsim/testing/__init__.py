@@ -7,6 +7,7 @@
     >>> c.isolate("r0")                                     # doctest: +ELLIPSIS
     <...>
     >>> c.submit("b")
+    >>> c.run_for("100ms")
     >>> c.heal()
     >>> c.run_for("5s")
     >>> _ = c.check()

@@ -157,15 +157,12 @@ class BlackBox:
 
 
 _open: BlackBox | None = None
-_last_used: list[kept_runs.Savable] | None = None
-"""The result of ``last_used``; None between tests."""
 
 
 def begin(test: str, uncaptured: Callable[[], AbstractContextManager[None]]) -> bool:
     """Start logging ``test`` for recovery after a crash; True if this call opened the log file.
     ``uncaptured`` suspends pytest's capture while the watchdog starts. Ignores an ``OSError``."""
-    global _open, _last_used  # noqa: PLW0603 - a process has one, like its standard error
-    _last_used = [] if test else None
+    global _open  # noqa: PLW0603 - a process has one, like its standard error
     opens = _open is None and test != "" and not system.IS_WINDOWS
     if opens:
         with suppress(OSError), uncaptured():
@@ -175,11 +172,6 @@ def begin(test: str, uncaptured: Callable[[], AbstractContextManager[None]]) -> 
     if _open is not None:
         _open.begin(test)
     return opens and _open is not None
-
-
-def last_used() -> list[kept_runs.Savable]:
-    """The cluster that the running test used last, as a list of at most one."""
-    return list(_last_used or ())
 
 
 def close() -> None:
@@ -203,10 +195,8 @@ if system.can_fork():
     os.register_at_fork(after_in_child=_forked)
 
 
-def keep(cluster: kept_runs.Savable, recording: Recording, until_us: int) -> None:
+def keep(recording: Recording, until_us: int) -> None:
     """Log a test's cluster operation for crash recovery, if the log is open and writable."""
-    if _last_used is not None:
-        _last_used[:] = [cluster]
     if _open is not None:
         try:
             _open.keep(recording, until_us)

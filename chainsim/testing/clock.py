@@ -17,7 +17,7 @@ from chainsim.testing.errors import WrongUse, ungrouped
 from chainsim.testing.network import Network
 from chainsim.testing.task_driver import TaskDriver
 from chainsim.testing.threads import DefaultThreads
-from chainsim.testing.trio_seed import has_idle_waiters, seeded_scheduler
+from chainsim.testing.trio_seed import has_idle_waiters, require_private_names, seeded_scheduler
 
 ROUNDING_S: Final = 0.5e-6
 """Deadlines are rounded to microseconds, so that errors of floats can't reorder tasks."""
@@ -50,6 +50,7 @@ class NetworkClock(trio.abc.Clock, trio.abc.Instrument):
     """Shows the time of the open network. Without one, it jumps to each deadline."""
 
     def __init__(self, make: Callable[..., Network], notify: Callable[[str], None] = print) -> None:
+        require_private_names()  # an error inside the clock would be an internal error of trio
         self._make: Final = make
         self._notify: Final = notify
         self._older_threads: Final = set(threading.enumerate())

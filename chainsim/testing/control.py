@@ -29,16 +29,15 @@ from chainsim.results.judging.outcome import is_named
 from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.recording import Recording
 from chainsim.runs.settings import world_settings
-from chainsim.support.advisories import Untested, advise_at
 from chainsim.support.output_files import write_file
-from chainsim.testing import black_box, verdict
+from chainsim.testing import black_box, used_clusters, verdict
 from chainsim.testing.durations import Duration, duration_us
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.fault_operations import Injected
 from chainsim.testing.faults import flattened
 from chainsim.testing.message_rules import MessageRules
 from chainsim.testing.orders import Labels, Order
-from chainsim.testing.oversights import Oversights
+from chainsim.testing.oversights import Oversight, Oversights
 from chainsim.testing.party import Controls, PartySession, SimulatedParty
 from chainsim.testing.predicates import Predicates, name_of, require_function
 from chainsim.testing.readings import Readings
@@ -99,6 +98,8 @@ class Cluster(MessageRules):
         """Whether a test time-out or Ctrl-C interrupted an operation."""
         self.unmet_limits: dict[ExpectMetric, ExpectationLine] = {}
         """The limits that the last ``check`` found unmet, until the run continues."""
+        self.failed_invariants = []
+        """The names of the predicates of ``always`` that have failed."""
         self._invariants = []
         self._predicates = Predicates()
         self._oversights = Oversights()
@@ -113,7 +114,8 @@ class Cluster(MessageRules):
             self._not_reached,
         )
         self._sessions: Final[dict[str, PartySession]] = {}
-        black_box.keep(self, self._recording, 0)
+        used_clusters.note(self)
+        black_box.keep(self._recording, 0)
 
     if not TYPE_CHECKING:  # a type checker would accept every name
 
@@ -227,11 +229,18 @@ class Cluster(MessageRules):
     def _check_invariants(self) -> None:
         for predicate in self._invariants:
             try:
-                answer = self._predicates.answer(predicate, self)
-            except AssertionError as error:
-                raise self._violated(predicate, str(error) or "an assertion failed") from error
-            if answer is not None and not answer:
-                raise self._violated(predicate, f"it returned {answer!r}")
+                self._check_invariant(predicate)
+            except BaseException:  # ``pytest.fail`` raises no ``Exception``
+                self.failed_invariants.append(name_of(predicate))
+                raise
+
+    def _check_invariant(self, predicate: Callable[[Cluster], object]) -> None:
+        try:
+            answer = self._predicates.answer(predicate, self)
+        except AssertionError as error:
+            raise self._violated(predicate, str(error) or "an assertion failed") from error
+        if answer is not None and not answer:
+            raise self._violated(predicate, f"it returned {answer!r}")
 
     def _violated(self, predicate: Callable[[Cluster], object], reason: str) -> CheckFailed:
         self._invariants.remove(predicate)
@@ -258,6 +267,7 @@ class Cluster(MessageRules):
         return guarded_run(result)
 
     def _judge(self) -> RunResult:
+        used_clusters.note(self)
         self._simulation.world.emit_fault_outcomes()
         self._oversights.result = self._simulation.finish("duration")
         return self._oversights.result
@@ -293,19 +303,17 @@ class Cluster(MessageRules):
                 )
         return result
 
-    def _warn_of_oversights(self) -> None:
-        """The plugin calls this after a test has passed."""
+    def _overlooked(self) -> list[Oversight]:
         oversights, simulation = self._oversights, self._simulation
         if self._stepper.has_raised:
-            return  # the test has caught that error, and the run is in no state to be judged
+            return []  # the test has caught that error, and the run is in no state to be judged
         try:
             found = [*oversights.unseen_violations(simulation), *oversights.idle_faults(simulation)]
         except Exception as error:  # a user's check or protocol must not fail the test here
             found = [(oversights.created, f"this cluster couldn't be judged: {error!r}")]
         if self._invariants and self._stepper.now_us < 0:
             found.append((oversights.created, "always was never evaluated: let this cluster run"))
-        for place, text in found:
-            advise_at(Untested(text), place.file, place.line)
+        return [*found, *self._faults_left_by_cancellation()]
 
     # -- saving -----------------------------------------------------------------------
 
@@ -324,7 +332,9 @@ class Cluster(MessageRules):
             again._run(self.now_us)
         if self.has_ended:
             again._simulation.world.close()
-        black_box.keep(self, self._recording, self.now_us)  # the copy is not the test's cluster
+        used_clusters.forget(again)  # the copy is not the test's cluster
+        used_clusters.note(self)
+        black_box.keep(self._recording, self.now_us)
         return again.digest == self.digest
 
     def save(self, path: str | os.PathLike[str]) -> None:

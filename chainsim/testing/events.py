@@ -2,62 +2,114 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 
+from chainsim.checks.results import outcome_of
 from chainsim.testing.untested import warn_untested
-from chainsim.trace.records import Executed, NodeChanged, Persisted, Reached, Record, TimerExpired
-from chainsim.trace.records import Final as FinalRecord
+from chainsim.trace import records
+from chainsim.trace.records import DIVERGED, STILL_DIVERGED, VIEW_CHANGE_REQUESTED, Record
+from consensus.external import INVALID_DECISION, NOTE, PARENT
 from consensus.types import NodeId, Sequence, View
 from scenarios.tables.expect_spec import MILESTONES
 
-EVENTS: Final = (
-    *MILESTONES,
-    "executed",
-    "state-transferred",
-    "height",
-    "final",
-    "timer-fired",
-    "persisted",
-    "up",
-    "down",
-)
-"""Event names for ``run_until``, besides the milestones that a protocol declares. ``final`` means
-that a client has its result, and ``up`` and ``down`` that a process starts or stops.
+_SLOT: Final = ("view", "sequence", "height")
+_BLOCK: Final = ("sequence", "height")
+
+EVENTS: Final[dict[str, tuple[str, ...]]] = {
+    **dict.fromkeys((*MILESTONES, VIEW_CHANGE_REQUESTED, DIVERGED, STILL_DIVERGED), _SLOT),
+    **dict.fromkeys(("state-transfer-started", "state-pieces-fetched", "state-transferred"), _SLOT),
+    **dict.fromkeys((INVALID_DECISION, NOTE, PARENT, "signed", "executed"), _SLOT),
+    **dict.fromkeys(("height", "final", "installed", "proven"), _BLOCK),
+    "submitted": ("sequence",),
+    **dict.fromkeys(("up", "down", "paused", "resumed", "moved"), ()),
+    **dict.fromkeys(("timer-fired", "persisted", "accused", "fault-began", "fault-ended"), ()),
+}
+"""The events of ``run_until``, each with its filters besides ``node``. A protocol may declare more.
+``final`` means that a client has its result, and ``up`` that a process starts.
 
 A validator's event is seen only once it is durable. To inject a fault before the fsync, use
 ``when``.
 """
 
 
-def warn_of_ignored_filters(
-    event: object, node: NodeId | None, view: View | None, sequence: Sequence | None, count: int
-) -> None:
+class Filters(NamedTuple):
+    """The values that an event must have; None accepts any."""
+
+    node: NodeId | None
+    view: View | None
+    sequence: Sequence | None
+    height: Sequence | None
+
+
+class Occurrence(NamedTuple):
+    """A trace record as an event. A value that the event lacks is None."""
+
+    event: str
+    view: View | None = None
+    sequence: Sequence | None = None
+    height: Sequence | None = None
+
+
+def warn_of_ignored_filters(event: object, filters: Filters, count: int) -> None:
     """Warn of each filter that can't apply to an event, or to a predicate."""
-    is_predicate = callable(event)
-    has_slot = not is_predicate and event not in ("timer-fired", "persisted", "up", "down")
-    ignored = {
-        "node": node is not None and is_predicate,
-        "view": view is not None and (not has_slot or event in ("final", "height")),
-        "sequence": sequence is not None and not has_slot,
-        "count": count != 1 and is_predicate,
-    }
-    subject = "a predicate" if is_predicate else f'the event "{event}"'
-    for name, is_ignored in ignored.items():
-        if is_ignored:
+    given = [name for name, value in filters._asdict().items() if value is not None]
+    if count != 1:
+        given.append("count")
+    subject = "a predicate"
+    applicable: tuple[str, ...] = ()
+    if not callable(event):
+        subject = f'the event "{event}"'
+        applicable = ("node", "count", *EVENTS.get(str(event), _SLOT))
+    for name in given:
+        if name not in applicable:
             warn_untested(f"`{name}` is ignored for {subject}: leave it out")
-    if count < 1 and not is_predicate:
+    if count < 1 and not callable(event):
         warn_untested(f"count={count} doesn't wait for {subject}: count from 1")
+
+
+def occurrence_of(record: Record) -> Occurrence | None:
+    """The event of a milestone; None for a message, and for a block that is read from disk."""
+    match record:
+        case records.Signed(view=view, sequence=block):
+            return Occurrence("signed", view, block, block)
+        case records.Reached(event=event, view=view, sequence=block):
+            return Occurrence(event, view, block, block)
+        case records.Executed(replayed=False, sequence=block):
+            view = record.block.certificate.view if record.block is not None else 0
+            return Occurrence("executed", view, block, block)
+        case records.Installed(sequence=block):
+            return Occurrence("installed", None, block, block)
+        case records.Proven(sequence=block):
+            return Occurrence("proven", None, block, block)
+        case records.Final(number=number):
+            outcome = outcome_of(record.result)
+            return Occurrence("final", None, number, outcome.height if outcome else 0)
+        case records.Submitted(number=number):
+            return Occurrence("submitted", None, number)
+        case records.NodeChanged(state=state):
+            return Occurrence(state)
+        case records.FaultChanged(active=active):
+            return Occurrence("fault-began" if active else "fault-ended")
+        case _:
+            name = _PLAIN_EVENTS.get(type(record))
+            return Occurrence(name) if name else None
+
+
+_PLAIN_EVENTS: Final[dict[type[Record], str]] = {
+    records.TimerExpired: "timer-fired",
+    records.Persisted: "persisted",
+    records.Moved: "moved",
+    records.Accused: "accused",
+}
 
 
 class Watch(msgspec.Struct):
     """A predicate on trace records that becomes true after ``left`` matching records."""
 
     event: str
-    node: NodeId | None
-    view: View | None
-    sequence: Sequence | None
+    filters: Filters
     left: int
 
     def __call__(self, record: Record) -> bool:
@@ -66,39 +118,27 @@ class Watch(msgspec.Struct):
         return self.left <= 0
 
     def _matches(self, record: Record) -> bool:
-        if self.node is not None and record.node != self.node:
+        node, view, sequence, height = self.filters
+        nodes = record.nodes if isinstance(record, records.FaultChanged) else (record.node,)
+        if node is not None and node not in nodes:
             return False
-        event = self.event
-        match record:
-            case Reached():
-                return record.event == event and self._slot(record.view, record.sequence)
-            case Executed(replayed=False):
-                if event == "height":
-                    return self.sequence is None or record.sequence >= self.sequence
-                view = record.block.certificate.view if record.block is not None else 0
-                return event == "executed" and self._slot(view, record.sequence)
-            case FinalRecord():
-                return event == "final" and self.sequence in (None, record.number)
-            case TimerExpired():
-                return event == "timer-fired"
-            case Persisted():
-                return event == "persisted"
-            case NodeChanged(state=state):
-                return event == state
-            case _:
-                return False
-
-    def _slot(self, view: View, sequence: Sequence) -> bool:
-        return self.view in (None, view) and self.sequence in (None, sequence)
+        actual = occurrence_of(record)
+        if actual is None:
+            return False
+        if self.event == "height":  # any block from that height on
+            lowest = max(sequence or 0, height or 0)
+            return actual.event == "executed" and (actual.height or 0) >= lowest
+        if actual.event != self.event:
+            return False
+        pairs = (view, actual.view), (sequence, actual.sequence), (height, actual.height)
+        return all(None in (wanted, value) or wanted == value for wanted, value in pairs)
 
     def __str__(self) -> str:
         parts = [f'"{self.event}"']
-        if self.node is not None:
-            parts.append(f"at {self.node}")
-        if self.view is not None:
-            parts.append(f"in view {self.view}")
-        if self.sequence is not None:
-            parts.append(f"for sequence {self.sequence}")
+        phrases = "at", "in view", "for sequence", "at height"
+        for phrase, value in zip(phrases, self.filters, strict=True):
+            if value is not None:
+                parts.append(f"{phrase} {value}")
         if self.left > 1:
             parts.append(f"({self.left} times more)")
         return " ".join(parts)

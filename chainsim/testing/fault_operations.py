@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import sys
 from abc import abstractmethod
-from collections.abc import Sequence, Set
+from collections.abc import Iterator, Sequence, Set
 from itertools import starmap
 from typing import Any, Final, Self
 
@@ -20,6 +21,7 @@ from chainsim.testing.faults import (
     read_table,
     warn_of_ignored_fields,
 )
+from chainsim.testing.oversights import Oversight
 from chainsim.testing.time_operations import TimeOperations
 from chainsim.testing.untested import caller, warn_untested
 from nodes.byzantine.users import Attack
@@ -51,9 +53,11 @@ class Injected:
             raise WrongUse(f"`with` can't heal this fault: {_OWN_TIMING}")
         return self
 
-    def __exit__(self, error: type[BaseException] | None, *_details: object) -> None:
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
         if error is None and not self._cluster.has_ended:  # a failed run is saved as it stood
             self.heal()
+        elif self.index != _NOBODY and _is_cancellation(error):
+            self._cluster._oversights.cancelled[self.index] = caller()  # noqa: SLF001
 
 
 class FaultOperations(TimeOperations):
@@ -167,6 +171,16 @@ class FaultOperations(TimeOperations):
         if changes:
             self._run(now_us)
 
+    def _faults_left_by_cancellation(self) -> Iterator[Oversight]:
+        for index, place in self._oversights.cancelled.items():
+            fault = self._recording.faults[index]
+            if not _is_over(fault, self.now_us):
+                text = (
+                    f"a cancellation ended this `with` block, so the fault {fault.kind} stayed for "
+                    "the rest of the test. Put the cancel scope inside the block, or call heal()"
+                )
+                yield place, text
+
     def _own_indices(self, injected: Sequence[object]) -> Sequence[int]:
         indices = []
         for each in injected:
@@ -218,6 +232,16 @@ class FaultOperations(TimeOperations):
             raise WrongUse(
                 f'"{both[0]}" attacks, so it cannot also submit honest requests: use another party'
             )
+
+
+def _is_cancellation(error: BaseException | None) -> bool:
+    """Whether an exception is trio's ``Cancelled``, or a nursery's group that contains one."""
+    trio = sys.modules.get("trio")  # a synchronous test doesn't import it
+    if trio is None:
+        return False
+    if isinstance(error, BaseExceptionGroup):
+        return error.subgroup(trio.Cancelled) is not None
+    return isinstance(error, trio.Cancelled)
 
 
 def _is_over(fault: Fault, now_us: int) -> bool:

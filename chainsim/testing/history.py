@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from chainsim.testing.messages import MessageTable
 from chainsim.trace.records import Executed, Installed, NodeChanged, Record
 from chainsim.trace.records import Final as FinalRecord
 from consensus.types import Digest, NodeId, Sequence
@@ -21,6 +22,7 @@ class History:
 
     def __init__(self) -> None:
         self.records: Final[list[Record]] = []
+        self.messages: Final = MessageTable(self.records)
         self.final: Final[list[Name]] = []
         self.codes: Final[dict[Name, str]] = {}
         self.answers: Final[dict[tuple[NodeId, int], FinalRecord]] = {}

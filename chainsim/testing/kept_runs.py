@@ -36,6 +36,7 @@ class Savable(Protocol):
 
     cut_short: bool
     has_ended: bool
+    failed_invariants: list[str]
     unmet_limits: dict[ExpectMetric, ExpectationLine]
 
     @property
@@ -86,9 +87,8 @@ def _recorded(cluster: Savable, code: str) -> str:
     if any(line.shown not in missed for line in cluster.unmet_limits.values()):
         return f"The run is in {summary.run_dir}, but its replay would judge the limit differently."
     warning = _divergence_warning(cluster, summary)
-    return (
-        f"{_replay_command(summary.run_dir, cluster.scenario, code)}\n{_verdict(summary)}{warning}"
-    )
+    command = _replay_command(summary.run_dir, cluster.scenario, code)
+    return f"{command}\n{_verdict(summary, cluster.failed_invariants)}{warning}"
 
 
 def _replay_command(folder: str | Path, scenario: Scenario, code: str) -> str:
@@ -97,13 +97,15 @@ def _replay_command(folder: str | Path, scenario: Scenario, code: str) -> str:
     return f"{variables}python -m chainsim replay {run}{flag(scenario.consensus.protocol)}"
 
 
-def _verdict(summary: RunSummary) -> str:
+def _verdict(summary: RunSummary, failed_invariants: list[str]) -> str:
     length = seconds(summary.virtual_time_us)
     head = f"Seed {summary.seed}, {length}, digest {summary.digest[:16]}: "
     # Bare, the name of the check `sometimes` would read as "now and then".
     names = {"sometimes": "the check `sometimes`"}
     broken = [names.get(check.name, check.name) for check in summary.checks if not check.ok]
     broken += [it.title for it in summary.expectations if not it.ok and it.subject == "metric"]
+    for name in dict.fromkeys(failed_invariants):
+        broken.append(f"the invariant {name}, which only the test checks")
     found = f"breaks {', '.join(broken)}." if broken else "no property is broken."
     return head + found + (" It was stopped with work left." * (summary.ended == "interrupted"))
 

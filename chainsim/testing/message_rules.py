@@ -87,6 +87,7 @@ class MessageRules(FaultOperations):
                 raise WrongUse(
                     "a generator or coroutine is always true: let the filter return a bool"
                 )
+            self._predicates.warn_if_always_true(function, answer)
             if answer:
                 picks.setdefault(index, set()).add(number)
 

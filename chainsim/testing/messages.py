@@ -2,11 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from typing import Any, NamedTuple
+import sys
+from collections.abc import Callable
+from typing import Any, Final, NamedTuple
 
 from chainsim.trace.records import MessageMoved, Record
 from consensus.messages import Message
+
+_OWN_REFERENCES: Final = 2
+"""The references to a list that no test has kept: the table's, and that of ``getrefcount``."""
+_CHANGING_METHODS: Final = (
+    *("append", "extend", "insert", "pop", "remove", "clear", "sort", "reverse"),
+    *("__setitem__", "__delitem__", "__iadd__", "__imul__"),
+)
 
 
 class MessageRow(NamedTuple):
@@ -29,13 +37,59 @@ def message_row(at_us: int, from_: str, to: str, message: Message, fate: str) ->
     return MessageRow(at_us, from_, to, message.fault_type, *message.slot(), fate, message)
 
 
-def message_rows(records: Iterable[Record]) -> list[MessageRow]:
-    """The messages of a trace in the order of sending, each with its fate so far."""
-    rows: list[MessageRow] = []
-    positions: dict[int, int] = {}
-    for move in records:
-        if not isinstance(move, MessageMoved) or move.message is None:
-            continue
+class _Rows(list[MessageRow]):
+    """A list that knows whether a test has changed it."""
+
+    is_changed = False
+
+
+def _noting_change(method: Callable[..., object]) -> Callable[..., object]:
+    def change(rows: _Rows, *arguments: object, **options: object) -> object:
+        rows.is_changed = True
+        return method(rows, *arguments, **options)
+
+    return change
+
+
+for _name in _CHANGING_METHODS:
+    setattr(_Rows, _name, _noting_change(getattr(list, _name)))
+
+
+class MessageTable:
+    """The messages of a growing trace in the order of sending, each with its fate so far.
+
+    A condition may read them after every event, so a reading must cost no more than the new rows.
+    Yet each reading is the test's own list. So the list is reused unless the test has kept or
+    changed it.
+    """
+
+    def __init__(self, records: list[Record]) -> None:
+        self._records: Final = records
+        self._forget_rows()
+
+    def _forget_rows(self) -> None:
+        self._rows = _Rows()
+        self._positions: dict[int, int] = {}
+        """The row of each flight."""
+        self._records_read = 0
+
+    def rows(self) -> list[MessageRow]:
+        """The rows so far."""
+        if self._rows.is_changed:
+            self._forget_rows()
+        elif sys.getrefcount(self._rows) > _OWN_REFERENCES:
+            self._rows = _Rows(self._rows)
+        for record in self._records[self._records_read :]:
+            if isinstance(record, MessageMoved):
+                self._add(record)
+        self._records_read = len(self._records)
+        self._rows.is_changed = False
+        return self._rows
+
+    def _add(self, move: MessageMoved) -> None:
+        rows, positions = self._rows, self._positions
+        if move.message is None:
+            return
         # A message that never reached a link has no flight, and only the record of its loss.
         if move.what == "sent" or not move.flight:
             positions[move.flight] = len(rows)
@@ -45,4 +99,3 @@ def message_rows(records: Iterable[Record]) -> list[MessageRow]:
             # A lost copy doesn't undo a delivery, but the receiver's full queue does.
             if rows[position].fate != "delivered" or move.cause == "overflow":
                 rows[position] = rows[position]._replace(fate=move.what)
-    return rows

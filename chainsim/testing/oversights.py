@@ -10,7 +10,11 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.expectations import tolerated
 from chainsim.results.judging.outcome import SAFETY_KINDS
 from chainsim.runs.build import Simulation
+from chainsim.support.text.quantities import seconds
 from chainsim.testing.untested import Caller, caller
+
+Oversight = tuple[Caller, str]
+"""The line of the test that gets a warning, and the text."""
 
 
 class Oversights:
@@ -20,6 +24,8 @@ class Oversights:
         self.created: Final = caller()
         self.injected: Final[dict[int, Caller]] = {}
         """The faults that must have an effect, by their index."""
+        self.cancelled: Final[dict[int, Caller]] = {}
+        """The faults whose ``with`` block a cancellation has ended, by their index."""
         self.result: RunResult | None = None
         """The latest judgement, until the run continues."""
         self.has_seen_failure = False
@@ -29,8 +35,9 @@ class Oversights:
         if _violated(checks):
             self.has_seen_failure = True
 
-    def idle_faults(self, simulation: Simulation) -> Iterator[tuple[Caller, str]]:
-        """Yield a warning for each injected fault that touched nothing."""
+    def idle_faults(self, simulation: Simulation) -> Iterator[Oversight]:
+        """Yield a warning for each injected fault that touched nothing, or none of whose late
+        messages has arrived."""
         if self.result is not None:
             lines = self.result.faults
         else:
@@ -40,18 +47,26 @@ class Oversights:
                 lines = simulation.finish("duration").faults  # it may have refused to sign
         for index, place in self.injected.items():
             periods = [line for line in lines if line.index == index]
+            kind = simulation.scenario.faults[index].kind
+            late_us = simulation.world.faults.first_late_arrival_us(index)
             # A summary credits a cut that would have stopped the service, even if nothing was sent.
-            if any(it.refusers or (it.touched and not it.no_effect) for it in periods):
-                continue
-            reason = periods[-1].no_effect if periods else "it never began"
-            text = (
-                f"the fault {simulation.scenario.faults[index].kind} did nothing: "
-                f"{reason or 'it touched no message'}. Inject it before the events that it "
-                "should hit, and run until they happen"
-            )
-            yield place, text
+            if not any(it.refusers or (it.touched and not it.no_effect) for it in periods):
+                reason = periods[-1].no_effect if periods else "it never began"
+                text = (
+                    f"the fault {kind} did nothing: {reason or 'it touched no message'}. Inject it "
+                    "before the events that it should hit, and run until they happen"
+                )
+                yield place, text
+            # A lasting delay always has messages under way, so one arrival is enough.
+            elif late_us is not None and late_us > simulation.world.now_us:
+                text = (
+                    f"no message that the fault {kind} delayed or replayed has arrived: the first "
+                    f"is due {seconds(late_us - simulation.world.now_us)} after the test's end. "
+                    "settle() doesn't wait for them, so add run_for(...), or use drop or hold"
+                )
+                yield place, text
 
-    def unseen_violations(self, simulation: Simulation) -> Iterator[tuple[Caller, str]]:
+    def unseen_violations(self, simulation: Simulation) -> Iterator[Oversight]:
         """Yield a warning if safety is violated, unless the test or its scenario expects that."""
         if self.has_seen_failure:
             return

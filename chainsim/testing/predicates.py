@@ -23,16 +23,27 @@ class Predicates:
         self._is_evaluating = False
         self._warned: list[object] = []
 
+    @property
+    def has_error(self) -> bool:
+        """Whether an exception is being held back."""
+        return self._error is not None
+
     def answer(self, predicate: Callable[[Any], object], cluster: object) -> object:
-        """Call a predicate, and warn once if its answer is true only because of its type."""
+        """Call a predicate on a cluster."""
         answer = predicate(cluster)
         if isinstance(answer, Coroutine):
             answer.close()
-        if (remedy := _remedy_if_always_true(answer)) and predicate not in self._warned:
-            self._warned.append(predicate)
-            kind = type(answer).__name__
-            warn_untested(f"{name_of(predicate)} returns a {kind}, which counts as true: {remedy}")
+        self.warn_if_always_true(predicate, answer)
         return answer
+
+    def warn_if_always_true(self, function: object, answer: object) -> None:
+        """Warn once for a predicate or filter whose answer is true only because of its type."""
+        if isinstance(answer, bool) or function in self._warned:
+            return
+        if remedy := _remedy_if_always_true(answer):
+            self._warned.append(function)
+            kind = type(answer).__name__
+            warn_untested(f"{name_of(function)} returns a {kind}, which counts as true: {remedy}")
 
     def ends_run(self, predicate: Callable[[], object]) -> bool:
         """Whether ``predicate`` is true or raises. After an exception, nothing is evaluated."""
@@ -67,6 +78,8 @@ class Predicates:
 
 def _remedy_if_always_true(answer: object) -> str:
     hides_false = isinstance(answer, list | tuple | set) and any(it is False for it in answer)
+    if hides_false and isinstance(answer, tuple):
+        return "write `and` or `or` in place of the comma, or use all(...) or any(...)"
     if hides_false or isinstance(answer, Iterator):
         return "use all(...) or any(...)"
     if isinstance(answer, Awaitable):

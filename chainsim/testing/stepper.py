@@ -6,7 +6,7 @@ simulation can't take is made by replaying the run.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final
 
@@ -46,12 +46,12 @@ class Stepper:
         self,
         until_us: int,
         stop: Callable[[], bool] | None,
-        ends_step: Callable[[int], bool] | None,
+        observers: Sequence[Callable[[int], bool]],
     ) -> None:
-        """Run to ``until_us``, with ``stop`` as for ``World.run``. ``ends_step`` is called with the
-        time after each event."""
+        """Run to ``until_us``, with ``stop`` as for ``World.run``. Each of ``observers`` is called
+        with the time after each event, and ends the step by returning True."""
         world = self.simulation.world
-        world.scheduler.after_event = partial(self._after_event, ends_step) if ends_step else None
+        world.scheduler.after_event = partial(self._after_event, observers) if observers else None
         self._is_stopping = False
         try:
             world.run(until_us, stop=stop)
@@ -131,12 +131,13 @@ class Stepper:
         if self.stops_at_answer:
             self.stop_after(record.at_us)
 
-    def _after_event(self, ends_step: Callable[[int], bool]) -> None:
+    def _after_event(self, observers: Sequence[Callable[[int], bool]]) -> None:
         scheduler = self.simulation.world.scheduler
         if scheduler.heap[0][:2] == (0, FAULT):  # some nodes have yet to boot
             return
-        if ends_step(scheduler.now_us):
-            self.stop_after(scheduler.now_us)
+        for ends_step in observers:
+            if ends_step(scheduler.now_us):
+                self.stop_after(scheduler.now_us)
 
     def stop_after(self, at_us: int) -> None:
         """End the step after the last event of the microsecond ``at_us``."""

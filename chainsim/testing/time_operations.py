@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, Self
 
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.recording import Recording
-from chainsim.testing import black_box
+from chainsim.testing import black_box, used_clusters
 from chainsim.testing.durations import Duration, duration_us
 from chainsim.testing.errors import WrongUse
-from chainsim.testing.events import EVENTS, Watch, warn_of_ignored_filters
-from chainsim.testing.oversights import Oversights
+from chainsim.testing.events import EVENTS, Filters, Watch, warn_of_ignored_filters
+from chainsim.testing.oversights import Oversight, Oversights
 from chainsim.testing.predicates import Predicates, require_function
 from chainsim.testing.readings import Readings
 from chainsim.testing.truth import guarded_run
@@ -31,6 +31,7 @@ class TimeOperations(Readings, ABC):
     has_ended: bool
     cut_short: bool
     unmet_limits: dict[ExpectMetric, ExpectationLine]
+    failed_invariants: list[str]
     _recording: Recording
     _oversights: Oversights
     _predicates: Predicates
@@ -44,6 +45,10 @@ class TimeOperations(Readings, ABC):
     @abstractmethod
     def reproduces(self) -> bool:
         """Whether running ``scenario`` gives this run's digest."""
+
+    @abstractmethod
+    def _overlooked(self) -> list[Oversight]:
+        """The warnings that the cluster would get if the test ended now."""
 
     @abstractmethod
     def _breaks_invariant(self, now_us: int) -> bool:
@@ -64,50 +69,89 @@ class TimeOperations(Readings, ABC):
         node: str | None = None,
         view: int | None = None,
         sequence: int | None = None,
+        height: int | None = None,
         count: int = 1,
         within: Duration = "60s",
     ) -> None:
         """Run to the end of the microsecond in which ``event`` next occurs for the ``count``-th
-        time. ``event`` may be a predicate on the cluster, evaluated after each milestone.
+        time. ``event`` may be a condition on the cluster, which is evaluated after each event.
+
+        ``height`` is the event's block. So is ``sequence``, except that for ``final`` and
+        ``submitted`` it is the number that the client gave its request.
 
         Raises ``NotReached`` after ``within``, ``WrongUse`` for unknown names.
         """
         self._predicates.refuse_operation()
         within_us = duration_us(within)
-        until_us = self.now_us + within_us
-        warn_of_ignored_filters(event, node, view, sequence, count)
-        watch: Callable[[Record], bool]
+        filters = Filters(node, view, sequence, height)
+        warn_of_ignored_filters(event, filters, count)
         if isinstance(event, str):
-            events = (*EVENTS, *self._simulation.context.protocol.milestones)
-            if event not in events:
-                raise WrongUse(f'unknown event "{event}"{did_you_mean(event, events)}')
-            if node is not None:
-                node = self._host(node).id
-            watch = Watch(event, node, view, sequence, count)
+            self._run_to_event(event, filters, count, within_us)
         else:
-            require_function(event)
-            self._boot()
-            if self._predicates.answer(event, self):
-                return
-            watch = partial(self._meets, event)
-        self._stepper.watch = watch
-        try:
-            self._run(until_us)
-            is_reached = self._stepper.watch is None
-        finally:
-            self._stepper.watch = None
-        if is_reached:
+            self._run_to_condition(event, within_us)
+
+    def _run_to_event(self, event: str, filters: Filters, count: int, within_us: int) -> None:
+        events = (*EVENTS, *self._simulation.context.protocol.milestones)
+        if event not in events:
+            raise WrongUse(f'unknown event "{event}"{did_you_mean(event, events)}')
+        if filters.node is not None:
+            filters = filters._replace(node=self._host(filters.node).id)
+        watch = Watch(event, filters, count)
+        if self._run_to_record(watch, self.now_us + within_us):
             return
-        if isinstance(event, str):
-            raise self._not_reached(f"{watch} wasn't reached", within_us)
-        if not self._predicates.answer(
-            event, self
-        ):  # a replica may have changed since the last milestone
+        if event == "final" and filters.sequence is not None and filters.height is None:
+            warn_untested(
+                f'for "final", sequence={filters.sequence} is the number that a client gave its '
+                f"request. To wait for a block, write height={filters.sequence}"
+            )
+        raise self._not_reached(f"{watch} wasn't reached", within_us)
+
+    def _run_to_condition(self, condition: Callable[[Self], bool], within_us: int) -> None:
+        require_function(condition)
+        until_us = self.now_us + within_us
+        self._boot()
+        holds = partial(self._predicates.answer, condition, self)
+        if holds():
+            return
+        stepper = self._stepper
+        recorded = self._statuses()
+
+        def holds_at_record(record: Record) -> bool:
+            nonlocal recorded
+            recorded = self._statuses()
+            stepper.now_us = max(stepper.now_us, record.at_us)
+            return self._predicates.ends_run(holds)
+
+        def holds_after_event(now_us: int) -> bool:
+            if stepper.watch is None:  # it has held, and the microsecond is being completed
+                return False
+            stepper.now_us = now_us
+            # A process has a new height or view before the trace does, but a test that has waited
+            # for one goes on to read the trace. So these count only from the next record.
+            self._shown_statuses = recorded
+            try:
+                is_met = self._predicates.ends_run(holds)
+            finally:
+                self._shown_statuses = None
+            if is_met and self._statuses() != recorded and not self._predicates.has_error:
+                is_met = self._predicates.ends_run(holds)
+            if is_met:
+                stepper.watch = None
+            return is_met
+
+        if not (self._run_to_record(holds_at_record, until_us, holds_after_event) or holds()):
             raise self._not_reached("the condition wasn't reached", within_us)
 
-    def _meets(self, condition: Callable[[Self], bool], record: Record) -> bool:
-        self._stepper.now_us = max(self._stepper.now_us, record.at_us)
-        return self._predicates.ends_run(partial(self._predicates.answer, condition, self))
+    def _run_to_record(
+        self, watch: Callable[[Record], bool], until_us: int, *observers: Callable[[int], bool]
+    ) -> bool:
+        """Run until ``watch`` accepts a record. Returns False if none came by ``until_us``."""
+        self._stepper.watch = watch
+        try:
+            self._run(until_us, observers=observers)
+            return self._stepper.watch is None
+        finally:
+            self._stepper.watch = None
 
     def settle(self, within: Duration = "60s") -> None:
         """Runs until the network has no work left. Raises ``NotReached`` after ``within``."""
@@ -157,15 +201,21 @@ class TimeOperations(Readings, ABC):
         if self._stepper.now_us < 0:
             self._run(0)
 
-    def _run(self, until_us: int, stop: Callable[[], bool] | None = None) -> None:
+    def _run(
+        self,
+        until_us: int,
+        stop: Callable[[], bool] | None = None,
+        observers: Sequence[Callable[[int], bool]] = (),
+    ) -> None:
         self._predicates.refuse_operation()
         self.unmet_limits = {}
         self._oversights.result = None
-        black_box.keep(self, self._recording, until_us)
+        used_clusters.note(self)
+        black_box.keep(self._recording, until_us)
+        if self._invariants:
+            observers = (self._breaks_invariant, *observers)
         try:
-            self._stepper.advance(
-                until_us, stop, self._breaks_invariant if self._invariants else None
-            )
+            self._stepper.advance(until_us, stop, observers)
         except BaseException as error:
             self.cut_short = isinstance(error, TimeoutError) or not isinstance(error, Exception)
             raise

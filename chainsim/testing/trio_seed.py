@@ -10,11 +10,38 @@ import sys
 import traceback
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import Any, NamedTuple
+from functools import cache
+from types import CodeType
+from typing import Any, Final, NamedTuple
 
 import trio
 
 from chainsim.testing.errors import WrongUse
+
+_RUN: Final = "trio._core._run"
+_ATTRIBUTES: Final = (
+    "_r",
+    "_ALLOW_DETERMINISTIC_SCHEDULING",
+    "GLOBAL_RUN_CONTEXT.runner",
+    "Runner.waiting_for_idle",
+    "Task._counter",
+    "Task._cancel_status",
+    "CancelStatus._scope",
+    "CancelStatus.parent",
+    "CancelScope._cancel_called",
+)
+"""The private names in ``_RUN`` that this module reads."""
+_VARIABLES: Final = {
+    "trio._threads": (
+        "message_to_trio",
+        "task_register",
+        "report_back_in_trio_thread_fn",
+        "placeholder",
+    ),
+    "trio._core._thread_cache": ("deliver",),
+}
+"""The local variables that ``thread_calls`` reads, by module. Without one, it would find no call,
+and time would stand still for no visible reason."""
 
 
 class Timer(NamedTuple):
@@ -33,6 +60,42 @@ class ThreadCall(NamedTuple):
     is_abandoned: bool
     has_system_task: bool
     """Whether a system task is serving the call."""
+
+
+def require_private_names() -> None:
+    """Raise ``WrongUse`` if the installed trio lacks a private name that this module reads."""
+    missing = [f"{_RUN}.{path}" for path in _ATTRIBUTES if not _has_attribute(path)]
+    for module, names in _VARIABLES.items():
+        missing += (f"{name} in {module}" for name in names if name not in _variables_in(module))
+    if missing:
+        raise WrongUse(
+            f"trio {trio.__version__} lacks {', '.join(missing)}, so its scheduler can't be seeded "
+            'and follow simulated time: pip install "trio<=0.35.0"'
+        )
+
+
+def _has_attribute(path: str) -> bool:
+    owner_name, _, name = path.rpartition(".")
+    module = sys.modules.get(_RUN)
+    if not owner_name:
+        return hasattr(module, name)
+    owner = getattr(module, owner_name, None)
+    # Some attributes get a value only in a run, but their class declares them.
+    kind = owner if isinstance(owner, type) else type(owner)
+    return hasattr(owner, name) or name in getattr(kind, "__annotations__", ())
+
+
+@cache
+def _variables_in(module: str) -> set[str]:
+    """The names of the local variables of all functions in a module."""
+    loader: Any = getattr(sys.modules.get(module), "__loader__", None)
+    pending: list[CodeType] = [loader.get_code(module)] if loader else []
+    names: set[str] = set()
+    while pending:
+        code = pending.pop()
+        names.update(code.co_varnames, code.co_cellvars)
+        pending += (inner for inner in code.co_consts if isinstance(inner, CodeType))
+    return names
 
 
 def _tasks(task: Any) -> Iterator[Any]:
@@ -56,7 +119,7 @@ def timers() -> Iterator[Timer]:
 
 def has_idle_waiters() -> bool:
     """Whether a task waits in ``trio.testing.wait_all_tasks_blocked``."""
-    return bool(sys.modules["trio._core._run"].GLOBAL_RUN_CONTEXT.runner.waiting_for_idle)
+    return bool(sys.modules[_RUN].GLOBAL_RUN_CONTEXT.runner.waiting_for_idle)
 
 
 def thread_calls() -> Iterator[ThreadCall]:
@@ -73,7 +136,7 @@ def thread_calls() -> Iterator[ThreadCall]:
     for top in sys._current_frames().values():
         variables: dict[str, Any] = {}
         for frame, _ in traceback.walk_stack(top):
-            if frame.f_globals.get("__name__") in ("trio._threads", "trio._core._thread_cache"):
+            if frame.f_globals.get("__name__") in _VARIABLES:
                 variables.update(frame.f_locals)
         if variables.keys() >= {"message_to_trio", "task_register", "deliver"}:
             report = _closure(variables["deliver"])["report_back_in_trio_thread_fn"]
@@ -91,15 +154,9 @@ def _closure(function: Any) -> Mapping[str, Any]:
 @contextmanager
 def seeded_scheduler(seed: int) -> Iterator[None]:
     """Sets the two names that pytest-trio also sets for Hypothesis, and restores them."""
-    run: Any = sys.modules.get("trio._core._run")
-    try:
-        was_allowed, state = run._ALLOW_DETERMINISTIC_SCHEDULING, run._r.getstate()
-        list(timers())
-    except AttributeError:
-        raise WrongUse(
-            f"the scheduler of trio {trio.__version__} can't be seeded, so this test would not "
-            'be repeatable: pip install "trio<=0.35.0"'
-        ) from None
+    require_private_names()
+    run: Any = sys.modules[_RUN]
+    was_allowed, state = run._ALLOW_DETERMINISTIC_SCHEDULING, run._r.getstate()
     run._ALLOW_DETERMINISTIC_SCHEDULING = True
     run._r.seed(seed)
     try:

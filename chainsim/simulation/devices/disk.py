@@ -189,6 +189,10 @@ class Disk(nodes.host.Disk):
                 image[area + durable.NEW_SUFFIX] = file.replacement
         return image
 
+    def peek(self) -> Found:
+        """Read the durable records, without any effect on the disk or on the counts of faults."""
+        return durable.find(self.image(), self._owner, self._formats)
+
     def open(self) -> Found:
         """Read the files as a node does when it boots, and truncate their unreadable tails.
 
@@ -199,7 +203,7 @@ class Disk(nodes.host.Disk):
             return Found({})  # nothing was ever written
         for file in self._files.values():
             file.read()
-        found = durable.find(self.image(), self._owner, self._formats)
+        found = self.peek()
         if found.forgotten:
             return found
         self._booted = True

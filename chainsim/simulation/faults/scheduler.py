@@ -217,6 +217,11 @@ class FaultScheduler:
         """For each fault that has begun, what its validators have done in its latest period."""
         return {it.index: it.latest.deeds() for it in self._planned if it.latest is not None}
 
+    def first_late_arrival_us(self, index: int) -> int | None:
+        """When the first message arrives that a fault has delayed or replayed, if there is one."""
+        windows = (window for window in self._windows if window.planned.index == index)
+        return min(filter(None, (it.touched.late_arrival_us for it in windows)), default=None)
+
     def is_pending(self) -> bool:
         """Whether the run must wait for a fault to begin or end, or for a node to move."""
         now_us = self._world.now_us

@@ -37,6 +37,9 @@ class Flight(msgspec.Struct):
     """The buffer of the fault that holds the message, if any."""
     manglings: list[Mangle] = []
     """The ``mangle`` actions that delay, copy or replay the message."""
+    latecomers: list[tuple[Touched, int]] = []
+    """The faults that delay or replay the message, each with the time from the message's arrival
+    to that of its replay, or 0."""
     late_us: int = 0
     """The delay that is added to the link's latency."""
     latency_us: int | None = None
@@ -62,6 +65,12 @@ class Flight(msgspec.Struct):
                     self.touch(rule.touched, COPIED)
                 if detoured and rule.reorder:
                     self.touch(rule.touched, DELAYED)
+
+    def note_arrival(self, at_us: int) -> None:
+        """Tell each fault that delays or replays the message when that takes effect."""
+        for touched, replay_us in self.latecomers:
+            if touched.late_arrival_us is None or at_us + replay_us < touched.late_arrival_us:
+                touched.late_arrival_us = at_us + replay_us
 
     def touch(self, touched: Touched, what: str) -> None:
         """Count the effect ``what`` for a fault, and set ``strikes`` if it is the fault's first."""
@@ -103,6 +112,7 @@ def flight_of(
             rule.touched.covered += 1
     if slowest is not None:
         flight.acts.append((slowest.touched, DELAYED))
+        flight.latecomers.append((slowest.touched, 0))
     if narrowest is not None and narrowest is not slowest:
         flight.acts.append((narrowest.touched, DELAYED))
     if flight.cause:
@@ -198,4 +208,6 @@ def _mangle(touched: Touched, mangler: Mangler, flight: Flight) -> None:
         flight.acts.append((touched, DAMAGED))
         return
     flight.manglings.append(action)
+    if action.delay_us or action.replay_us is not None:
+        flight.latecomers.append((touched, action.replay_us or 0))
     flight.acts.append((touched, DELAYED if action.delay_us else COPIED))

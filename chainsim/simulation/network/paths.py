@@ -107,7 +107,9 @@ class Paths(Transmission):
             leaves_ns = self._link_leaves_ns(ends, flight.bandwidth_bps, size, leaves_ns)
             sender.link_meter.wait(now_us, now_us, leaves_ns // 1000, "link")
         late_us = detour_us + flight.late_us + sum(it.delay_us for it in flight.manglings)
-        return (leaves_ns + 999) // 1000 + self.latency_us(link, word) + late_us
+        at_us = (leaves_ns + 999) // 1000 + self.latency_us(link, word) + late_us
+        flight.note_arrival(at_us)
+        return at_us
 
     def _detour_us(self, flight: Flight, identity: Identity, link: LinkLatency) -> int:
         reorder = self._reorder if flight.reorder is None else flight.reorder

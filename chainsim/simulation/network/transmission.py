@@ -138,6 +138,7 @@ class Transmission:
                 self.struck(now_us)
             if flight.late_us or flight.manglings:
                 self._retime(flight, identity, times_us, leaves_us, link)
+            flight.note_arrival(times_us[0])
         self._push(times_us, event_id, target, message, flight)
 
     def _push(

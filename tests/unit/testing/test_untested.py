@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pickle
+import warnings
 from collections import Counter
 from collections.abc import Callable
 from typing import Any
@@ -12,7 +13,17 @@ import trio
 from msgspec.structs import asdict
 
 from chainsim.processes.deployed.intents import Result
-from chainsim.testing import Cluster, Order, Untested, WrongUse, cluster
+from chainsim.support import advisories
+from chainsim.testing import (
+    CheckFailed,
+    Cluster,
+    Order,
+    Untested,
+    WrongUse,
+    cluster,
+    kept_runs,
+    used_clusters,
+)
 from nodes.ledger.transactions import Money, Transaction, Transfer
 from scenarios.faults.network import Mangle
 from tests.sources import ROOT
@@ -54,6 +65,7 @@ CALLS: dict[str, Callable[[Any], object]] = {
     "count=0": lambda c: c.run_until("prepared", count=0),
     "a generator": lambda c: (c.always(lambda _: (False for _ in "a")), c.run_for("1ms")),
     "a list": lambda c: c.run_until(lambda _: [False]),
+    "a tuple.*comma": lambda c: (c.drop(lambda m: (m.to == "r3", True)), c.run_for("2s")),
     "a coroutine": lambda c: c.run_until(never),
     "a method": lambda c: c.run_until(lambda c: c.reproduces),
     'submitted as "typo"': lambda c: c.code("typo"),
@@ -233,3 +245,76 @@ def test_the_plugin_judges_a_test_that_passes(
     assert result.parseoutcomes() == outcomes
     texts = "safety (agreement", "mangle did nothing", "byzantine did nothing", "never evaluated"
     result.stdout.fnmatch_lines([f"*Untested: *{text}*" for text in texts])
+
+
+def overlooked(c: Any) -> list[str]:
+    """The warnings that the end of the test would give; the cluster then gets none."""
+    used_clusters.forget(c)
+    return [text for _, text in c._overlooked()]
+
+
+@pytest.mark.parametrize("transport", ["datagram", "tcp"])
+@pytest.mark.parametrize(
+    "fault",
+    ["mangle type=commit from=r3 delay=2s", "link from=r3 latency=2s", "mangle replay=2s"],
+)
+def test_late_messages_warn_until_one_has_arrived(fault: str, transport: str) -> None:
+    c = cluster(settings={"network.transport": transport})
+    c.run_for("100ms")
+    c.fault(fault)
+    c.submit("a")
+    c.run_until("final")
+    if "replay" in fault and transport == "tcp":  # a connection discards copies
+        assert "did nothing" in overlooked(c)[0]
+        return
+    assert "has arrived: the first is due" in overlooked(c)[0]
+    c.run_for("3s")
+    assert overlooked(c) == []
+
+
+@pytest.mark.parametrize("is_healed", [False, True])
+async def test_a_fault_that_a_cancellation_leaves_warns(network: Any, is_healed: bool) -> None:
+    async with network() as net:
+        with trio.move_on_after(0.1), net.crash("r3"):
+            await trio.sleep_forever()
+        if is_healed:
+            net.heal()
+    assert ["a cancellation" in text for text in overlooked(net)] == ([] if is_healed else [True])
+
+
+@pytest.mark.parametrize("later_clusters", [1, 3])
+@pytest.mark.parametrize("runs_later", [False, True])
+def test_an_earlier_cluster_is_judged_as_it_was_last_used(
+    monkeypatch: pytest.MonkeyPatch, later_clusters: int, runs_later: bool
+) -> None:
+    monkeypatch.setattr(used_clusters, "MAX_KEPT", 2)
+    first = cluster()
+    first.drop("commit")
+    for _ in range(later_clusters):
+        cluster()
+    if runs_later:
+        first.submit("a")
+        first.run_for("100ms")
+    else:
+        with pytest.warns(Untested, match="mangle did nothing"):
+            used_clusters.warn_of_oversights()
+        used_clusters.forget(first)
+
+
+def test_a_saved_run_names_the_failed_invariant(tmp_path: Any, monkeypatch: Any) -> None:
+    def stays_empty(c: Cluster) -> bool:
+        return not c.final
+
+    monkeypatch.chdir(tmp_path)
+    c = cluster()
+    c.always(stays_empty)
+    c.submit("a")
+    with pytest.raises(CheckFailed):
+        c.settle()
+    assert "breaks the invariant stays_empty (test_untested.py:" in kept_runs.kept(c)
+
+
+def test_a_filter_of_the_context_counts_under_python_3_14(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert advisories._is_error_by_name(Untested)  # as this suite's settings say
+    monkeypatch.setattr(warnings, "_get_filters", list, raising=False)
+    assert not advisories._is_error_by_name(Untested)

@@ -1,0 +1,175 @@
+"""``run_until`` stops where it says, and a test can look into a node on the way."""
+
+from __future__ import annotations
+
+import ast
+
+import pytest
+
+from chainsim.testing import NotReached, Untested, cluster, messages, trio_seed
+from chainsim.testing.clock import NetworkClock
+from chainsim.testing.errors import WrongUse
+from chainsim.testing.events import EVENTS, occurrence_of
+from chainsim.trace import records
+from tests.sources import ROOT
+
+
+def has_two_commits(c):
+    return any(len(entry.commits) == 2 for entry in c.replica("r1").log.values())
+
+
+@pytest.mark.parametrize(
+    "condition",
+    [
+        has_two_commits,
+        lambda c: c.heights["r1"] == 0 and has_two_commits(c),
+        lambda c: c.waiting("r0") == ("a",),
+        lambda c: c.sent["prepare"] > 0,
+    ],
+)
+def test_a_condition_stops_at_the_first_event_after_which_it_holds(condition):
+    observed, times_us = cluster(), []
+    observed.always(lambda c: times_us.append(c.now_us) if condition(c) else None)
+    observed.submit("a")
+    observed.settle()
+    for records_messages in (False, True):
+        c = cluster(messages=records_messages)
+        c.submit("a")
+        c.run_until(condition, within="1s")
+        assert c.now_us == times_us[0]
+
+
+def test_a_height_or_view_counts_from_the_next_milestone():
+    c = cluster()
+    c.submit("a")
+    c.run_until(lambda c: c.heights["r1"] == 1)
+    assert c.records[-1].at_us == c.now_us
+    c.change_view("r1", "r2")
+    c.run_until(lambda c: c.views["r3"] == 1)
+    assert c.records[-1].at_us == c.now_us
+    assert c.reproduces()
+
+
+def test_reading_the_messages_builds_each_row_once(monkeypatch):
+    built, lists, build = [], set(), messages.message_row
+    monkeypatch.setattr(messages, "message_row", lambda *it: built.append(it) or build(*it))
+    c = cluster(messages=True)
+    c.submit("a")
+    c.run_until(lambda c: lists.add(id(c.messages)) or c.final)
+    assert len(built) == len(c.messages) > 20
+    assert len(lists) == 1
+
+
+@pytest.mark.parametrize("change", [list.copy, lambda rows: rows.pop(), lambda it: it.reverse()])
+def test_each_reading_of_the_messages_is_the_tests_own(change):
+    c, untouched = cluster(messages=True), cluster(messages=True)
+    for each in (c, untouched):
+        each.submit("a")
+        each.run_until("prepared")
+    change(c.messages)
+    kept = c.messages
+    assert kept == untouched.messages
+    c.settle()
+    assert len(c.messages) > len(kept)
+    assert kept == untouched.messages
+    untouched.settle()
+    assert c.messages == untouched.messages
+
+
+def two_blocks_of_two_clients():
+    c = cluster()
+    c.submit("a", client="dealer-a")
+    c.settle()
+    c.submit("b", client="dealer-b")
+    return c
+
+
+@pytest.mark.parametrize("event", ["final", "executed", "height", "committed"])
+def test_height_is_the_block_of_an_event(event):
+    c = two_blocks_of_two_clients()
+    c.run_until(event, height=2, within="1s")
+    if event != "height":
+        with pytest.raises(NotReached, match="at height 1"):
+            c.run_until(event, height=1, within="1s")
+
+
+def test_a_time_out_for_a_request_number_points_to_height():
+    c = two_blocks_of_two_clients()
+    with pytest.warns(Untested, match="write height=2"), pytest.raises(NotReached):
+        c.run_until("final", sequence=2, within="1s")
+
+
+def test_every_kind_of_milestone_is_an_event():
+    for kind in records.MILESTONES:
+        blank = dict.fromkeys(kind.__struct_fields__)
+        values = {"event": "halted", "state": "paused", "replayed": False, "result": b""}
+        record = kind(**{name: values.get(name) for name in blank})
+        assert occurrence_of(record).event in EVENTS, kind
+
+
+def test_every_milestone_that_the_source_names_is_an_event():
+    named = set()
+    for path in [*(ROOT / "consensus").rglob("*.py"), *(ROOT / "nodes").rglob("*.py")]:
+        text = path.read_text(encoding="utf-8")
+        for node in ast.walk(ast.parse(text)) if "ilestone(" in text else ():
+            if isinstance(node, ast.Call) and ast.unparse(node.func).lower().endswith("milestone"):
+                named |= {it.value for it in node.args[:1] if isinstance(it, ast.Constant)}
+    assert "state-transfer-started" in named
+    assert named <= EVENTS.keys()
+
+
+@pytest.mark.slow
+def test_a_test_can_wait_for_the_steps_of_a_state_transfer():
+    c = cluster()
+    c.isolate("r3", for_="3s")
+    for label in "abcdefghijklm":
+        c.submit(label)
+        c.run_until("final")
+    for event in ("fault-ended", "state-transfer-started", "installed"):
+        c.run_until(event, node="r3")
+    assert c.heights["r3"] >= 12
+
+
+def test_waiting_lists_a_pool_until_its_requests_are_executed():
+    c = cluster()
+    with c.hold("commit"):
+        c.submit("a", "b")
+        c.run_for("100ms")
+        assert sorted(c.waiting("r0")) == ["a", "b"]
+        with c.crash("r3"):
+            assert c.waiting("r3") == ()
+    c.settle()
+    assert c.waiting("r0") == ()
+
+
+def test_the_disk_shows_only_durable_records_and_changes_nothing():
+    c = cluster()
+    c.submit("a")
+    c.run_until(lambda c: any(it.phase == "prepared" for it in c.replica("r1").log.values()))
+    assert "PreparedRecord" not in {type(record).__name__ for record in c.disk("r1").log}
+    c.settle()
+    c.crash("r1")
+    assert "PreparedRecord" in {type(record).__name__ for record in c.disk("r1").log}
+    assert len(c.disk("r1").blocks) == 1
+    c.crash("r2", mode="amnesia")
+    assert "empty" in c.disk("r2").forgotten
+    assert c.reproduces()
+
+
+@pytest.mark.parametrize(
+    ("table", "value"),
+    [("_ATTRIBUTES", ("Task._gone",)), ("_VARIABLES", {"trio._threads": ("_gone",)})],
+)
+def test_a_private_name_that_trio_lacks_is_named(monkeypatch, table, value):
+    trio_seed.require_private_names()
+    monkeypatch.setattr(trio_seed, table, value)
+    with pytest.raises(WrongUse, match=r"lacks .*_gone.*pip install"):
+        NetworkClock(cluster)
+
+
+def test_every_private_name_that_is_read_from_trio_is_checked():
+    tree = ast.parse((ROOT / "chainsim/testing/trio_seed.py").read_text(encoding="utf-8"))
+    read = {node.attr for node in ast.walk(tree) if isinstance(node, ast.Attribute)}
+    private = {name for name in read if name.startswith("_") and not name.startswith("__")}
+    checked = {name for path in trio_seed._ATTRIBUTES for name in path.split(".")}
+    assert private - checked == {"_current_frames"}  # that one is Python's
