@@ -323,6 +323,15 @@ class Skipper:
         self._periods += times
         self._repetition.repeat(first.totals, last.totals, since_us, times)
 
+    def report_pause(self, now_us: int) -> None:
+        """Tell the checks of a skip in progress, in which a waiting client would look silent."""
+        if self._suspension is None:
+            return
+        last = self._suspension.last
+        for host in last.declared:
+            if host.kind == "client":
+                self._world.recorder.detail(Skipped(now_us, host.id, last.at_us))
+
 
 def _clock(host: SimHost) -> Clock:
     return host.clock or RIGHT

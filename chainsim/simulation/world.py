@@ -265,6 +265,7 @@ class World:
         finally:  # an interrupted run is judged too
             self.skipper.retransmissions.count(scheduler.now_us)
         self.skipper.count(scheduler.now_us)
+        self.skipper.report_pause(scheduler.now_us)
         self.skipper.empty_blocks.count()
 
     def reseed(self, name: str) -> None:
