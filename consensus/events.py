@@ -64,11 +64,13 @@ class Submit(Event, frozen=True):
     """Asks a client to submit ``operation``, countersigned by the parties ``cosigners``.
 
     ``ticket`` numbers the caller's submissions consecutively from 1; 0 means unnumbered.
+    ``via`` is the entry node of this request, if it has one of its own.
     """
 
     operation: bytes
     cosigners: tuple[str, ...] = ()
     ticket: int = 0
+    via: str = ""
 
 
 class Installed(Event, frozen=True):

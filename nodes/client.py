@@ -5,6 +5,9 @@ is retransmitted to every validator (rule 21, ``client_retries``). Numbers count
 outstanding ones stay less than ``window`` apart, because validators forget those below a client's
 window (rule 30). Further submissions queue in order.
 
+A request with an entry node of its own (``Submit.via``) goes only to that node, also when it is
+retransmitted, and only that node's reply counts.
+
 After a restart the client resends its pending requests (``client_log``) and continues with the next
 number. If the disk is lost, that number comes from the clock, as in the paper. It is unused,
 because no client signs one request per microsecond.
@@ -13,7 +16,7 @@ because no client signs one request per microsecond.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Final
 
 import msgspec
@@ -31,6 +34,7 @@ from nodes.chain_spec import ChainSpec, padding
 from nodes.client_log import ClientLog
 from nodes.client_retries import RETRANSMIT, Outstanding, RetrySchedule
 from nodes.effects import RequestFinal, RequestSigned, SubmissionRefused
+from nodes.entry import AddressedRequest
 from nodes.ledger.values.replies import PASSED
 
 QUEUE_LIMIT: Final = DEFAULT_LIMITS.client_queue
@@ -48,7 +52,8 @@ class Client:
 
     ``party`` is its name in the ledger and ``signer`` its key. ``cosigners`` are the keys of
     parties that countersign, locally, when ``Submit`` names them. If the known committee stays
-    silent, the client asks the whole directory for the current one.
+    silent, the client asks the whole directory for the current one. ``keys_of`` returns the present
+    public keys of an entry node, which may be in no committee: its operator announces them.
     """
 
     def __init__(
@@ -58,6 +63,7 @@ class Client:
         spec: ChainSpec,
         signer: Signer,
         cosigners: Mapping[str, Signer],
+        keys_of: Callable[[NodeId], Iterable[bytes]] = lambda _node: (),
     ) -> None:
         genesis = spec.genesis
         self.id: Final = id
@@ -66,6 +72,7 @@ class Client:
         self._configurations: Final = Configurations(genesis.committee, genesis.hash, spec.verifier)
         self._signer: Final = signer
         self._cosigners = cosigners
+        self._keys_of: Final = keys_of
         self._verifier: Final = spec.verifier
         self._window: Final = genesis.policies.request_window
         assert self._window > 0, "a client without a window sends nothing"
@@ -110,11 +117,25 @@ class Client:
         """The numbers of the requests that are sent but not final."""
         return self._outstanding.keys()
 
+    def _via(self, number: int) -> NodeId:
+        """The entry node that a request has of its own; empty if it has none, or isn't open."""
+        opened = self._log.open.get(number)
+        return (opened and opened.via) or ""
+
+    def _entry_node_of(self, number: int) -> NodeId:
+        """The node through which a request is sent at present; empty if it goes directly."""
+        return self._via(number)
+
     def waits_for(self) -> str:
         """Describe the replies that the oldest pending request lacks, for stall reports."""
         if not self._outstanding:
             return "nothing"
         number, first = next(iter(self._outstanding.items()))
+        if node := self._entry_node_of(number):
+            return (
+                f"the reply of its entry node {node} to request {number}, "
+                f"after sending {first.sent} times; {self.outstanding} submissions are open"
+            )
         return (
             f"{self._replies_needed(self.committee)} equal replies to request {number}, "
             f"holds {len(first.answers)} after sending {first.sent} times; "
@@ -137,6 +158,8 @@ class Client:
             return []  # it also asks these nodes for a newer committee
         if any(open_.later for open_ in waiting):
             return []  # it also asks for the proof of a later epoch
+        if any(map(self._via, self._outstanding)):
+            return []  # these are not broadcast
         is_steady = self._retries.is_steady(self._elapsed.peek(now_us))
         return [open_.request for open_ in waiting] if is_steady else []
 
@@ -159,6 +182,8 @@ class Client:
         if isinstance(event, Receive):
             message = event.message
             if isinstance(message, Reply):
+                if via := self._via(message.number):
+                    return self._on_entry_reply(message, now_us, (via,))
                 return self._on_reply(message, now_us)
             if isinstance(message, StateProof):
                 return self._on_state_proof(message, now_us)
@@ -180,7 +205,7 @@ class Client:
         effects: list[Effect] = []
         for number, opened in log.open.items():
             self._outstanding[number] = Outstanding(opened.request, now_us)
-            effects.append(RequestSigned(opened.request, opened.ticket))
+            effects.append(RequestSigned(opened.request, opened.ticket, self._via(number)))
         return [*effects, *self._retransmit(now_us)]
 
     def _enqueue(self, submit: Submit, now_us: int) -> list[Effect]:
@@ -208,9 +233,9 @@ class Client:
             )
             effects += (
                 Compute(signatures=signatures),
-                self._log.opened(request, submit.ticket),
-                RequestSigned(request, submit.ticket),
-                *self._send(request),
+                self._log.opened(request, submit.ticket, submit.via),
+                RequestSigned(request, submit.ticket, submit.via),
+                *(self._send_addressed(request) or self._send(request)),
             )
         if effects:
             effects += self._retries.on_sent(now_us)
@@ -219,6 +244,11 @@ class Client:
     def _send(self, request: Request) -> list[Effect]:
         """Send a request to the validators that the protocol wants to get it first."""
         return [Send(to, request) for to in self._contacts(self.committee, self._view)]
+
+    def _send_addressed(self, request: Request) -> list[Effect]:
+        """Send a request to its own entry node; no effects if it has none."""
+        via = self._via(request.number)
+        return [Send(via, AddressedRequest.of(request))] if via else []
 
     def _has_room(self) -> bool:
         number = self._log.number
@@ -275,6 +305,19 @@ class Client:
             effects += self._follow_view(view)
         return effects + self._send_next(now_us)
 
+    def _on_entry_reply(self, reply: Reply, now_us: int, nodes: Collection[NodeId]) -> list[Effect]:
+        """Accept the signed answer of any of the entry ``nodes`` that were given the request."""
+        node = reply.sender
+        if reply.client != self.party or reply.chain != self._chain or node not in nodes:
+            return []
+        effects: list[Effect] = [Compute(verifications=1)]
+        verify = self._verifier.verify
+        if not any(
+            verify(key, reply.signing_bytes, reply.signature) for key in self._keys_of(node)
+        ):
+            return effects
+        return effects + self._accept(reply, now_us, via=node) + self._send_next(now_us)
+
     def _accept(self, reply: Reply, now_us: int, via: NodeId = "") -> list[Effect]:
         """Close a request with the result in ``reply``; ``via`` is the entry node that gave it."""
         effects: list[Effect] = []
@@ -294,7 +337,7 @@ class Client:
         """After a result, send the skipped retransmissions and the submissions that now fit."""
         effects: list[Effect] = []
         for request in self._retries.make_up():
-            effects += self._send(request)
+            effects += self._send_addressed(request) or self._send(request)
         effects += self._retries.end_back_off(now_us)
         effects += self._send_queued(now_us)
         if not self._outstanding:
@@ -307,7 +350,8 @@ class Client:
         self._view = view
         added = [to for to in self._contacts(self.committee, view) if to not in before]
         unsent = (it for it in self._outstanding.values() if it.sent == 1 and not it.answers)
-        return [Send(to, open_.request) for open_ in unsent for to in added]
+        direct = (it.request for it in unsent if not self._via(it.request.number))
+        return [Send(to, request) for request in direct for to in added]
 
     def _ask_for_committees(self, open_: Outstanding, reply: Reply) -> list[Effect]:
         """Buffer a reply from a later epoch, and ask its sender to prove the new committee."""
@@ -358,6 +402,9 @@ class Client:
         effects: list[Effect] = []
         behind = unanswered = False
         for open_ in self._retries.take_due(now_us):
+            if addressed := self._send_addressed(open_.request):
+                effects += addressed
+                continue
             effects.append(Broadcast(self.committee.ids, open_.request))
             behind = behind or bool(open_.later)
             unanswered = unanswered or not (

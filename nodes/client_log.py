@@ -24,6 +24,8 @@ class Opened(msgspec.Struct, frozen=True, tag="opened"):
     request: Request
     ticket: int
     """The caller's submission number (``events.Submit.ticket``)."""
+    via: str | msgspec.UnsetType = msgspec.UNSET
+    """The request's own entry node, if it has one."""
 
 
 class Settled(msgspec.Struct, frozen=True, tag="settled"):
@@ -81,9 +83,9 @@ class ClientLog:
         self.number = record.request.number + 1
         self.ticket = max(self.ticket, record.ticket)
 
-    def opened(self, request: Request, ticket: int) -> Persist:
+    def opened(self, request: Request, ticket: int, via: str = "") -> Persist:
         """Return the write that records a new request before it is sent."""
-        record = Opened(request, ticket)
+        record = Opened(request, ticket, via or msgspec.UNSET)
         self._take(record)
         return Persist("log", record)
 

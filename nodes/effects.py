@@ -33,6 +33,7 @@ class RequestSigned(Effect, frozen=True):
 
     request: Request
     ticket: int = 0
+    via: NodeId = ""
 
 
 class SubmissionRefused(Effect, frozen=True):

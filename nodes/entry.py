@@ -36,6 +36,10 @@ class EntryRequest(Request, frozen=True, dict=True, tag="entry"):
         return request
 
 
+class AddressedRequest(EntryRequest, frozen=True, dict=True):
+    """A request with an entry node of its own, which need not be one of its party's."""
+
+
 class Customers:
     """Decides which parties one validator or full observer answers."""
 
@@ -46,9 +50,10 @@ class Customers:
         """The parties that have sent through this process. After a restart, a retransmission adds
         the party again."""
 
-    def admit(self, party: str, *, is_registered: bool) -> bool:
-        """Start answering a party; return False if this is not one of its entry nodes."""
-        if self._node not in self._entry_nodes.of(party):
+    def admit(self, request: EntryRequest, *, is_registered: bool) -> bool:
+        """Start answering a request's party; return False if this is not its entry node."""
+        party = request.sender
+        if type(request) is not AddressedRequest and self._node not in self._entry_nodes.of(party):
             return False
         # Unknown names must not fill the memory. A party whose registration has not been executed
         # here yet is added when it retransmits.

@@ -13,7 +13,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from consensus.crypto import Signer
-from consensus.effects import Compute, Effect, Send
+from consensus.effects import Effect, Send
 from consensus.events import Boot, Event
 from consensus.idle import Idle
 from consensus.messages import Reply, Request
@@ -28,8 +28,7 @@ from nodes.entry import EntryRequest
 class EntryClient(Client):
     """The ``Node`` of a party with ``via``.
 
-    ``nodes`` are its entry nodes in the order of trial. ``keys_of`` returns a node's present public
-    keys: the client follows no committees, so it relies on each operator to announce them.
+    ``nodes`` are its entry nodes in the order of trial. The client follows no committees.
     """
 
     def __init__(
@@ -42,9 +41,8 @@ class EntryClient(Client):
         nodes: tuple[NodeId, ...],
         keys_of: Callable[[NodeId], Iterable[bytes]],
     ) -> None:
-        super().__init__(id_, party, spec, signer, cosigners)
+        super().__init__(id_, party, spec, signer, cosigners, keys_of)
         self._nodes: Final = nodes
-        self._keys_of: Final = keys_of
         self._turn = 0
         self._sent_through: Final[dict[int, set[NodeId]]] = {}
         """For each open request, the nodes that have been given it and whose answer counts."""
@@ -60,14 +58,8 @@ class EntryClient(Client):
         effects = super().handle(event)
         return [EntryChosen(self.entry_node), *effects] if isinstance(event, Boot) else effects
 
-    def waits_for(self) -> str:
-        if not self._outstanding:
-            return "nothing"
-        number, first = next(iter(self._outstanding.items()))
-        return (
-            f"the reply of its entry node {self.entry_node} to request {number}, "
-            f"after sending {first.sent} times; {self.outstanding} submissions are open"
-        )
+    def _entry_node_of(self, number: int) -> NodeId:
+        return self._via(number) or self.entry_node
 
     def idle(self, now_us: int) -> Idle | None:
         """Describe the retransmissions. They repeat only after a turn of all nodes, and skipping
@@ -86,30 +78,21 @@ class EntryClient(Client):
         """Resend overdue requests, through the next node if the present one had its chance."""
         effects: list[Effect] = []
         due = [open_.request for open_ in self._retries.take_due(now_us)]
-        oldest = next(iter(self._outstanding), None)
-        # A request that went through an earlier node says nothing about the present one.
-        has_timed_out = bool(due) and due[0].number == oldest and oldest in self._tried_here
+        # A request that went through its own or an earlier node says nothing about the present one.
+        oldest = next((number for number in self._outstanding if not self._via(number)), None)
+        has_timed_out = oldest in self._tried_here and any(it.number == oldest for it in due)
         if has_timed_out and len(self._nodes) > 1:
             self._turn += 1
             self._tried_here.clear()
             effects.append(EntryChosen(self.entry_node))
         for request in due:
-            effects += self._send(request)
+            effects += self._send_addressed(request) or self._send(request)
         return effects + self._retries.set_timer(now_us)
 
     def _on_reply(self, reply: Reply, now_us: int) -> list[Effect]:
-        """Accept the signed answer of any node that was given the request."""
-        if reply.client != self.party or reply.chain != self._chain:
-            return []
-        node = reply.sender
-        if node not in self._sent_through.get(reply.number, ()):
-            return []
-        effects: list[Effect] = [Compute(verifications=1)]
-        verify = self._verifier.verify
-        if not any(
-            verify(key, reply.signing_bytes, reply.signature) for key in self._keys_of(node)
-        ):
-            return effects
-        del self._sent_through[reply.number]
+        return self._on_entry_reply(reply, now_us, self._sent_through.get(reply.number, ()))
+
+    def _accept(self, reply: Reply, now_us: int, via: NodeId = "") -> list[Effect]:
+        self._sent_through.pop(reply.number, None)
         self._tried_here.discard(reply.number)
-        return effects + self._accept(reply, now_us, via=node) + self._send_next(now_us)
+        return super()._accept(reply, now_us, via)

@@ -221,8 +221,8 @@ class Validator:
                 answered = answer(event.message, event.now_us)
                 if answered is not None:
                     return answered
-            elif type(event.message) is EntryRequest:
-                return self._enter(event.now_us, event.message.unwrapped())
+            elif isinstance(event.message, EntryRequest):
+                return self._enter(event.now_us, event.message)
         elif type(event) is Boot:
             return self._boot(event)
         effects = self.replica.handle(event)
@@ -238,14 +238,15 @@ class Validator:
 
     # -- requests ---------------------------------------------------------------------
 
-    def _enter(self, now_us: int, request: Request) -> list[Effect]:
+    def _enter(self, now_us: int, sent: EntryRequest) -> list[Effect]:
         """As a client's entry node, answer its request from the ledger, or else forward it.
 
         It goes to all members, as a client's retransmission would, because a dead or censoring
         leader is replaced only if enough of them wait for the request.
         """
+        request = sent.unwrapped()
         is_registered = self.ledger.get(PARTY, request.sender) is not None
-        if not self._customers.admit(request.sender, is_registered=is_registered):
+        if not self._customers.admit(sent, is_registered=is_registered):
             return []
         if (answer := self._responder.table[Request](request, now_us)) is not None:
             return answer

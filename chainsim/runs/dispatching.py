@@ -94,7 +94,7 @@ def connect_dispatcher(
         availability = context.availability(world.faults.fault)
         world.dispatch.keep_order(
             availability,
-            Censored(availability.voting, world.faults.fault, setup.plan, context.clients),
+            Censored(availability, world.faults.fault, setup.plan, context.clients),
             recorder,
             context.block_limit,
             world.faults.interpreter.count_withheld,

@@ -243,7 +243,7 @@ class NodeFactories:
         id_, signer, spec = self.client_of(party), self._keys.party(party), self._spec
         nodes = spec.entry_nodes.of(party)
         if not nodes:
-            return Client(id_, party, spec, signer, cosigners)
+            return Client(id_, party, spec, signer, cosigners, self._public_keys)
         settings = self._scenario.clients
         if settings and settings.via == NEAREST and party not in spec.entry_nodes.own:
             nodes = _nearest_first(world, id_, nodes)

@@ -75,13 +75,19 @@ class Recording:
         return self._live
 
     def add_step(
-        self, at_us: int, party: str, transaction: Transaction, cosigners: tuple[str, ...]
+        self,
+        at_us: int,
+        party: str,
+        transaction: Transaction,
+        cosigners: tuple[str, ...],
+        via: str = "",
     ) -> bool:
         """Send a transaction at a future time."""
         is_replanned = transaction.type in PLANNED_AROUND and not self.changes_past(
             at_us, party, transaction
         )
-        self.steps.append(replace(step(at_us, party, transaction, cosigners), wait=False))
+        added = step(at_us, party, transaction, cosigners)
+        self.steps.append(replace(added, wait=False, via=via or None))
         nodes, operation = self._simulation.nodes, transaction.encode()
         has_client = self._simulation.starts_with_client(party)
         if party in nodes.newcomers.parties:
@@ -90,7 +96,7 @@ class Recording:
             return False
         self.live.planner.note(at_us, party, transaction.body)
         nodes.supply_keys(Submission(at_us, party, transaction.type, operation, cosigners))
-        self._simulation.world.submit(at_us, nodes.client_of(party), operation, cosigners)
+        self._simulation.world.submit(at_us, nodes.client_of(party), operation, cosigners, via)
         return True
 
     def changes_past(self, at_us: int, party: str, transaction: Transaction) -> bool:

@@ -121,7 +121,7 @@ class SimHost(Processor):
         for number in [number for number in self.user.signed_us if number not in known]:
             self._world.emitter.answered(now_us, self, SubmissionRefused(0, number, "disk-lost"))
         for ticket, order in list(self.user.wanted.items()):
-            self._offer(now_us, 0, (*order, ticket))
+            self._offer(now_us, 0, order, ticket)
 
     def has_orders(self) -> bool:
         """Whether this client host has submitted transactions that still lack a result."""
@@ -240,9 +240,11 @@ class SimHost(Processor):
     def submit(self, now_us: int, event_id: int, order: Order) -> None:
         """Submit a client's transaction; it waits while the process is down."""
         ticket = self.user.wants(order)
-        self._offer(now_us, event_id, (*order, ticket))
+        self._offer(now_us, event_id, order, ticket)
 
-    def _offer(self, now_us: int, event_id: int, event: tuple[bytes, tuple[str, ...], int]) -> None:
+    def _offer(self, now_us: int, event_id: int, order: Order, ticket: int) -> None:
+        operation, cosigners, via = order
+        event = operation, cosigners, ticket, via
         if self.busy_until_us <= now_us:
             self._work(now_us, Submit(self.local(now_us), *event))
         elif self.node is not None:

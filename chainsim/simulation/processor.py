@@ -24,14 +24,14 @@ from consensus import effects as do
 from consensus.effects import Compute, TimerKey
 from consensus.events import Event, LeaveView, LinkChanged, Receive, Submit, TimerFired
 from consensus.messages import Message, Request
-from nodes.entry import EntryRequest
+from nodes.entry import AddressedRequest, EntryRequest
 from nodes.node import Node
 from nodes.proof_server import QUESTIONS
 from nodes.touched import ASKED, SLOWED, Touched
 from nodes.validator import Validator
 from scenarios.support.rng import PPM
 
-OF_CLIENTS: Final = frozenset((Request, EntryRequest, *QUESTIONS))
+OF_CLIENTS: Final = frozenset((Request, EntryRequest, AddressedRequest, *QUESTIONS))
 """Client message types; they have lower priority than consensus messages (PBFT rule 32)."""
 MAX_FIRINGS: Final = 50_000
 """The number of timer events of one node at one instant that indicates an endless loop."""

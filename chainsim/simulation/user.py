@@ -15,8 +15,8 @@ from chainsim.trace import records
 from consensus.types import NodeId
 from nodes.effects import RequestFinal, RequestSigned, SubmissionRefused
 
-Order = tuple[bytes, tuple[str, ...]]
-"""A transaction to submit: (operation, co-signers)."""
+Order = tuple[bytes, tuple[str, ...], NodeId]
+"""A transaction to submit: (operation, co-signers, its own entry node or "")."""
 Answer = RequestSigned | RequestFinal | SubmissionRefused
 """The effects with which a client reports on a submission."""
 
@@ -52,7 +52,8 @@ class User:
             if answer.ticket and self.wanted.pop(answer.ticket, None) is None:
                 return None
             self.signed_us[answer.request.number] = now_us
-            return records.Submitted(now_us, node, answer.request.number, answer.request.digest)
+            request, via = answer.request, answer.via or msgspec.UNSET
+            return records.Submitted(now_us, node, request.number, request.digest, via)
         since_us = self.signed_us.pop(answer.number, None)
         if isinstance(answer, SubmissionRefused):
             self.wanted.pop(answer.ticket, None)

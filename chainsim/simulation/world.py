@@ -195,14 +195,19 @@ class World:
             self.faults.add(fault)
 
     def submit(
-        self, at_us: int, node: NodeId, operation: bytes, cosigners: tuple[str, ...] = ()
+        self,
+        at_us: int,
+        node: NodeId,
+        operation: bytes,
+        cosigners: tuple[str, ...] = (),
+        via: str = "",
     ) -> None:
         """Submit an operation to a client at ``at_us``, without waiting for any planned step.
         Raises ``KeyError`` for an unknown node."""
         host = self.network.hosts[node]
         if not self.closed:
             self.dispatch.add(
-                DispatchStep(host.id, Submission(at_us, node, "", operation, cosigners))
+                DispatchStep(host.id, Submission(at_us, node, "", operation, cosigners, via=via))
             )
 
     def answered(self, record: Record) -> None:

@@ -48,6 +48,7 @@ from nodes.ledger.transactions import Transaction
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
+from scenarios.validation.sites import entry_node_problems
 from scenarios.values.units import show_duration
 from scenarios.verbs.spec import Verb
 from scenarios.verbs.table import VERBS
@@ -109,6 +110,7 @@ class Cluster(MessageRules):
             self._stepper,
             self._send,
             self._send_verb,
+            self._entry_node,
             self._run_to_answer,
             lambda length_us: self._run(self.now_us + length_us),
             self._not_reached,
@@ -127,17 +129,33 @@ class Cluster(MessageRules):
 
     # -- work -------------------------------------------------------------------------
 
-    def submit(self, *what: str | Order | Sequence[str | Order], client: str = "") -> None:
+    def submit(
+        self, *what: str | Order | Sequence[str | Order], client: str = "", via: str | None = None
+    ) -> None:
         """Submit each item from ``client`` (default: the first party with cash).
 
         A string is sent as a cash transfer with that label (see ``chainsim.testing.orders``).
-        The items travel side by side, so they may be executed in any order.
+        The items travel side by side, so they may be executed in any order. ``via`` is the only
+        entry node of each, also for its retransmissions.
         """
         self._begin_operation("submit")
         if not what:
             warn_untested('submit() sends nothing: give a label, as in submit("a"), or a list')
+        node = self._entry_node(via)
         for label, order in self._labels.orders(flattened(what), client):
-            self._labels.sent[self._add_step(order.client, order.transaction)] = label, order
+            ticket = self._add_step(order.client, order.transaction, (), node)
+            self._labels.sent[ticket] = label, order
+
+    def _entry_node(self, via: str | None) -> str:
+        """The id of the node that ``via`` names now; empty for None. Raises ``WrongUse``."""
+        if via is None:
+            return ""
+        if not isinstance(via, str):
+            raise WrongUse(f'via names one node, as in via="{self.nodes[0]}"; got {via!r}')
+        node = self._id(via)
+        if error := next(entry_node_problems(self._recording.whole(), "via", node), None):
+            raise WrongUse(str(error))
+        return node
 
     def party(self, id_: str, *, timeout: Duration = "30s") -> SimulatedParty:
         """A party, with the interface of ``chainsim.Party`` and the verbs."""
@@ -149,7 +167,7 @@ class Cluster(MessageRules):
         self._labels.check(party, "party")
         return self._sessions.setdefault(party, PartySession(self._controls, party))
 
-    def _send(self, party: str, sent: Transaction, cosigners: tuple[str, ...]) -> Ticket:
+    def _send(self, party: str, sent: Transaction, cosigners: tuple[str, ...], via: str) -> Ticket:
         self._require_running()
         for cosigner in cosigners:
             self._labels.check(cosigner, "co-signer")
@@ -158,12 +176,14 @@ class Cluster(MessageRules):
                 f"transactions were already sent that are planned without this {sent.type}: "
                 "send it before them, or write it into the scenario"
             )
-        return self._add_step(party, sent, cosigners)
+        return self._add_step(party, sent, cosigners, via)
 
-    def _add_step(self, party: str, sent: Transaction, cosigners: tuple[str, ...] = ()) -> Ticket:
+    def _add_step(
+        self, party: str, sent: Transaction, cosigners: tuple[str, ...], via: str
+    ) -> Ticket:
         self._check_not_attackers({party})
         at_us = self._stepper.now_us + 1
-        if not self._recording.add_step(at_us, party, sent, cosigners):
+        if not self._recording.add_step(at_us, party, sent, cosigners, via):
             self._stepper.rebuild()
         self._run(at_us)
         return self._stepper.last_ticket(party)

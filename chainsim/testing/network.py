@@ -83,10 +83,10 @@ class AsyncSimulatedParty(Business[Awaitable[Result]]):
         return self._driver.tracked(call)
 
     def submit_all(
-        self, transactions: Transactions, *, cosigners: Iterable[str] = ()
+        self, transactions: Transactions, *, cosigners: Iterable[str] = (), via: str | None = None
     ) -> Awaitable[list[Result]]:
         async def call() -> list[Result]:
-            requests, groups = self._session.submit_all(transactions, cosigners)
+            requests, groups = self._session.submit_all(transactions, cosigners, via)
             for group in groups:
                 await self._results(group)
                 if not all(pending.done for pending in group):

@@ -67,6 +67,8 @@ class Availability:
         it fails, as in PBFT and Raft. ``Voting`` explains the arguments that it is given.
         ``entry_nodes`` has the nodes of each client that sends through any."""
         self._entry_nodes: Final = entry_nodes
+        self._lost: frozenset[Link] = frozenset()
+        """The links that carry no requests or replies."""
         self._access = Access()
         """The access through entry nodes while a quorum works."""
         self.voting: Final = Voting(
@@ -225,11 +227,11 @@ class Availability:
             for types, dropped in links.dropped
             if not types or Request.TYPE in types
             for link in dropped
-            if link[1] in committee and (link[0] in committee or link[0] in self._used)
+            if link[1] in committee and link[0] not in clients
         )
-        all_lost = frozenset((*lost, *unforwarded))
-        entries = self._access = self._judge_entry_nodes(all_lost)
-        self.losses = self._losses(all_lost, spare) | entries.losses
+        self._lost = frozenset((*lost, *unforwarded))
+        entries = self._access = self._judge_entry_nodes(self._entry_nodes)
+        self.losses = self._losses(self._lost, spare) | entries.losses
         self.blocked = frozenset(self.losses)
         self.cut_off = self.cut_off.union(entries.losses)
         outgoing = [link for link in lost if link[0] in clients]
@@ -264,15 +266,21 @@ class Availability:
                 blocked[client] = frozenset(losses)
         return blocked
 
-    def _judge_entry_nodes(self, lost: frozenset[Link]) -> Access:
-        voting = self.voting
-        if not (self._entry_nodes and voting.working):
+    def has_trouble_via(self, client: NodeId, node: NodeId) -> bool:
+        """Whether a request may wait because of its own entry ``node``, while a quorum works."""
+        access = self._judge_entry_nodes({client: (node,)})
+        return bool(access.losses or access.unreliable)
+
+    def _judge_entry_nodes(self, routes: Mapping[NodeId, tuple[NodeId, ...]]) -> Access:
+        voting, lost = self.voting, self._lost
+        if not (routes and voting.working):
             return Access()
-        running = [node for node in {*self._used, *voting.honest} if not voting.failure(node)]
+        used = {node for nodes in routes.values() for node in nodes}
+        running = [node for node in {*used, *voting.honest} if not voting.failure(node)]
         leader = voting.leader if voting.elects and voting.leader in voting.working else ""
         sources = block_sources(running, voting.working, voting.links, leader)
-        health = {node: self._health(node, lost, sources.get(node)) for node in self._used}
-        return access_of(self._entry_nodes, health, lost, frozenset(voting.links.degraded))
+        health = {node: self._health(node, lost, sources.get(node)) for node in used}
+        return access_of(routes, health, lost, frozenset(voting.links.degraded))
 
     def _access_without_quorum(self, apart: Collection[NodeId]) -> Access:
         """Judge the entry nodes by their own state and links, since none can get a result now."""

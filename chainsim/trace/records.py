@@ -124,6 +124,8 @@ class Submitted(Record, frozen=True, tag="submitted"):
 
     number: int
     digest: Digest
+    via: NodeId | msgspec.UnsetType = msgspec.UNSET
+    """The request's own entry node, if its step names one."""
 
 
 class Final(Record, frozen=True, tag="final"):

@@ -71,7 +71,7 @@ class Byzantine:
             all_effects = effects + self._steer(event.now_us)
         behaviour.is_leader = behaviour.AS_PRIMARY and is_leading(self.inner)
         done = behaviour.outbound(event.now_us, all_effects)
-        is_entrusted = not heard and type(getattr(event, "message", None)) is EntryRequest
+        is_entrusted = not heard and isinstance(getattr(event, "message", None), EntryRequest)
         if is_entrusted and behaviour.AS_PRIMARY and not behaviour.is_leader:
             self.touched.add(IGNORED)  # an entry node needn't lead to keep a request out
         self._count(heard, effects, done)

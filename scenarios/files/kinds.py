@@ -77,6 +77,7 @@ _STEP_COLUMNS: Final = (
     Column("tx", ("tx", "type", "transaction", "transaction type")),
     Column("expect_code", ("expect code", "code", "expected code"), required=False),
     Column("cosigners", ("cosigners", "cosigner"), required=False),
+    Column("via", ("via",), required=False),
     Column("amount", ("amount",), required=False, numeric=True, units=MONEY),
     Column("currency", ("currency", "ccy", "asset"), required=False),
 )
@@ -126,6 +127,8 @@ def _step(
         step["expect_code"] = _constant(cells["expect_code"])
     if "cosigners" in cells:
         step["cosigners"] = re.findall(r"[^\s,;|]+", str(cells["cosigners"].value))
+    if "via" in cells:
+        step["via"] = cells["via"].text
     plain = {key: cell.value for key, cell in cells.items() if key not in _OF_STEP}
     plain |= {it: names.renamed(cells[it], options) for it in plain if _ID.match(cells[it].text)}
     if "amount" in cells:
@@ -146,7 +149,7 @@ def _constant(cell: CellEntry) -> str:
     return "_".join(re.findall(r"[^\s_-]+", str(cell.value))).upper()
 
 
-_OF_STEP: Final = ("at", "from", "tx", "expect_code", "cosigners", "currency")
+_OF_STEP: Final = ("at", "from", "tx", "expect_code", "cosigners", "via", "currency")
 
 
 def of_days(days: Days, options: Reading) -> Content:

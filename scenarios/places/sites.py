@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from typing import Final
+from collections.abc import Collection, Iterable, Iterator
+from typing import Any, Final
 
 from msgspec.structs import replace
 
@@ -15,6 +15,9 @@ from scenarios.schema import ClientSettings, Scenario, Validator, ledger_nodes
 from scenarios.support.short_lists import listed
 from scenarios.syntax.conversion import entries, whole
 from scenarios.values.client_ids import party_of
+from scenarios.verbs.spec import Verb
+from scenarios.workload.script import Script, Step
+from scenarios.workload.verbs import Verbs
 
 NEAREST: Final = "nearest"
 
@@ -31,7 +34,8 @@ def entry_nodes(scenario: Scenario) -> EntryNodes:
 
 def without_lost_entry_nodes(scenario: Scenario) -> Scenario:
     """The scenario with only those entry nodes that it still has, after a sweep has dropped some
-    nodes. A party that loses all of them talks to the validators itself."""
+    nodes. A party that loses all of them talks to the validators itself, and a step that loses
+    its own takes its party's path."""
     nodes = {node.id for node in ledger_nodes(scenario)}
     clients, parties = scenario.clients, []
     if clients and isinstance(clients.via, tuple):
@@ -39,9 +43,16 @@ def without_lost_entry_nodes(scenario: Scenario) -> Scenario:
     for party in scenario.genesis.parties:
         via = party.via and tuple(it for it in party.via if it in nodes)
         parties.append(replace(party, via=via))
-    return replace(
-        scenario, clients=clients, genesis=replace(scenario.genesis, parties=(*parties,))
-    )
+    genesis = replace(scenario.genesis, parties=(*parties,))
+    workloads = tuple(_addressed_only_to(nodes, workload) for workload in scenario.workload)
+    return replace(scenario, clients=clients, genesis=genesis, workload=workloads)
+
+
+def _addressed_only_to(nodes: Collection[str], workload: Any) -> Any:
+    if not isinstance(workload, Script | Verbs):
+        return workload
+    steps = (it if it.via in (None, *nodes) else replace(it, via=None) for it in workload.steps)
+    return replace(workload, steps=tuple(steps))
 
 
 def party_standbys(scenario: Scenario) -> dict[str, Standby]:
@@ -84,7 +95,7 @@ def standby_cities(scenario: Scenario) -> list[str]:
 
 
 def stated_routes(scenario: Scenario) -> Iterator[tuple[str, object]]:
-    """Yield (path, value) for each ``via`` in the scenario."""
+    """Yield (path, value) for each ``via`` of the scenario's parties and clients."""
     if isinstance(scenario.clients, ClientSettings) and scenario.clients.via is not None:
         yield "clients.via", scenario.clients.via
     for path, party in entries("genesis.parties", scenario.genesis.parties, PartySpec):
@@ -92,9 +103,19 @@ def stated_routes(scenario: Scenario) -> Iterator[tuple[str, object]]:
             yield f"{path}.via", party.via
 
 
+def addressed_steps(scenario: Scenario) -> Iterator[tuple[str, str]]:
+    """Yield (path, node) for the ``via`` of each verb and scripted step that has one."""
+    for base, workload in entries("workload", scenario.workload, object):
+        if isinstance(workload, Script | Verbs):
+            for path, step in entries(f"{base}.steps", workload.steps, object):
+                if isinstance(step, Step | Verb) and isinstance(step.via, str):
+                    yield f"{path}.via", step.via
+
+
 def simulated_sites(scenario: Scenario) -> str:
     """The refusal of real processes if the scenario has entry nodes or standby sites; else ""."""
     paths = [path for path, via in stated_routes(scenario) if via]
+    paths += (path for path, _ in addressed_steps(scenario))
     paths += (path for path, _, _ in stated_standbys(scenario))
     if not paths:
         return ""

@@ -17,7 +17,7 @@ from scenarios.market.raw_genesis import RawGenesis
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.newcomers import newcomers
 from scenarios.schema import Scenario, ledger_nodes, light_observers, seats
-from scenarios.syntax.raw import Raw, named_tables, table_at, tables
+from scenarios.syntax.raw import Raw, named_tables, placed_steps, table_at, tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
 from scenarios.values.client_ids import client_id
 
@@ -118,8 +118,9 @@ def resolve_nodes(document: Raw, cities: Collection[str]) -> None:
     for fault in tables(document, "faults"):
         fault.update(names.in_fault(fault))
     parties = tables(document, "genesis", "parties")
+    steps = [step for _, step in placed_steps(document)]
     expected = document.get("expect"), table_at(document, "expect", "advisory")
-    for table in (*expected, document.get("clients"), *parties, *_steps(document)):
+    for table in (*expected, document.get("clients"), *parties, *steps):
         if isinstance(table, dict):
             table.update(names.resolved(table, "culprits", "via", "expel"))
 

@@ -6,7 +6,8 @@ from collections.abc import Iterator
 
 from scenarios.errors import ScenarioError, quoted, unknown
 from scenarios.places.cities import client_cities
-from scenarios.places.sites import NEAREST, stated_routes, stated_standbys
+from scenarios.places.sites import NEAREST, addressed_steps, stated_routes, stated_standbys
+from scenarios.plan.newcomers import governance_verbs
 from scenarios.schema import Observer, Scenario, Validator, ledger_nodes, light_observers
 from scenarios.syntax.conversion import entries
 from scenarios.syntax.shorthands import city_key
@@ -15,24 +16,37 @@ from scenarios.syntax.shorthands import city_key
 def entry_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report entry nodes that don't exist, keep no ledger or are listed twice."""
     nodes = [node.id for node in ledger_nodes(scenario)]
-    light = [node.id for node in light_observers(scenario)]
     for path, via in stated_routes(scenario):
         if not isinstance(via, tuple):
             continue
         seen = set()
         for place, name in entries(path, via, str):
-            if name in light:
-                problem = f"{quoted(name)} is a light observer, which keeps no ledger"
-                yield ScenarioError(place, f"{problem}; name a validator or a full observer")
-            elif name == NEAREST and name not in nodes:
+            if name == NEAREST and name not in nodes:
                 remedy = f'write clients.via = "{NEAREST}", without brackets'
                 problem = f"{quoted(name)} is a keyword, and can't be part of a list of nodes"
                 yield ScenarioError(place, f"{problem}; {remedy}")
             elif name in seen:
                 yield ScenarioError(place, f"{quoted(name)} is listed twice; remove one")
             else:
-                yield from unknown(place, "validator or full observer", name, nodes)
+                yield from entry_node_problems(scenario, place, name)
             seen.add(name)
+    for path, name in addressed_steps(scenario):
+        yield from entry_node_problems(scenario, path, name)
+
+
+def entry_node_problems(scenario: Scenario, path: str, name: str) -> Iterator[ScenarioError]:
+    """Report a name that can't be an entry node."""
+    nodes = [node.id for node in ledger_nodes(scenario)]
+    if name in nodes:
+        return
+    if name in [node.id for node in light_observers(scenario)]:
+        problem = f"{quoted(name)} is a light observer, which keeps no ledger"
+        yield ScenarioError(path, f"{problem}; name a validator or a full observer")
+    elif any(verb.admit == name for verb in governance_verbs(scenario)):
+        problem = f"{quoted(name)} joins during the run"
+        yield ScenarioError(path, f"{problem}; name a node that runs from the start")
+    else:
+        yield from unknown(path, "validator or full observer", name, nodes)
 
 
 def standby_problems(scenario: Scenario, *, has_clients: bool) -> Iterator[ScenarioError]:

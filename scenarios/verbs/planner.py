@@ -180,6 +180,9 @@ class Planner:
     def _repetition(self, planned: PlannedVerb, at_us: int, first: Expansion) -> Expansion:
         """A verb whose reference is taken. Its one step only marks its time, and is never sent."""
         is_conflict = self._terms(planned.spec) != self._terms(first.verb.spec)
+        if planned.spec.via not in (None, first.verb.spec.via):
+            problem = "this reference is taken, so the verb sends nothing through an entry node"
+            raise VerbError("via", f"{problem}; remove `via`, or use a new reference")
         if not is_conflict:
             at_us = max(at_us, first.parts[-1].at_us + 1)
         planned = replace(planned, wait=False, first=first.verb, is_conflict=is_conflict)

@@ -147,6 +147,8 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     is an outage, only from its time on."""
     origin: str | None = None
     """The file and line, for messages. The loader fills it in."""
+    via: Name | None = None
+    """The only entry node of all its transactions, whoever sends them."""
 
     @property
     def kind(self) -> str:
@@ -182,7 +184,7 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
 _FIELDS: Final = Verb.__struct_fields__
 VERB_NAMES: Final = _FIELDS[_FIELDS.index("at") + 1 : _FIELDS.index("from_")]
 """The fields that are verbs. ``scenarios.verbs.table`` has the declaration of each."""
-_SHARED_FIELDS: Final = ("at", "at_once", "expect_code", "wait", "typed", "origin")
+_SHARED_FIELDS: Final = ("at", "at_once", "expect_code", "wait", "typed", "origin", "via")
 OWN_FIELDS: Final = tuple(field for field in _FIELDS if field not in VERB_NAMES + _SHARED_FIELDS)
 """The fields that a verb has only if it declares them."""
 

@@ -269,6 +269,8 @@ class Submission(msgspec.Struct, frozen=True):
     """For the step that names a buyer's cash account, if the run may use another."""
     is_scripted: bool = False
     """Whether a script states the transaction itself, and not as a verb."""
+    via: str = ""
+    """The entry node of this transaction; empty if it takes its party's usual path."""
 
     @classmethod
     def of(

@@ -15,7 +15,7 @@ from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import PartyId
 from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import entries, whole
-from scenarios.tables.table import Table
+from scenarios.tables.table import Name, Table
 from scenarios.values.units import Time, takes_file
 from scenarios.verbs.register import REGISTERED_TYPES, PlannedChange
 from scenarios.workload.base import (
@@ -71,6 +71,8 @@ class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
     duplicates (E_DUP)."""
     approvals: Approving | None = None
     """Co-signatures that are given in advance, can be used once, and have a deadline."""
+    via: Name | None = None
+    """The transaction's only entry node."""
 
 
 class Script(Workload, frozen=True, kw_only=True, tag="script"):
@@ -112,6 +114,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
                 step.expect_code or "",
                 f"steps[{index}]",
                 ordering=ORDERINGS[step.wait],
+                via=step.via or "",
             )
 
     def holidays(self, first: datetime.date) -> Iterator[datetime.date]:
@@ -287,7 +290,8 @@ def step_of(submission: Submission, keys: Keys | None = None) -> Step:
         body = dict(item for item in body.items() if item not in usual)
     assert submission.verb is None, "a script would send the step even if its verb had failed"
     wait = next((key for key, it in ORDERINGS.items() if it == submission.ordering), None)
-    return msgspec.structs.replace(found, body=body, expect_code=code, wait=wait)
+    via = submission.via or None
+    return msgspec.structs.replace(found, body=body, expect_code=code, wait=wait, via=via)
 
 
 def step(at_us: int, party: str, transaction: Transaction, cosigners: tuple[str, ...] = ()) -> Step:

@@ -58,6 +58,9 @@ class Facts:
     def __init__(self, recorder: Recorder) -> None:
         self.sent_us: dict[tuple[str, int], int] = {}
         self.answered_us: dict[tuple[str, int], int] = {}
+        self.own_nodes: dict[tuple[str, int], str] = {}
+        """The entry node of each request that has its own."""
+        self.answered_by: dict[tuple[str, int], object] = {}
         self.moves: list[records.Moved] = []
         self._stops: dict[str, list[list[int]]] = defaultdict(list)
         self._faults: dict[int, list[int]] = {}
@@ -78,10 +81,13 @@ class Facts:
         match record:
             case records.Submitted():
                 self.sent_us.setdefault((record.node, record.number), record.at_us)
+                if record.via:
+                    self.own_nodes[record.node, record.number] = record.via
             case records.Executed(block=block) if block:
                 self.blocks[record.node][record.sequence] = block
             case records.Final():
                 self.answered_us.setdefault((record.node, record.number), record.at_us)
+                self.answered_by[record.node, record.number] = record.via
             case records.FaultChanged(active=True):
                 self._faults[record.index] = [record.at_us, NEVER_US]
                 self.hit[record.index] = record.nodes
@@ -94,10 +100,12 @@ class Facts:
                 if record.state in ("down", "paused"):
                     stops.append([record.at_us, NEVER_US])
 
-    def waits(self, end_us: int) -> Iterator[tuple[str, int, int]]:
-        """Yield (client, sent, answered) for each request; ``end_us`` if it has no answer."""
+    def waits(self, end_us: int, *, addressed: bool = True) -> Iterator[tuple[str, int, int]]:
+        """Yield (client, sent, answered) for each request; ``end_us`` if it has no answer.
+        Without ``addressed``, leave out those that don't take their party's path."""
         for request, sent_us in self.sent_us.items():
-            yield request[0], sent_us, self.answered_us.get(request, end_us)
+            if addressed or request not in self.own_nodes:
+                yield request[0], sent_us, self.answered_us.get(request, end_us)
 
     def stopped(self, node: str) -> Spans:
         return Spans.merged(map(tuple, self._stops[node]))
@@ -228,7 +236,7 @@ def unserved_get_no_answer(trial: Trial) -> Iterator[str]:
     """What a party sends while it counts as unserved is not answered before that period ends. A
     degraded party is left out: it counts as absent while any of its requests is late."""
     service = trial.summary.service.of_network
-    for client, sent_us, answered_us in trial.facts.waits(NEVER_US):
+    for client, sent_us, answered_us in trial.facts.waits(NEVER_US, addressed=False):
         absences = trial.tables.requests.absences.get(client, ())
         periods = [it for it in absences if it.kind != "degraded"]
         periods += (it for it in service.periods if it.state in OUTAGE_STATES)
@@ -258,12 +266,25 @@ def answer_bound_us(trial: Trial, client: str, waited_us: int) -> int:
 
 def served_get_an_answer(trial: Trial) -> Iterator[str]:
     """No request waits longer than ``answer_bound_us`` while its party counts as served."""
-    for client, sent_us, answered_us in trial.facts.waits(trial.end_us):
+    for client, sent_us, answered_us in trial.facts.waits(trial.end_us, addressed=False):
         served = ~(trial.absent(client) | trial.outages)
         bound_us = answer_bound_us(trial, client, answered_us - sent_us)
         for from_us, until_us in served.between(sent_us, answered_us):
             problem = f"{client} counts as served from {from_us} to {until_us}, but only waits"
             yield _unless(until_us - from_us <= bound_us, problem)
+
+
+def own_entry_node_answers(trial: Trial) -> Iterator[str]:
+    """Only its own entry node answers a request that has one, and in time if all is well."""
+    facts = trial.facts
+    for request, node in facts.own_nodes.items():
+        by = facts.answered_by.get(request, node)
+        yield _unless(by == node, f"{by} answered {request} in place of {node}")
+        sent_us, answered_us = facts.sent_us[request], facts.answered_us.get(request, trial.end_us)
+        bound_us = answer_bound_us(trial, request[0], answered_us - sent_us)
+        calm = ~(facts.faulty | trial.outages | facts.stopped(node))
+        for from_us, until_us in calm.between(sent_us, answered_us):
+            yield _unless(until_us - from_us <= bound_us, f"{request} waits for {node} in vain")
 
 
 def no_time_counts_twice(trial: Trial) -> Iterator[str]:
@@ -524,6 +545,7 @@ OF_ONE_RUN = (
     untested_faults_met_nothing,
     unserved_get_no_answer,
     served_get_an_answer,
+    own_entry_node_answers,
     no_time_counts_twice,
     harm_has_a_cause,
     causes_are_recorded,
@@ -551,6 +573,7 @@ def survey(seeds: Iterable[int], *, outputs: bool = True) -> tuple[Counter[str],
                 has_verbs=seed % 10 == 4,
                 has_outsider=seed % 10 in (3, 4),
                 has_view_change=seed % 5 in (1, 4),
+                has_addressed_steps=seed % 7 in (2, 3),
             )
             trial = Trial(market)
             relations = [*OF_ONE_RUN]

@@ -27,6 +27,7 @@ def site_market(
     has_verbs: bool = False,
     has_outsider: bool = False,
     has_view_change: bool = False,
+    has_addressed_steps: bool = False,
 ) -> Table:
     """The scenario file of a seed, as tables. The protocols take turns by seed."""
     draw = Stream(seed, "sites")
@@ -84,7 +85,25 @@ def site_market(
             _add_wheat(Stream(seed, "sites/wheat"), market)
     if seed % 5 == 3 and not has_verbs:
         _add_governance(Stream(seed, "sites/governance"), market)
+    if has_addressed_steps:
+        _address_steps(Stream(seed, "sites/addressed"), market)
     return market
+
+
+def _address_steps(draw: Stream, market: Table) -> None:
+    """Give half of the verbs and scripted steps an entry node, after adding some payments."""
+    payments = []
+    for _ in range(4):
+        payer, payee = draw.sample(BANKS, 2)
+        body = {"source": f"{payer}/cash", "target": f"{payee}/cash", "amount": "1.00 EUR"}
+        at = f"{draw.between(OPENS, CLOSES - 10)}m"
+        payments.append({"at": at, "from": payer, "tx": "TRANSFER", "body": body})
+    if "steps" not in market:  # The holdings of verbs are compared with the verbs alone.
+        market["workload"].append({"kind": "script", "steps": payments})
+    for table in (market, *market["workload"]):
+        for step in table.get("steps", ()):
+            if draw.below(2):
+                step["via"] = draw.pick((*market["validators"], *market["observers"]))["id"]
 
 
 def _add_governance(draw: Stream, market: Table) -> None:

@@ -277,8 +277,8 @@ class FollowsSpecification(Check):
         self._facts.submitted.add(record.digest)
 
     def _confirmed(self, record: Confirmed) -> None:
-        # A client with an entry node trusts it, so it doesn't follow rule 31.
-        if self._is_checked_client(record.node) and record.node not in self.context.entry_nodes:
+        # A client trusts an entry node, so that result doesn't follow rule 31.
+        if self._is_checked_client(record.node) and record.via is msgspec.UNSET:
             fault = self._specification.confirms(record.node, record.number, record.result)
             self._judge(record, 0, fault)
 

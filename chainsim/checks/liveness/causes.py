@@ -199,7 +199,7 @@ class Causes:
         if not wait.node or is_served or (not quorums and connectivity.is_reachable(wait.node)):
             return None
         clause = f"a fault impaired {shown_node(wait.node)} or its links to the validators"
-        entry_nodes = self._context.entry_nodes.get(wait.node, ())
+        entry_nodes = self._cluster.requests.entry_nodes.get(wait.node, ())
         if entry_nodes:
             clause = (
                 f"a fault impaired {shown_node(wait.node)}, its links or its "

@@ -60,16 +60,16 @@ class ClusterState:
     def __init__(self, context: CheckContext) -> None:
         self.context: Final = context
         self.epochs: Final = Epochs(context.committee)
+        self.requests: Final = OpenRequests(context.clients, context.entry_nodes)
         self.connectivity: Final = Connectivity(
             context.committee,
             context.honest,
             context.clients,
             context.client_settings,
             gossip=context.conduct.relays,
-            entry_nodes=context.entry_nodes,
+            entry_nodes=self.requests.entry_nodes,
         )
         self.bounds: Final = Bounds(context)
-        self.requests: Final = OpenRequests(context.clients)
         self.validators: Final[dict[NodeId, ValidatorState]] = defaultdict(
             partial(ValidatorState, context)
         )
@@ -210,7 +210,7 @@ class ClusterState:
 
     def detour_us(self, node: NodeId) -> int:
         """The time that a client may need to try each of its entry nodes; 0 if it has none."""
-        return len(self.context.entry_nodes.get(node, ())) * self.context.client_retry_us
+        return len(self.requests.entry_nodes.get(node, ())) * self.context.client_retry_us
 
     def entry_ready_us(self, client: NodeId) -> int:
         """When an entry node of a client last took a step to catch up; it can't answer before."""

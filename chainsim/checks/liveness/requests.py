@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import ChainMap, Counter
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
@@ -15,8 +15,15 @@ from consensus.types import NodeId
 class OpenRequests:
     """The requests that have no result yet, and those that no block contains yet."""
 
-    def __init__(self, parties: Mapping[NodeId, str]) -> None:
+    def __init__(
+        self, parties: Mapping[NodeId, str], entry_nodes: dict[NodeId, tuple[NodeId, ...]]
+    ) -> None:
         self._parties: Final = parties
+        self.entry_nodes: Final = ChainMap({}, entry_nodes)
+        """The entry nodes on which each client's wait depends. Only its oldest open request has a
+        deadline, so a node of that request's own takes the place of the party's."""
+        self.via: Final[dict[tuple[NodeId, int], NodeId]] = {}
+        """The entry node of each open request that has its own, by client and number."""
         self.sent: Final[dict[NodeId, dict[int, int]]] = {}
         """For each waiting client: request number -> time of submission, the oldest first."""
         self._unsent: Counter[NodeId] = Counter()
@@ -45,6 +52,15 @@ class OpenRequests:
                 self._oldest_since[client] = self.changed_us = record.at_us
             self.sent.setdefault(client, {})[record.number] = record.at_us
             self._unordered[self._parties[client], record.number] = record
+            if record.via:
+                self.via[client, record.number] = record.via
+                self._follow_oldest(client)
+
+    def _follow_oldest(self, client: NodeId) -> None:
+        if via := self.via.get((client, next(iter(self.sent.get(client, ())), 0))):
+            self.entry_nodes[client] = (via,)
+        else:
+            self.entry_nodes.pop(client, None)  # this leaves the party's own
 
     def ordered(self, at_us: int, batch: Batch) -> None:
         for request in batch.requests:
@@ -64,6 +80,9 @@ class OpenRequests:
         if next(iter(requests)) == record.number:
             self._oldest_since[client] = record.at_us
         del requests[record.number]
+        if self.via:
+            self.via.pop((client, record.number), None)
+            self._follow_oldest(client)
         self.changed_us = record.at_us
         if not requests:
             del self.sent[client]

@@ -30,7 +30,7 @@ class Stability:
 
     def __init__(self, cluster: ClusterState) -> None:
         self._connectivity: Final = cluster.connectivity
-        self._entry_nodes: Final = cluster.context.entry_nodes
+        self._entry_nodes: Final = cluster.requests.entry_nodes
         self._drifting: Final[dict[int, tuple[NodeId, ...]]] = {}
         """The nodes of each active drift fault."""
         self.latency_us = 0

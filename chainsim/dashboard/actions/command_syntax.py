@@ -34,7 +34,7 @@ SYNONYMS: Final = {
     "split": "partition",
     "kill": "crash",
 }
-_VERB_KEYS: Final = ("at", *(field.rstrip("_") for field in OWN_FIELDS))
+_VERB_KEYS: Final = ("at", "via", *(field.rstrip("_") for field in OWN_FIELDS))
 
 
 def split_commands(line: str) -> list[str]:

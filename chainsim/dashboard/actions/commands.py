@@ -83,6 +83,8 @@ def _send(run: LiveRun, typed: Verb, leader: str | None) -> str:
         raise Refused("this scenario has no accounts; chainsim run --live opens a market")
     if typed.expel:
         typed = replace(typed, expel=NodeNames.of(run.scenario).selector(typed.expel, leader))
+    if typed.via:
+        typed = replace(typed, via=NodeNames.of(run.scenario).selector(typed.via, leader))
     verb = run.recording.as_added(run.next_us, typed)
     scenario = run.continued()
     _validate(with_workloads(scenario, (*scenario.workload, Verbs(steps=(verb,)))))

@@ -118,7 +118,8 @@ class Machine(SimHost):
         """Sends a transaction to the child process, unless it was already sent at launch."""
         ticket = self._offered = self._offered + 1
         if ticket > self.planned:
-            self.orders[ticket] = Order(now_us, self.id, ticket, *order)
+            operation, cosigners, _via = order  # real runs refuse entry nodes
+            self.orders[ticket] = Order(now_us, self.id, ticket, operation, cosigners)
             child = self._processes.of(self.id)
             if child.started:
                 child.send(Orders((self.orders[ticket],)))

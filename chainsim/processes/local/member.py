@@ -145,7 +145,7 @@ class Member:
             case Orders(orders=orders):
                 for order in orders:
                     wanted = self._drivers[order.client].user.wanted
-                    wanted[order.ticket] = order.operation, order.cosigners
+                    wanted[order.ticket] = order.operation, order.cosigners, ""
                 nursery.start_soon(self._submit_orders, orders)
             case Faults(active=active):
                 self._conditions.follow(self._now_us(), active)

@@ -1,7 +1,8 @@
 """Finds the clients that wait only because more than f validators keep their requests out.
 
 In a quiet market, no other result shows that the network serves, so such a wait would pass for an
-outage, and hold up all later steps. Fewer censors only cost a change of leader.
+outage, and hold up all later steps. Fewer censors only cost a change of leader. An entry node
+that one request has of its own can keep it out just as well.
 """
 
 from __future__ import annotations
@@ -11,10 +12,11 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from msgspec import UNSET
+from msgspec.structs import replace
 
 from chainsim.simulation.dispatch.interface import Answer
+from chainsim.trace.availability import Availability
 from chainsim.trace.records import Offered, Submitted
-from chainsim.trace.voting import Voting
 from consensus.types import NodeId
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
@@ -28,12 +30,15 @@ class Censored:
 
     def __init__(
         self,
-        voting: Voting,
+        availability: Availability,
         fault: Callable[[int], Fault],
         plan: Sequence[Submission],
         parties: Mapping[NodeId, str],
     ) -> None:
-        self._voting: Final = voting
+        self._availability: Final = availability
+        self._voting: Final = availability.voting
+        self._has_addressed = False
+        """Whether any request so far had an entry node of its own."""
         self._fault: Final = fault
         self._plan: Final = plan
         self._parties: Final = parties
@@ -68,7 +73,7 @@ class Censored:
                 self._is_selective[index] = censors and not stops_all(fault, self._plan, parties)
             if self._is_selective[index]:
                 self._censors[index] = fault
-        for client in list(self._open if self._censors else self._holds_up):
+        for client in list(self._open if self._censors or self._has_addressed else self._holds_up):
             self._review(client)
 
     def on_offered(self, record: Offered) -> None:
@@ -85,6 +90,9 @@ class Censored:
         unsigned = self._unsigned[client]
         if isinstance(answer, Submitted) and unsigned:
             step = self._open[client][answer.number] = unsigned.popleft()
+            if answer.via:  # a step outside the plan doesn't show it
+                self._open[client][answer.number] = replace(step, via=answer.via)
+                self._has_addressed = True
             for index, fault in self._censors.items():
                 if picks_own_victim(fault):
                     self._victims.setdefault(index, step.party)
@@ -92,18 +100,20 @@ class Censored:
             unsigned.pop()
         else:
             self._open[client].pop(answer.number, None)
-        return bool(self._censors) and self._review(client)
+        return bool(self._censors or self._has_addressed) and self._review(client)
 
     def _review(self, client: NodeId) -> bool:
         before = self._holds_up.pop(client, None)
         steps = self._open[client].values()
-        if steps and all(map(self._is_kept_out, steps)):
+        if steps and all(self._is_kept_out(client, step) for step in steps):
             self._holds_up[client] = any(
                 it.ordering != "none" and not opens_day(it) for it in steps
             )
         return before != self._holds_up.get(client)
 
-    def _is_kept_out(self, step: Submission) -> bool:
+    def _is_kept_out(self, client: NodeId, step: Submission) -> bool:
+        if step.via and self._availability.has_trouble_via(client, step.via):
+            return True
         voting = self._voting
         censors: set[NodeId] = set()
         for index, fault in self._censors.items():

@@ -400,7 +400,7 @@ class Dispatcher:
         if isinstance(step, CleanUp):
             offered = Offered(now_us, client, ticket, cleans_up=index)
         cosigners = self._permissions.cosigners(step)
-        self._effects.extend((offered, Submit(client, step.operation, cosigners)))
+        self._effects.extend((offered, Submit(client, step.operation, cosigners, plan.via)))
 
     # Answers of clients
 

@@ -135,7 +135,7 @@ class DispatchDriver:
 
     def submit(self, order: Submit, now_us: int, event_id: int) -> None:
         host = self._world.network.hosts[order.client]
-        host.submit(now_us, event_id, (order.operation, order.cosigners))
+        host.submit(now_us, event_id, (order.operation, order.cosigners, order.via))
 
     def set_alarm(self, alarm: Alarm) -> None:
         self._world.scheduler.push_far(alarm.at_us, self._on_alarm, alarm)
@@ -196,8 +196,10 @@ class DispatchDriver:
         assert self._availability is not None
         assert self._censored is not None
         conditions = conditions_of(at_us, self._availability)
+        if censored := self._censored.clients:
+            conditions = replace(conditions, censored=censored)
         if self._censored.has_seen_attack:
-            conditions = replace(conditions, censored=self._censored.clients, doubts_receipts=True)
+            conditions = replace(conditions, doubts_receipts=True)
         if conditions.censored and self._availability.voting.working:
             # A censored request keeps the validators changing leaders, which is no outage.
             conditions = replace(conditions, can_serve=not self._availability.blocks_all)

@@ -100,6 +100,7 @@ class Submit(msgspec.Struct, frozen=True, gc=False):
     client: NodeId
     operation: bytes
     cosigners: tuple[str, ...]
+    via: NodeId = ""
 
 
 class Withheld(msgspec.Struct, frozen=True):

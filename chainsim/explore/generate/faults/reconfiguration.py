@@ -17,7 +17,7 @@ from nodes.ledger.governance.validators import FEWEST
 from scenarios.faults.membership import AddValidator, RevokeLicence
 from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import PARTY_ROLES, PartySpec
-from scenarios.places.sites import stated_routes
+from scenarios.places.sites import addressed_steps, stated_routes
 from scenarios.plan.submissions import LICENSOR
 from scenarios.schema import Observer, Scenario
 
@@ -120,6 +120,7 @@ def without_idle_observers(scenario: Scenario) -> Scenario:
     named |= {fault.when.node for fault in scenario.faults if fault.when and fault.when.node}
     named |= {id_ for fault in scenario.faults for id_ in getattr(fault, "receivers", ())}
     named |= {id_ for _, via in stated_routes(scenario) if isinstance(via, tuple) for id_ in via}
+    named |= {id_ for _, id_ in addressed_steps(scenario)}
     kept = tuple(observer for observer in scenario.observers if observer.id in named)
     return msgspec.structs.replace(scenario, observers=kept)
 

@@ -2,6 +2,7 @@
 
 Up to f censors only cost a change of leader, which stops the service for all. More of them can keep
 a request out for good while they serve all others, so its wait says nothing about the service.
+Neither does the wait of a request whose own entry node is in trouble.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from typing import Final, NamedTuple
 
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.results.history.request_log import RequestLog
-from chainsim.trace.voting import Voting
+from chainsim.trace.availability import Availability
 from consensus.types import NodeId
 from nodes.block import Block
 from scenarios.faults import Fault
@@ -33,12 +34,17 @@ class Censors:
     """Matches the open requests with the censoring faults that are active."""
 
     def __init__(
-        self, cluster: ClusterState, log: RequestLog, voting: Voting, fault: Callable[[int], Fault]
+        self,
+        cluster: ClusterState,
+        log: RequestLog,
+        availability: Availability,
+        fault: Callable[[int], Fault],
     ) -> None:
         self._requests: Final = cluster.requests
         self._context: Final = cluster.context
         self._log: Final = log
-        self._voting: Final = voting
+        self._availability: Final = availability
+        self._voting: Final = availability.voting
         self._fault: Final = fault
         self._victims: Final[dict[int, NodeId]] = {}
         """The client that each fault without a filter has picked."""
@@ -83,7 +89,11 @@ class Censors:
         return censors
 
     def singles_out(self, client: NodeId, number: int) -> bool:
-        """Whether more than f validators keep a request out, and let other business pass."""
+        """Whether more than f validators keep a request out, and let other business pass; or
+        whether its own entry node is in trouble."""
+        via = self._requests.via.get((client, number))
+        if via and self._availability.has_trouble_via(client, via):
+            return True
         censors = self.of(client, number)
         is_beyond_f = len(censors) > self._voting.committee.f
         return is_beyond_f and not any(map(self._stops_all, censors.values()))
@@ -96,7 +106,7 @@ class Censors:
 
     def explain_wait(self, client: NodeId) -> bool:
         """Whether censors single out each open request of a waiting client."""
-        if not any(self._active()):
+        if not (self._requests.via or any(self._active())):
             return False
         return all(self.singles_out(client, number) for number in self._requests.sent[client])
 
@@ -112,7 +122,7 @@ class Censors:
             return
         history = self._log.history
         for client, requests in self._requests.sent.items():
-            gatekeepers = {history.leads[-1].node, *self._context.entry_nodes.get(client, ())}
+            gatekeepers = {history.leads[-1].node, *self._requests.entry_nodes.get(client, ())}
             for number, sent_us in requests.items():
                 censors, row = tuple(self.of(client, number)), self._log.sent(client, number)
                 if len(censors) <= self._voting.committee.f:

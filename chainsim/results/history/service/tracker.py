@@ -86,7 +86,7 @@ class ServiceTracker:
         """The waiting time after which a request counts as late."""
         self._blockages: Final = Blockages(self._context)
         self._saturation: Final = Saturation(late_us, parameters.block_interval_us)
-        self.censors: Final = Censors(cluster, log, self.voting, fault)
+        self.censors: Final = Censors(cluster, log, self._availability, fault)
         self.absences: Final = Absences(self._availability, cluster, users, late_us, self.censors)
         self._trigger: Trigger | None = None
         self._barriers: tuple[object, ...] = ()

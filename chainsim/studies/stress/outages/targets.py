@@ -11,7 +11,7 @@ from chainsim.studies.stress.outages.ranges import EVERY, TARGETS
 from chainsim.support.exit_codes import Refused
 from scenarios.errors import did_you_mean
 from scenarios.places.cities import node_cities, party_cities
-from scenarios.places.sites import entry_nodes
+from scenarios.places.sites import addressed_steps, entry_nodes
 from scenarios.plan.attackers import client_targets
 from scenarios.plan.clients import active_parties
 from scenarios.plan.node_names import NodeNames
@@ -42,9 +42,9 @@ def selectors_of(market: Scenario, words: Sequence[str]) -> list[str]:
 def used_entry_nodes(market: Scenario) -> list[str]:
     """The ids of the nodes through which a party with business sends."""
     routes = entry_nodes(market)
-    if not (routes.default or routes.own):  # most markets have none, and planning takes time
+    used = {node for _, node in addressed_steps(market)}
+    if not (routes.default or routes.own or used):  # most markets have none, and planning is slow
         return []
-    used = set[str]()
     for party in active_parties(market, plan_of(market)):
         used.update(routes.of(party))
     return [node.id for node in ledger_nodes(market) if node.id in used]

@@ -16,6 +16,7 @@ from scenarios.faults import Fault
 from scenarios.faults.network import Isolate, Partition
 from scenarios.faults.process import Crash, Pause
 from scenarios.market.genesis import has_assets
+from scenarios.places.sites import addressed_steps
 from scenarios.plan.newcomers import governance_verbs
 from scenarios.schema import Scenario
 from scenarios.support import shell
@@ -85,6 +86,8 @@ def obstacle_in(scenario: Scenario) -> str:
         return 'in days shorter than calendar.day = "24h", latencies decide what is late'
     if is_external(scenario.consensus.protocol):
         return "an external protocol's process can't be shared among its runs"
+    if addressed := next(addressed_steps(scenario), None):
+        return f"a step has an entry node of its own, {addressed[1]}"
     for verb in governance_verbs(scenario):
         if verb.admit or verb.expel:
             return f'"{verb}" changes the validators'
