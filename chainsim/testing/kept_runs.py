@@ -10,7 +10,6 @@ from chainsim.protocols.external import hash_seed
 from chainsim.protocols.external.child import ChildFailure
 from chainsim.protocols.external.commands import flag
 from chainsim.results.storage import run_folder
-from chainsim.runs import new_folder
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Interrupted
 from chainsim.support.output_files import write_file
@@ -57,6 +56,8 @@ def kept(cluster: Savable) -> str:
 
 def cut_short(scenario: Scenario, code: str) -> str:
     """Save an interrupted test's scenario without running it, because it might hang."""
+    from chainsim.runs import new_folder
+
     with new_folder.unfinished(run_folder.RUNS, scenario.name, scenario.seed) as folder:
         write_file(folder / run_folder.SCENARIO, resolved_toml(scenario))
         kept = new_folder.finish(folder, f"{scenario.name}-{scenario.seed}-cut-short")

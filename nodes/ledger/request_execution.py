@@ -45,8 +45,9 @@ def handler_of(body: type[Body]) -> Callable[[TxContext, Any], None]:
     """Find the handler of a transaction body class: the function ``(ctx, body)`` in its module."""
     found = [
         function
-        for name, function in inspect.getmembers(inspect.getmodule(body), inspect.isfunction)
-        if not name.startswith("_")
+        for name, function in vars(inspect.getmodule(body)).items()
+        if inspect.isfunction(function)
+        and not name.startswith("_")
         and list(function.__annotations__) == ["ctx", "body", "return"]
         and function.__annotations__["body"] in (body, body.__name__)
     ]

@@ -79,7 +79,11 @@ CALLS = {
 }
 UNWANTED_IN_CALL = {
     "run": (*UNWANTED_IN_PYTHON, "chainsim.studies", "chainsim.processes", "chainsim.testing"),
-    "cluster": (*UNWANTED_IN_PYTHON, "chainsim.processes.deployed.reading"),
+    "cluster": (
+        *UNWANTED_IN_PYTHON,
+        "chainsim.processes.deployed.reading",
+        "chainsim.runs.new_folder",
+    ),
 }
 
 BROWSING = ["chainsim.Run.chain", "chainsim.testing.Cluster.programme"]
