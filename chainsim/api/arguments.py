@@ -31,15 +31,15 @@ def load_with_warnings(
     """Loads a scenario, and warns the API's caller of doubtful data."""
     read: list[FileSummary | str] = []
     loaded = loading.load(source, changes, seed, command=command, to_run=to_run, report=read.append)
-    warn_of(read, stacklevel=4)
+    warn_of(read)
     return loaded, [item for item in read if not isinstance(item, str)]
 
 
-def warn_of(read: Iterable[FileSummary | str], stacklevel: int = 3) -> None:
+def warn_of(read: Iterable[FileSummary | str]) -> None:
     """Issues each distinct warning among the reports of loading once, at the API's caller."""
     doubtful = (item for item in read if isinstance(item, str) or item.run_warnings)
     for text in dict.fromkeys(item if isinstance(item, str) else str(item) for item in doubtful):
-        warn_of_scenario(text, stacklevel)
+        warn_of_scenario(text)
 
 
 def whole_number(name: str, value: object, maximum: int) -> int:

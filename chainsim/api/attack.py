@@ -11,6 +11,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim import __version__
+from chainsim.api.attributes import explains_mistakes
 from chainsim.explore.sweep.executors import OnFallback, workers
 from chainsim.report.templates import environment
 from chainsim.runs.idle_cost import long_test_warning
@@ -124,6 +125,7 @@ class AttackJob:
         return wording
 
 
+@explains_mistakes
 class AttackTest:
     """The result of ``attack``: what a coalition of validators can do, and the remedy."""
 

@@ -21,6 +21,7 @@ from chainsim.api.arguments import (
     whole_number,
 )
 from chainsim.api.attack import AttackJob, AttackTest
+from chainsim.api.attributes import explains_mistakes
 from chainsim.api.findings import Observer
 from chainsim.api.loading import Source
 from chainsim.api.results import Sweep, Variation, VariationInterrupted
@@ -45,6 +46,7 @@ from scenarios.support import shell
 __all__ = ["attack", "load", "open_run", "run", "stress", "sweep", "vary"]
 
 
+@explains_mistakes
 def vary(
     scenario: Source,
     values: Mapping[str, Iterable[object]],
@@ -87,12 +89,12 @@ def vary(
         repeat = partial(variants.command, start, fixed, seeded=is_seeded)
         ranking = runs.ranking(asks_screening=screen)
         if gap := unchecked_runs(ranking):
-            warn_of([gap], stacklevel=4)
+            warn_of([gap])
         return Variation(runs.rows, given, ranking, repeat if name else lambda _row: None)
 
     def warn_of_size(variants: Variants) -> None:
         if not screen and (warning := variants.long_run_warning(seeds, jobs)):
-            warn_of([warning], stacklevel=5)
+            warn_of([warning])
 
     with commands.temporary_permissions():
         texts = [(path, list(choices)) for path, choices in varied.items()]
@@ -120,6 +122,7 @@ def _keeping(runs: Runs, result: Callable[[], Variation]) -> Iterator[None]:
         raise
 
 
+@explains_mistakes
 def attack(
     scenario: Source,
     who: str | Iterable[str],
@@ -140,6 +143,7 @@ def attack(
     return AttackTest(job.save(), job.folder)
 
 
+@explains_mistakes
 def stress(
     scenario: Source,
     settings: Settings = (),
@@ -188,6 +192,7 @@ def stress(
         return result()
 
 
+@explains_mistakes
 def sweep(
     scenario: Source,
     settings: Settings = (),

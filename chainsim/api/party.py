@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import warnings
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from functools import cached_property, partial
@@ -12,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, Self, TypeVar
 
 import trio
 
-from chainsim.api.attributes import PARTY_GROUPS, refuse_unknown
+from chainsim.api.attributes import PARTY_GROUPS, explains_mistakes, refuse_unknown
 from chainsim.processes.deployed import outcomes, reading
 from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.deployed.intents import Result
@@ -20,6 +19,7 @@ from chainsim.processes.deployed.orders import Order, order_of, orders_of, read_
 from chainsim.processes.deployed.shared_client import SharedClient, connected
 from chainsim.processes.deployed.submit import OperatorClient, submit
 from chainsim.processes.deployed.turns import NoTurn, turns_of
+from chainsim.support.advisories import warn
 from chainsim.support.exit_codes import Refused, require_real_nodes
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.values.units import UnitError, parse_duration
@@ -110,6 +110,7 @@ class _DeployedParty:
         return orders_of(self._folder, items)
 
 
+@explains_mistakes
 class Party(_DeployedParty):
     """The party that owns a deployment folder. Each call connects, and blocks until it is done.
 
@@ -196,6 +197,7 @@ class Party(_DeployedParty):
         return results
 
 
+@explains_mistakes
 class AsyncParty(_DeployedParty):
     """``Party`` for trio: ``async with AsyncParty(folder) as party`` stays connected.
 
@@ -272,7 +274,7 @@ class AsyncParty(_DeployedParty):
 def _warn(orders: Iterable[Order]) -> None:
     for order in orders:
         for warning in order.warnings:
-            warnings.warn(warning, stacklevel=4)
+            warn(warning)
 
 
 def _is_inside_trio() -> bool:

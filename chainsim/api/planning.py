@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Iterable, Mapping
 from datetime import timedelta
 from numbers import Integral
@@ -15,6 +14,7 @@ from chainsim.api.arguments import (
     time_limit_s,
     whole_number,
 )
+from chainsim.api.attributes import explains_mistakes
 from chainsim.api.capacity import Capacity, search
 from chainsim.api.costs import Costs, price
 from chainsim.api.loading import Source
@@ -23,9 +23,11 @@ from chainsim.api.values import Settings, as_text, overrides
 from chainsim.protocols.external import commands
 from chainsim.studies.planning.trades import Kind
 from chainsim.studies.planning.variation import Point
+from chainsim.support.advisories import warn
 from scenarios.schema import Scenario
 
 
+@explains_mistakes
 def seats(
     scenario: Source,
     settings: Settings = (),
@@ -46,10 +48,11 @@ def seats(
         loaded, _ = load_with_warnings(scenario, overrides(settings), None, command, to_run=False)
         found = Seats(loaded, *changes)
     for warning in found.warnings:
-        warnings.warn(warning, stacklevel=2)
+        warn(warning)
     return found
 
 
+@explains_mistakes
 def costs(
     scenario: Source,
     settings: Settings = (),
@@ -66,13 +69,14 @@ def costs(
     volume = None if trades is None else f"{trades}{'/day' * isinstance(trades, Integral)}"
     with commands.temporary_permissions():
         loaded, _ = load_with_warnings(scenario, overrides(settings), None, command)
-        loaded = loading.for_full_runs(loaded, lambda text: warnings.warn(text, stacklevel=4))
+        loaded = loading.for_full_runs(loaded, warn)
         source = f"the scenario {loaded.name}"
         if loaded.expect.checks:
-            warnings.warn("expect.checks is not applied; chainsim.run applies it", stacklevel=2)
+            warn("expect.checks is not applied; chainsim.run applies it")
         return price(loaded, source, volume, kind, years, market_hours, business_days)
 
 
+@explains_mistakes
 def capacity(
     scenario: Source,
     path: str,

@@ -21,6 +21,7 @@ from chainsim.api import loading
 from chainsim.api.arguments import (
     load_with_warnings,
 )
+from chainsim.api.attributes import explains_mistakes
 from chainsim.api.loading import Source
 from chainsim.api.run_outcome import Run
 from chainsim.api.values import Settings, as_text, overrides
@@ -36,6 +37,7 @@ from scenarios.reading.by_hand import DURATION, RATE, SANDBOX
 from scenarios.schema import Scenario
 
 
+@explains_mistakes
 def load(
     scenario: Source,
     settings: Settings = (),
@@ -53,6 +55,7 @@ def load(
         return load_with_warnings(scenario, overrides(settings), seed, command, to_run=False)[0]
 
 
+@explains_mistakes
 def run(
     scenario: Source | None = None,
     settings: Settings = (),
@@ -116,6 +119,7 @@ def _run(
     return Run(scenario, summary, files, result, inputs)
 
 
+@explains_mistakes
 def open_run(run: str | os.PathLike[str] = run_folder.LAST) -> Run:
     """Opens a stored run without running anything: its folder, or in ``runs/`` a prefix of its
     name or ``@last``."""

@@ -7,6 +7,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from chainsim.api.attributes import explains_mistakes
 from chainsim.api.ledger_tables import Ledger, not_recorded
 from chainsim.api.table import Table, as_html, without_math
 from chainsim.chain.schema import NO_LEDGER
@@ -75,6 +76,7 @@ class Outcome:
         )
 
 
+@explains_mistakes
 class Run(Outcome):
     """A fresh or stored run. Tables are read on first use; times are virtual microseconds.
 

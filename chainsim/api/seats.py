@@ -9,6 +9,7 @@ from typing import Any, Final
 import msgspec
 from msgspec.structs import replace
 
+from chainsim.api.attributes import explains_mistakes
 from chainsim.api.table import Table
 from chainsim.results.figures.validators.coalitions import (
     cities_needed,
@@ -34,6 +35,7 @@ from scenarios.tables.reliability_spec import ADDED_PREFIX, OVERRIDES, Reliabili
 from scenarios.tables.table import ROLES
 
 
+@explains_mistakes
 class Seats:
     """The result of ``seats`` for the ``current`` validator set and any ``changed`` one."""
 

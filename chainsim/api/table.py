@@ -9,6 +9,7 @@ from importlib import import_module
 from itertools import islice
 from typing import Any, Final, NoReturn
 
+from chainsim.api.attributes import explains_mistakes
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.columns import aligned
 from chainsim.support.text.foreign import harmless
@@ -17,6 +18,7 @@ SHOWN_ROWS: Final = 20
 SHOWN_CHARACTERS: Final = 120
 
 
+@explains_mistakes
 class Table(dict[str, list[Any]]):
     """Named columns of equal length, for ``pandas.DataFrame(table)``.
 

@@ -5,12 +5,16 @@ Programs and tests that passed under that filter with an earlier release must st
 
 from __future__ import annotations
 
+import inspect
 import warnings
 from collections.abc import Callable
 from functools import partial
-from typing import Any
+from typing import Any, Final, NamedTuple
 
 from scenarios.errors import Advisory
+
+_NOT_USERS: Final = ("chainsim.", "contextlib", "collections", "trio.")
+"""The prefixes of the modules that can stand between a warning and the line that it is about."""
 
 
 class ScenarioWarning(UserWarning):
@@ -31,9 +35,33 @@ class Untested(UserWarning):
     ``check()`` saw a violation of safety, or no new process could repeat the run of a ``Node``."""
 
 
-def advise(warning: Warning, stacklevel: int) -> None:
-    """Issue a warning, which is raised only if a filter names its own class."""
-    _issue(type(warning), partial(warnings.warn, warning, stacklevel=stacklevel + 2))
+class Caller(NamedTuple):
+    """The line of a test or script that called chainsim."""
+
+    file: str
+    line: int
+    stacklevel: int
+    """For a call of ``warnings.warn`` in the function that has asked for the caller."""
+
+
+def caller() -> Caller:
+    """The innermost line on the stack that is the user's."""
+    frame, level = inspect.currentframe(), 0
+    assert frame is not None
+    while frame.f_back and frame.f_globals.get("__name__", "").startswith(_NOT_USERS):
+        frame = frame.f_back
+        level += 1
+    return Caller(frame.f_code.co_filename, frame.f_lineno, level)
+
+
+def warn(text: str) -> None:
+    """Issue an ordinary warning at the user's line."""
+    warnings.warn(text, stacklevel=caller().stacklevel)
+
+
+def advise(warning: Warning) -> None:
+    """Issue a warning at the user's line. It is raised only if a filter names its own class."""
+    _issue(type(warning), partial(warnings.warn, warning, stacklevel=caller().stacklevel + 1))
 
 
 def advise_at(warning: Warning, file: str, line: int) -> None:
@@ -72,9 +100,9 @@ def exempt_from_blanket_error(category: type[Warning]) -> None:
             return
 
 
-def warn_of_scenario(text: str, stacklevel: int) -> None:
+def warn_of_scenario(text: str) -> None:
     """Issue a warning of the loader as a Python warning."""
     if isinstance(text, Advisory):
-        advise(ScenarioWarning(text), stacklevel + 1)
+        advise(ScenarioWarning(text))
     else:
-        warnings.warn(text, stacklevel=stacklevel + 1)
+        warn(text)

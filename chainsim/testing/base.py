@@ -105,7 +105,7 @@ def _warn_of_unused_members(variant: type) -> None:
 def _warn(item: FileSummary | str) -> None:
     """Raise the loader's warnings as Python warnings."""
     for text in [item] if isinstance(item, str) else item.run_warnings:
-        warn_of_scenario(text, stacklevel=2)
+        warn_of_scenario(text)
 
 
 def _text(n: object) -> str:

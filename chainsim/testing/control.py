@@ -7,14 +7,13 @@ in the order of the calls. ``run_for``, ``run_until`` and ``settle`` advance tim
 from __future__ import annotations
 
 import os
-import warnings
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
-from chainsim.api.attributes import refuse_unknown
+from chainsim.api.attributes import explains_mistakes, refuse_unknown
 from chainsim.checks.base import moment
 from chainsim.report.wording.complaints import complaints
 from chainsim.results.figures.run_result import RunResult
@@ -29,6 +28,7 @@ from chainsim.results.judging.outcome import is_named
 from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.recording import Recording
 from chainsim.runs.settings import world_settings
+from chainsim.support.advisories import warn
 from chainsim.support.output_files import write_file
 from chainsim.testing import black_box, used_clusters, verdict
 from chainsim.testing.durations import Duration, duration_us
@@ -83,6 +83,7 @@ class NotReached(ClusterFailure):
     """A wait for the network timed out; the message gives the facts of the stall."""
 
 
+@explains_mistakes
 class Cluster(MessageRules):
     """A simulated network under a test's control; create one with ``chainsim.testing.cluster``."""
 
@@ -200,7 +201,7 @@ class Cluster(MessageRules):
             self._stepper.rebuild()
         self._simulation.measurement.names = self._recording.live.planner.names
         if warning := self._recording.warning(self._recording.verbs[-1]):
-            warnings.warn(warning, stacklevel=6)
+            warn(warning)
         self._run(at_us)
 
     def _require_running(self) -> None:

@@ -1,13 +1,11 @@
 """The usage errors of the test kit. Failures of a protocol are in ``control``."""
 
-import inspect
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from functools import wraps
 from typing import ParamSpec, TypeVar
 
+from chainsim.api.attributes import explaining_keywords
 from chainsim.support.exit_codes import Refused
-from scenarios.errors import did_you_mean
 from scenarios.verbs.spec import VerbError
 
 P = ParamSpec("P")
@@ -32,20 +30,9 @@ class UnknownArgument(WrongUse, TypeError):
 
 
 def explains_unknown_arguments(create: Callable[P, T]) -> Callable[P, T]:
-    """Makes a factory of clusters name ``settings`` when it gets an unknown keyword."""
-    known = inspect.signature(create).parameters
-
-    @wraps(create)
-    def call(*arguments: P.args, **options: P.kwargs) -> T:
-        for name in options:
-            if name not in known:
-                raise UnknownArgument(
-                    f'unknown argument "{name}"{did_you_mean(name, known)}\n'
-                    'Give the fields of a scenario as settings={"consensus.window": 16}'
-                )
-        return create(*arguments, **options)
-
-    return call
+    """Makes a factory of clusters name ``settings`` too when it gets an unknown keyword."""
+    advice = 'Give the fields of a scenario as settings={"consensus.window": 16}'
+    return explaining_keywords(create, UnknownArgument, advice)
 
 
 def ungrouped(error: BaseException) -> BaseException:

@@ -10,7 +10,9 @@ from typing import Any, Final, Self
 
 from msgspec.structs import replace
 
+from chainsim.api.attributes import explains_mistakes
 from chainsim.runs.recording import ended
+from chainsim.support.advisories import caller
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.faults import (
     check_fault,
@@ -23,7 +25,7 @@ from chainsim.testing.faults import (
 )
 from chainsim.testing.oversights import Oversight
 from chainsim.testing.time_operations import TimeOperations
-from chainsim.testing.untested import caller, warn_untested
+from chainsim.testing.untested import warn_untested
 from nodes.byzantine.users import Attack
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.membership import VERB_OF, verb_table
@@ -35,6 +37,7 @@ _NOBODY: Final = -2
 _OWN_TIMING: Final = "it has no end, or its own timing. Most faults take a duration, as for_"
 
 
+@explains_mistakes
 class Injected:
     """A fault that a test injected. ``with`` heals it after the block, unless that raises."""
 

@@ -10,8 +10,8 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.expectations import tolerated
 from chainsim.results.judging.outcome import SAFETY_KINDS
 from chainsim.runs.build import Simulation
+from chainsim.support.advisories import Caller, caller
 from chainsim.support.text.quantities import seconds
-from chainsim.testing.untested import Caller, caller
 
 Oversight = tuple[Caller, str]
 """The line of the test that gets a warning, and the text."""

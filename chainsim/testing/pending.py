@@ -6,6 +6,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.api.attributes import explains_mistakes
 from chainsim.checks.results import Outcome, outcome_of
 from chainsim.processes.deployed import outcomes
 from chainsim.processes.deployed.intents import Intent, Result, is_conflict
@@ -35,6 +36,7 @@ def readable(stepper: Stepper, result: Result, sent: Submission) -> Result:
     return replace(result, detail=refusals.readable(result.detail, sent))
 
 
+@explains_mistakes
 class Pending:
     """A transaction or a verb that was sent. It stays valid when the run is executed again."""
 

@@ -59,7 +59,7 @@ def check_in_new_process(host: ObjectHost, transcript: Transcript) -> str:
         _compare_new_processes(host, transcript)
     except _NotRepeated as reason:
         text = f"{host.protocol} was not tested for determinism in a new process, because {reason}"
-        advise(Untested(text), stacklevel=1)
+        advise(Untested(text))
         return str(reason)
     return ""
 

@@ -59,7 +59,7 @@ def warn_if_unjudged(names: Iterable[str], checks: Sequence[CheckResult | CheckL
         meant = [check for check in checks if is_named(name, check.name, check.kind)]
         if not (_is_limit(name) or any(check.judged for check in meant)):
             reason = meant[0].detail if meant else "it does not apply to this run"
-            advise(NoVerdict(f'the check "{name}" has no verdict: {reason}'), stacklevel=3)
+            advise(NoVerdict(f'the check "{name}" has no verdict: {reason}'))
 
 
 def warn_if_missed(lines: Iterable[ExpectationLine]) -> None:
@@ -67,7 +67,7 @@ def warn_if_missed(lines: Iterable[ExpectationLine]) -> None:
     for line in lines:
         if line.missed:
             text = f"{line.title}: wanted {line.shown.wanted}, got {line.shown.got}"
-            advise(MissedExpectation(text), stacklevel=3)
+            advise(MissedExpectation(text))
 
 
 def _valid_limit(text: str, scenario: Scenario) -> ExpectMetric:

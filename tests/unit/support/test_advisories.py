@@ -9,7 +9,7 @@ from scenarios.errors import Advisory
 
 def test_a_blanket_filter_shows_an_advisory_at_its_caller_and_does_not_raise_it():
     with warnings.catch_warnings(record=True, action="error") as caught:
-        warn_of([Advisory("doubt")], stacklevel=2)
+        warn_of([Advisory("doubt")])
     assert [(each.category, each.filename) for each in caught] == [(ScenarioWarning, __file__)]
 
 
