@@ -194,7 +194,7 @@ def pytest_runtest_setup() -> None:
 
 
 @pytest.hookimpl(trylast=True)
-def pytest_runtest_call() -> None:
+def pytest_runtest_call(item: pytest.Item) -> None:
     """Warns of what a test has overlooked. pytest comes here only after the test has passed."""
     if "chainsim.testing" in sys.modules:
         from chainsim.testing import used_clusters

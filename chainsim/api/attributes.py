@@ -29,16 +29,15 @@ VALUE_MODULES: Final = (
     *("chainsim.chain.", "chainsim.checks.base", "chainsim.checks.context", "chainsim.results."),
     *("chainsim.explore.sweep.", "chainsim.processes.deployed.", "chainsim.studies."),
     *("chainsim.simulation.meter", "chainsim.simulation.status", "chainsim.support.text.moments"),
-    *("chainsim.testing.", "chainsim.trace.records", "consensus.common.replica"),
-    *("consensus.messages.", "consensus.pbft.log", "consensus.records", "consensus.types"),
-    *("nodes.block", "nodes.durable", "nodes.store_file", "nodes.wal"),
-    *("nodes.ledger.outcomes.", "nodes.ledger.values.receipts"),
-    *("scenarios.faults.", "scenarios.market.genesis_spec", "scenarios.schema"),
-    *("scenarios.tables.", "scenarios.user_code.users_checks", "scenarios.workload."),
+    *("chainsim.testing.messages", "chainsim.testing.orders", "chainsim.testing.statements"),
+    *("chainsim.trace.records", "consensus.common.replica", "consensus.messages."),
+    *("consensus.pbft.log", "consensus.records", "nodes.block", "nodes.durable", "nodes.wal"),
+    *("nodes.ledger.outcomes.", "nodes.ledger.values.receipts", "nodes.store_file"),
+    *("scenarios.schema", "scenarios.user_code.users_checks"),
 )
 """The prefixes of the modules whose structs and named tuples users get. A ``__getattr__`` slows
-every read of an attribute under Python 3.11, so the inner state of a node has none."""
-OTHER_VALUES: Final = ("AgreedChain", "Committee", "Measures", "Replica")
+every read of an attribute under Python 3.11, so the inner state of a run has none."""
+OTHER_VALUES: Final = ("AgreedChain", "Measures", "Replica")
 """The ordinary classes in these modules that users get too."""
 
 _texts: Final[dict[tuple[type, str], str]] = {}
