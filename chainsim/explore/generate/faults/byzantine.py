@@ -10,6 +10,7 @@ import msgspec
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import drawn_kinds, message_types
 from chainsim.explore.generate.model import FaultModel, behaviours_of, cast_of, drawn_as, possible
+from consensus.declaration import Declaration
 from consensus.messages import FetchProof, Request
 from consensus.messages.proofs import (
     BalanceProof,
@@ -77,7 +78,7 @@ def draw_hostile(draw: Draw) -> list[Fault]:
     if draw.budget < 1 or not draw.stream.chance(draw.model.byzantine):
         return []
     byzantine = [_byzantine(draw) for _ in range(draw.stream.between(1, draw.budget))]
-    joint = _coalition_behaviours(draw)
+    joint = coalition_behaviours(draw.model, draw.cast.protocol)
     chance = COALITIONS * len(joint)
     if joint and len(byzantine) > 1 and draw.later is not None and draw.later.chance(chance):
         members = draw.ordered([id_ for fault in byzantine for id_ in fault.selectors()])
@@ -85,10 +86,26 @@ def draw_hostile(draw: Draw) -> list[Fault]:
     return byzantine
 
 
-def _coalition_behaviours(draw: Draw) -> tuple[str, ...]:
+def draw_attack(draw: Draw, behaviour: str) -> list[Fault]:
+    """Like ``draw_hostile``, but the first Byzantine validator has ``behaviour``. If that can be
+    shared, the whole budget may go to a coalition."""
+    if draw.budget < 1:
+        return []
+    traits = traits_of(behaviour)
+    needs_coalition = traits.SAMPLING.drawn is Drawn.IN_COALITION
+    if draw.budget > 1 and traits.SHARES_KEYS and (needs_coalition or draw.stream.chance(PPM // 2)):
+        members = [draw.make_byzantine(_leading(draw, behaviour))["node"]]
+        members += [draw.make_byzantine()["node"] for _ in range(draw.budget)]
+        return [ByzantineFault(nodes=draw.ordered(members), behaviour=behaviour)]
+    others = draw.stream.below(draw.budget)
+    id_ = draw.make_byzantine(_leading(draw, behaviour))["node"]
+    return [draw_behaviour(draw, behaviour, id_), *(_byzantine(draw) for _ in range(others))]
+
+
+def coalition_behaviours(model: FaultModel, protocol: Declaration) -> tuple[str, ...]:
     """The behaviours that all Byzantine validators may have together, with shared keys."""
-    allowed = behaviours_of(draw.model)
-    fitting = possible(allowed, draw.cast.protocol)
+    allowed = behaviours_of(model)
+    fitting = possible(allowed, protocol)
     if drawn_as(Drawn.SOMETIMES, allowed):  # otherwise the user has asked for particular others
         fitting += drawn_as(Drawn.IN_COALITION, BEHAVIOURS)
     return tuple(name for name in fitting if traits_of(name).SHARES_KEYS)

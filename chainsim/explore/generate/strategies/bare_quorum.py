@@ -39,10 +39,13 @@ DESERTIONS: Final = (0, 2, 4, 8, 14)
 laggard votes; before a late one, new checkpoints overtake its transfer."""
 
 
-def draw_bare_quorum(base: Scenario, model: FaultModel, seed: int) -> Scenario | None:
-    """Return such a run for some seeds, if the base and the model allow it; otherwise None."""
+def draw_bare_quorum(
+    base: Scenario, model: FaultModel, seed: int, offered_ppm: int = PPM
+) -> Scenario | None:
+    """Return such a run for some seeds, if the base and the model allow it; otherwise None.
+    ``offered_ppm`` is the share of all seeds for which this function is called."""
     stream = Stream(seed, "explore/bare-quorum")
-    if not stream.chance(CHANCE) or not _is_allowed(base, model):
+    if not stream.chance(min(PPM, CHANCE * PPM // offered_ppm)) or not _is_allowed(base, model):
         return None
     # Small validator sets pay for the additional blocks.
     sizes = model.sizes and (min(stream.pick(model.sizes) for _ in range(3)),)

@@ -12,6 +12,7 @@ from chainsim.explore.generate.bursts import around_traffic
 from chainsim.explore.generate.declared import admitted, swept
 from chainsim.explore.generate.environment import draw_environment, with_faults, with_steady_traffic
 from chainsim.explore.generate.faults.byzantine import (
+    draw_attack,
     draw_hostile,
     with_minimal_deviations,
 )
@@ -43,6 +44,7 @@ from chainsim.explore.generate.faults.rare_faults import (
 )
 from chainsim.explore.generate.faults.reconfiguration import with_joiner, with_licences
 from chainsim.explore.generate.faults.recovery import draw_recovery
+from chainsim.explore.generate.faults.rotation import Turn, turn_of
 from chainsim.explore.generate.faults.view_changes import draw_view_changes
 from chainsim.explore.generate.limits import slows_transfers
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, cast_of, drawn_as
@@ -77,13 +79,16 @@ def random(base: Scenario, model: FaultModel, seed: int) -> Scenario:
 def swarm(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Draw faults from a random subset of kinds (Groce et al., "Swarm Testing", ISSTA 2012).
 
-    One kind can mask another: a crash may hide the effect of a bad link. Some seeds draw a run
-    of ``bare_quorum`` instead.
+    One kind can mask another: a crash may hide the effect of a bad link. The attacks come in turn,
+    and some of the seeds between them draw a run of ``bare_quorum`` instead.
     """
     stream, model = Stream(seed, "explore/swarm"), admitted(model, swept(base, model))
-    if bare := draw_bare_quorum(base, model, seed):
+    turn = turn_of(base, model, seed)
+    if turn is not None and turn.attack:
+        model = turn.model
+    elif bare := draw_bare_quorum(base, model, seed, PPM - (turn.share_ppm if turn else 0)):
         return bare
-    return _drawn(base, narrowed(model, stream), seed, stream, model)
+    return _drawn(base, narrowed(model, stream), seed, stream, model, turn)
 
 
 @around_traffic
@@ -117,7 +122,12 @@ def _random_subset(items: tuple[str, ...], stream: Stream) -> tuple[str, ...]:
 
 
 def _drawn(
-    base: Scenario, model: FaultModel, seed: int, stream: Stream, full: FaultModel
+    base: Scenario,
+    model: FaultModel,
+    seed: int,
+    stream: Stream,
+    full: FaultModel,
+    turn: Turn | None = None,
 ) -> Scenario:
     """Return ``base`` with random faults from ``model``; multi-fault patterns use ``full``."""
     scenario = draw_environment(base, model, seed, stream)
@@ -126,7 +136,8 @@ def _drawn(
     draw = Draw(stream, cast, model, rare, later)
     budget = Budget(scenario)
     draw.budget = min(draw.budget, budget.spare)
-    faults = _faults(draw)
+    faults = _attackers(draw, turn)
+    faults += _faults(draw)
     crashes: list[Fault] = []
     if not budget.earliest_us:  # a smaller window would change the run before then
         recovery = with_own_stream(draw, seed, "recovery", full)
@@ -166,13 +177,16 @@ def _drawn(
     return with_outsider(with_own_stream(draw, seed, "outsider", full), faulty)
 
 
+def _attackers(draw: Draw, turn: Turn | None) -> list[Fault]:
+    if turn is None:
+        return draw_hostile(draw) if BYZANTINE in drawn_kinds(draw.model) else []
+    return draw_attack(draw, turn.attack) if turn.attack else []
+
+
 def _faults(draw: Draw) -> list[Fault]:
     model, stream = draw.model, draw.stream
-    kinds = list(drawn_kinds(model))
+    kinds = [kind for kind in drawn_kinds(model) if kind != BYZANTINE]
     faults: list[Fault] = []
-    if BYZANTINE in kinds:
-        kinds.remove(BYZANTINE)
-        faults += draw_hostile(draw)
     count = stream.between(model.min_faults, model.max_faults)
     if not kinds or len(draw.cast.ids) < 2:
         return faults
