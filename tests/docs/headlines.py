@@ -11,10 +11,10 @@ from tools.acceptance import unseen
 
 VALIDATION = "docs/reference/validation.md"
 SENTENCES = """\
-- `chainsim explore` found {found} planted consensus bugs that were not used to develop it
+- `chainsim explore` found {found} bugs that were planted in three protocols not used to develop it
   (version {bugs_version}, [method](docs/internals/testing.md#the-default-search)).
-- Simulated median confirmation times were {latency} of those of etcd and BFT-SMaRt on a lightly
-  loaded testbed (version {testbed_version}, [method]({testbed})).
+- **Under light load,** the models of Raft and PBFT predicted the median latencies of etcd and BFT-SMaRt
+  {latency} (version {testbed_version}, [method]({testbed})).
 """
 
 

@@ -19,8 +19,8 @@ from tests.unit.cli.stress_market import MARKET
 pytestmark = pytest.mark.slow
 
 FINDS_A_BUG = "--stop-on-failure"
-RUN_ELSEWHERE = ("make run", FINDS_A_BUG, "--real")
-"""The tests of shipped scenarios, of HotStuff and of real processes run these commands."""
+RUN_ELSEWHERE = ("make run", FINDS_A_BUG, "--real", "--duration 2s")
+"""The tests of shipped scenarios, HotStuff, real processes and the pages run these commands."""
 EXIT_CODES = {FINDS_A_BUG: 3, "--live": 130}
 """The codes other than 0, by a command's last word. The user quits the dashboard early."""
 README = (ROOT / "README.md").read_text("utf-8")
@@ -73,7 +73,7 @@ def test_every_readme_command_ends_as_the_page_says(tmp_path: Path) -> None:
     for command in sized(short, commands()):
         code, output = run(command, session)
         assert code == EXIT_CODES.get(command.split()[-1], 0), f"{command}\n{output}"
-        if command.startswith("chainsim run") and "--live" not in command:
+        if command.startswith("chainsim run") and not {"--live", "--rate"} & set(command.split()):
             assert "✓ everything holds" in output, f"{command}\n{output}"
 
 

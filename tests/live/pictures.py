@@ -68,14 +68,14 @@ SHOTS = (
     Shot(
         "dashboard",
         (130, 42),
-        ("run", "programme", "--live"),
+        ("run", "programme", "--fault", "crash node=primary at=20s for=10s", "--live"),
         (
-            (" g30\r", ("PAUSED", ":30.000000")),
+            (" g33\r", ("PAUSED", ":33.000000")),
             (":byzantine exchange-b conflicting-votes\r", ("conflicting-votes from", "q quit")),
-            ("g35\r", (":35.000000", "‼ cheats")),
+            ("g38\r", (":38.000000", "‼ cheats")),
             ("\x1b", ("q quit",)),
         ),
-        "chainsim run programme --live: Exchange B votes for two versions of each block",
+        "chainsim run programme --live: the leader has crashed, and now Exchange B cheats",
     ),
     Shot(
         "dashboard-split",
