@@ -32,6 +32,7 @@ EVENTS: Final[dict[str, tuple[str, ...]]] = {
 A validator's event is seen only once it is durable. To inject a fault before the fsync, use
 ``when``.
 """
+OF_CLIENTS: Final = ("submitted", "final")
 
 
 class Filters(NamedTuple):
@@ -113,11 +114,12 @@ class Watch(msgspec.Struct):
     left: int
 
     def __call__(self, record: Record) -> bool:
-        if self._matches(record):
+        if self.matches(record):
             self.left -= 1
         return self.left <= 0
 
-    def _matches(self, record: Record) -> bool:
+    def matches(self, record: Record) -> bool:
+        """Whether a record is an occurrence of the event that passes the filters."""
         node, view, sequence, height = self.filters
         nodes = record.nodes if isinstance(record, records.FaultChanged) else (record.node,)
         if node is not None and node not in nodes:

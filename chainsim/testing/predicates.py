@@ -40,7 +40,7 @@ class Predicates:
         """Warn once for a predicate or filter whose answer is true only because of its type."""
         if isinstance(answer, bool) or function in self._warned:
             return
-        if remedy := _remedy_if_always_true(answer):
+        if remedy := _remedy_if_always_true(function, answer):
             self._warned.append(function)
             kind = type(answer).__name__
             warn_untested(f"{name_of(function)} returns a {kind}, which counts as true: {remedy}")
@@ -76,7 +76,12 @@ class Predicates:
             raise WrongUse("a predicate may only read the cluster: move this call into the test")
 
 
-def _remedy_if_always_true(answer: object) -> str:
+def _remedy_if_always_true(function: object, answer: object) -> str:
+    if isinstance(answer, str):
+        # `x == "a" or "b"` returns its own literal. A text that it has read may well be empty.
+        literals = getattr(getattr(function, "__code__", None), "co_consts", ())
+        is_literal = answer in literals and "" not in literals
+        return f'compare it, as in `x in ("…", "{answer}")`' if is_literal else ""
     hides_false = isinstance(answer, list | tuple | set) and any(it is False for it in answer)
     if hides_false and isinstance(answer, tuple):
         return "write `and` or `or` in place of the comma, or use all(...) or any(...)"

@@ -10,17 +10,18 @@ from typing import Any, Self
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.recording import Recording
+from chainsim.support.text.quantities import seconds
 from chainsim.testing import black_box, used_clusters
 from chainsim.testing.durations import Duration, duration_us
 from chainsim.testing.errors import WrongUse
-from chainsim.testing.events import EVENTS, Filters, Watch, warn_of_ignored_filters
+from chainsim.testing.events import EVENTS, OF_CLIENTS, Filters, Watch, warn_of_ignored_filters
 from chainsim.testing.oversights import Oversight, Oversights
 from chainsim.testing.predicates import Predicates, require_function
 from chainsim.testing.readings import Readings
 from chainsim.testing.truth import guarded_run
 from chainsim.testing.untested import warn_untested
 from chainsim.trace.records import Record
-from scenarios.errors import did_you_mean
+from scenarios.errors import nearest
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
 
@@ -93,10 +94,12 @@ class TimeOperations(Readings, ABC):
     def _run_to_event(self, event: str, filters: Filters, count: int, within_us: int) -> None:
         events = (*EVENTS, *self._simulation.context.protocol.milestones)
         if event not in events:
-            raise WrongUse(f'unknown event "{event}"{did_you_mean(event, events)}')
+            listed = ", ".join(sorted(set(events)))
+            raise WrongUse(f'unknown event "{event}"{nearest(event, events)}\n  events: {listed}')
         if filters.node is not None:
             filters = filters._replace(node=self._host(filters.node).id)
         watch = Watch(event, filters, count)
+        earlier_records = len(self._stepper.history.records)
         if self._run_to_record(watch, self.now_us + within_us):
             return
         if event == "final" and filters.sequence is not None and filters.height is None:
@@ -104,7 +107,14 @@ class TimeOperations(Readings, ABC):
                 f'for "final", sequence={filters.sequence} is the number that a client gave its '
                 f"request. To wait for a block, write height={filters.sequence}"
             )
-        raise self._not_reached(f"{watch} wasn't reached", within_us)
+        error = self._not_reached(f"{watch} wasn't reached", within_us)
+        earlier = [record for record in self.records[:earlier_records] if watch.matches(record)]
+        if earlier:
+            when = seconds(earlier[-1].at_us)
+            error.add_note(f"It last occurred at {when}, before this wait for the next one began.")
+        if event in OF_CLIENTS and filters.node and self._host(filters.node).kind != "client":
+            error.add_note(f'"{event}" occurs at a client. For a validator, wait for "executed".')
+        raise error
 
     def _run_to_condition(self, condition: Callable[[Self], bool], within_us: int) -> None:
         require_function(condition)

@@ -13,8 +13,8 @@ VALIDATION = "docs/reference/validation.md"
 SENTENCES = """\
 - `chainsim explore` found {found} bugs that were planted in three protocols not used to develop it
   (version {bugs_version}, [method](docs/internals/testing.md#the-default-search)).
-- **Under light load,** the models of Raft and PBFT predicted the median latencies of etcd and BFT-SMaRt
-  {latency} (version {testbed_version}, [method]({testbed})).
+- **Under light load,** the models of Raft and PBFT predicted the median latencies of etcd and
+  BFT-SMaRt {latency} (version {testbed_version}, [method]({testbed})).
 """
 
 

@@ -66,6 +66,7 @@ CALLS: dict[str, Callable[[Any], object]] = {
     "a generator": lambda c: (c.always(lambda _: (False for _ in "a")), c.run_for("1ms")),
     "a list": lambda c: c.run_until(lambda _: [False]),
     "a tuple.*comma": lambda c: (c.drop(lambda m: (m.to == "r3", True)), c.run_for("2s")),
+    "a str.*compare": lambda c: (c.drop(lambda m: m.to == "r3" or "r2"), c.run_for("2s")),
     "a coroutine": lambda c: c.run_until(never),
     "a method": lambda c: c.run_until(lambda c: c.reproduces),
     'submitted as "typo"': lambda c: c.code("typo"),

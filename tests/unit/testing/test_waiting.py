@@ -173,3 +173,17 @@ def test_every_private_name_that_is_read_from_trio_is_checked():
     private = {name for name in read if name.startswith("_") and not name.startswith("__")}
     checked = {name for path in trio_seed._ATTRIBUTES for name in path.split(".")}
     assert private - checked == {"_current_frames"}  # that one is Python's
+
+
+def test_a_time_out_says_that_the_event_is_past_or_belongs_to_a_client():
+    c = cluster()
+    c.crash("r1")
+    c.run_for("10ms")
+    c.restart("r1")
+    with pytest.raises(NotReached, match=r"It last occurred at 10 ms, before") as caught:
+        c.run_until("up", node="r1", within="10ms")
+    assert "still active" not in str(caught.value)
+    with pytest.raises(NotReached, match="occurs at a client"):
+        c.run_until("final", node="r1", within="10ms")
+    with pytest.raises(WrongUse, match=r"events: accused, .*state-transferred"):
+        c.run_until("caught-up")
