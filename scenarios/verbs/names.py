@@ -212,7 +212,8 @@ class Names:
             remedy = "; `license` opens an exchange's" if self.roles[name] == "vasp" else ""
             raise VerbError(field, f'"{name}" has no account{remedy}')
         if not owned:
-            raise VerbError(field, f'"{name}" has no account; give the party `balance = []`')
+            remedy = "give the party `balance = []` in genesis.parties"
+            raise VerbError(field, f'"{name}" has no account; {remedy}')
         funded = [id_ for id_ in owned if (id_, asset) in self._funded]
         # An exchange may hold its clients' assets in its own name, so a usual name goes first.
         candidates = [account_id(name, "bonds")] if asset in self.series else []

@@ -114,7 +114,7 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     max_abroad: ShareLimit | None = None
     """The percentage that owners abroad may hold, or ``none``."""
     max_share: ShareLimit | None = None
-    """The percentage that one investor may hold, or ``none``."""
+    """The percentage that one investor may hold, or ``none``. Banks and exchanges are exempt."""
     max_investors: Annotated[int, msgspec.Meta(ge=0, le=MAX_INVESTORS)] | Literal["none"] | None = (
         None
     )

@@ -17,7 +17,8 @@ from consensus.types import max_faulty, quorum_size
 
 
 class Node:
-    """One validator of a consensus protocol. A subclass overrides the ``on_`` handlers.
+    """One validator of a consensus protocol. A subclass overrides the ``on_`` handlers, and sets
+    ``fault_model = "crash"``, or else ``fault_model = "byzantine"`` and ``signers``.
 
     The nodes agree on the order of *tokens*, strings that stand for batches of client requests.
     chainsim supplies the network, clocks, disks, clients and ledger.

@@ -196,7 +196,7 @@ class _Reader:
             return {"amount": paid}
         if not series:
             first = next(iter(self._directory.series), "SERIES")
-            text = f"the row has a quantity, but names no security; if it is {first}"
+            text = f"no column `asset` names the security of this quantity; if it is {first}"
             raise OptionNeeded(text, record.line, defaults={"asset": first})
         if series in options.metals:
             return self._metal(record, series, code)
