@@ -46,6 +46,8 @@ class ValidatorState:
         """When the validator entered its current view; None during a view change."""
         self.left_us = -1
         """When the validator last started a view change."""
+        self.asked_us = 0
+        """When its operator last told the validator to leave its view."""
         rules = RoundTimeoutRange if context.protocol.rounds else TimeoutRange
         self.timeouts: Final = rules(context)
         self.accepted: dict[Sequence, int] = {}
@@ -124,6 +126,7 @@ class ClusterState:
         subscribe(Reached, self._on_pieces, (PIECES_FETCHED,))
         subscribe(Reached, self._on_stable, ("checkpoint-stable",))
         subscribe(Reached, self._on_view, VIEW_EVENTS)
+        subscribe(Reached, self._on_view_request, (records.VIEW_CHANGE_REQUESTED,))
         subscribe(Reached, self._on_proposal, ("pre-prepare-accepted", "committed"))
         subscribe(records.NodeChanged, self._on_process)
         subscribe(records.Disqualified, self._on_disqualified)
@@ -329,6 +332,10 @@ class ClusterState:
         state = self.validators[record.node]
         state.stable = record.sequence
         state.timeouts.window_moved(record.at_us)
+
+    def _on_view_request(self, record: Reached) -> None:
+        self._announce(record.at_us)
+        self.validators[record.node].asked_us = record.at_us
 
     def _on_view(self, record: Reached) -> None:
         state, now_us = self.validators[record.node], record.at_us

@@ -191,6 +191,8 @@ class Liveness(ClusterCheck):
             if connected_us is None or available_us is None:
                 continue
             start_us = max(since_us, connected_us, available_us, cluster.entry_ready_us(node))
+            # An operator can end any view, and so double the time-out that the bound rests on.
+            start_us = max((start_us, *(cluster.validators[it].asked_us for it in quorum.members)))
             due_us = start_us + cluster.bounds.shortest_us
             if due_us < now_us:
                 due_us = start_us + self._bound.progress_us(quorum, start_us, node)
