@@ -31,7 +31,8 @@ VALUE_MODULES: Final = (
     *("chainsim.simulation.meter", "chainsim.simulation.status", "chainsim.support.text.moments"),
     *("chainsim.testing.messages", "chainsim.testing.orders", "chainsim.testing.statements"),
     *("chainsim.trace.records", "consensus.common.replica", "consensus.messages."),
-    *("consensus.pbft.log", "consensus.records", "nodes.block", "nodes.durable", "nodes.wal"),
+    *("consensus.pbft.log", "consensus.records", "consensus.types"),
+    *("nodes.block", "nodes.durable", "nodes.wal"),
     *("nodes.ledger.outcomes.", "nodes.ledger.values.receipts", "nodes.store_file"),
     *("scenarios.schema", "scenarios.user_code.users_checks"),
 )

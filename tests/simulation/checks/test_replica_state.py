@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from chainsim.explore.generate.budget import Usage
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
@@ -95,7 +96,7 @@ def test_qbft_options_are_randomised_only_for_an_explore_base_that_sets_none() -
     found = variants("explore-base")
     assert found
     for scenario in found:
-        reboots = any(fault.REBOOTS for fault in scenario.faults)
-        assert scenario.consensus.qbft.remember_round or not reboots
+        # Without remember_round, each validator that restarts counts against f.
+        assert Usage(scenario).safety_margin >= 0
     assert not variants("explore-base", "consensus.qbft.gossip=false")
     assert not variants("quick")

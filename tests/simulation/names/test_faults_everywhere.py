@@ -160,6 +160,7 @@ def test_quorum_of_a_cluster_follows_its_protocol_its_setting_and_its_members():
         "link to=v1 loss=50% at=00:00:30 until=00:01",
     ],
 )
+@pytest.mark.filterwarnings("ignore:the fault .* did nothing")  # the clusters are only read
 def test_python_takes_the_text_of_the_option(line):
     expected = load("sandbox", [f"--fault={line}"]).faults
     assert api.load("sandbox", {"faults": line}).faults == expected

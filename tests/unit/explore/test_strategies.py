@@ -125,7 +125,7 @@ def test_an_equivocators_target_groups_sometimes_overlap() -> None:
 
 def test_swarm_uses_fewer_fault_kinds_per_run_than_random(monkeypatch) -> None:
     monkeypatch.setattr(timed, "draw_other_nodes", lambda _draw, _base, drawn: drawn)
-    monkeypatch.setattr(timed, "draw_bare_quorum", lambda _base, _model, _seed: None)
+    monkeypatch.setattr(timed, "draw_bare_quorum", lambda *_arguments: None)
     base = shipped_base()
     # A few faults rarely repeat a kind, under either strategy.
     model = msgspec.structs.replace(model_of(base), min_faults=12, max_faults=12)
