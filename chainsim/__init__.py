@@ -98,7 +98,8 @@ else:
         # Programs may use a moved package without importing it, if a run has imported it for them.
         if name in getattr(globals().get("_compat"), "MOVED", ()):
             return import_module(f"{__name__}.{name}")
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        names = f"it has: {', '.join(__all__)}; the test kit is chainsim.testing"
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}\n  {names}")
 
     def __dir__() -> list[str]:
         return sorted({*globals(), *__all__})

@@ -7,7 +7,7 @@ from decimal import Decimal
 from html import escape
 from importlib import import_module
 from itertools import islice
-from typing import Any, Final, NoReturn
+from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from chainsim.api.attributes import explains_mistakes
 from chainsim.support.exit_codes import Refused
@@ -43,6 +43,12 @@ class Table(dict[str, list[Any]]):
         if "name" in self and "value" in self:
             problem += '. For values by name, use dict(zip(table["name"], table["value"]))'
         raise KeyError(problem)
+
+    if not TYPE_CHECKING:  # a type checker would accept every name
+
+        def __getattr__(self, name: str) -> NoReturn:
+            problem = f"a table has no attribute {name!r}; read a column as table[NAME]"
+            raise AttributeError(f"{problem}\n  columns: {', '.join(self)}", name=name, obj=None)
 
     def __len__(self) -> int:
         return len(next(iter(self.values()), ()))

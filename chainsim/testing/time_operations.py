@@ -20,7 +20,7 @@ from chainsim.testing.predicates import Predicates, require_function
 from chainsim.testing.readings import Readings
 from chainsim.testing.truth import guarded_run
 from chainsim.testing.untested import warn_untested
-from chainsim.trace.records import Record
+from chainsim.trace.records import MessageMoved, Record
 from scenarios.errors import nearest
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
@@ -126,28 +126,33 @@ class TimeOperations(Readings, ABC):
         stepper = self._stepper
         recorded = self._statuses()
 
-        def holds_at_record(record: Record) -> bool:
-            nonlocal recorded
-            recorded = self._statuses()
-            stepper.now_us = max(stepper.now_us, record.at_us)
-            return self._predicates.ends_run(holds)
-
-        def holds_after_event(now_us: int) -> bool:
-            if stepper.watch is None:  # it has held, and the microsecond is being completed
-                return False
-            stepper.now_us = now_us
+        def holds_between_milestones() -> bool:
             # A process has a new height or view before the trace does, but a test that has waited
-            # for one goes on to read the trace. So these count only from the next record.
+            # for one goes on to read the trace. So these count only from the next milestone.
             self._shown_statuses = recorded
             try:
                 is_met = self._predicates.ends_run(holds)
             finally:
                 self._shown_statuses = None
             if is_met and self._statuses() != recorded and not self._predicates.has_error:
-                is_met = self._predicates.ends_run(holds)
-            if is_met:
-                stepper.watch = None
+                return self._predicates.ends_run(holds)
             return is_met
+
+        def holds_at_record(record: Record) -> bool:
+            nonlocal recorded
+            stepper.now_us = max(stepper.now_us, record.at_us)
+            if isinstance(record, MessageMoved):
+                return holds_between_milestones()
+            recorded = self._statuses()
+            return self._predicates.ends_run(holds)
+
+        def holds_after_event(now_us: int) -> bool:
+            if stepper.watch is None:  # it has held, and the microsecond is being completed
+                return False
+            stepper.now_us = now_us
+            if holds_between_milestones():
+                stepper.watch = None
+            return stepper.watch is None
 
         if not (self._run_to_record(holds_at_record, until_us, holds_after_event) or holds()):
             raise self._not_reached("the condition wasn't reached", within_us)

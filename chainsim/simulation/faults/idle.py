@@ -68,6 +68,8 @@ def reason(primitive: Primitive, touched: Touched, processes: Processes) -> str:
             return "it picked no message that would have arrived"
         if touched.matches < (primitive.nth or 0):
             return f"fewer than {primitive.nth} messages matched"
+        if primitive.ppm == PPM and (primitive.copies or primitive.replay_us is not None):
+            return "messages matched, but a connection discards copies, or they were lost anyway"
         return "messages matched, but chance spared them or they were lost anyway"
     if isinstance(primitive, Hold) and not primitive.until_types:
         return Mangle.IDLE

@@ -105,6 +105,13 @@ def test_an_unknown_keyword_names_the_right_ones(call, text):
         call()
 
 
+def test_a_table_names_its_columns_and_the_package_its_functions():
+    with pytest.raises(AttributeError, match="columns: height, code"):
+        _ = chainsim.Table.of(("height", "code"), []).height
+    with pytest.raises(AttributeError, match=r"open_run.*chainsim\.testing"):
+        _ = chainsim.cluster
+
+
 def test_every_function_of_the_api_explains_its_keywords():
     for name in filter(str.islower, chainsim.__all__):
         with pytest.raises(TypeError, match="it takes: "):

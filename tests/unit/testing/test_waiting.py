@@ -187,3 +187,16 @@ def test_a_time_out_says_that_the_event_is_past_or_belongs_to_a_client():
         c.run_until("final", node="r1", within="10ms")
     with pytest.raises(WrongUse, match=r"events: accused, .*state-transferred"):
         c.run_until("caught-up")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
+def test_recording_messages_does_not_move_a_stop_at_a_height(protocol):
+    for seed in range(1, 6):
+        stops = set()
+        for records_messages in (False, True):
+            c = cluster(protocol=protocol, seed=seed, messages=records_messages)
+            c.submit("a", via="r2")
+            c.run_until(lambda c: c.heights["r2"] >= 1)
+            stops.add((c.now_us, c.history("r2")))
+        assert len(stops) == 1
