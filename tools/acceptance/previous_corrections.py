@@ -79,6 +79,9 @@ def _is_rescued(side: str, earlier: Result, today: Result) -> bool:
 
 def _cash_stays_at_custodian(market: Market, earlier: Result, today: Result) -> bool:
     changes = _changed_sides(earlier, today)
+    # A freeze hides whether the buyer had the price, but such a deal moves no cash either way.
+    frozen = set(earlier.get("frozen", ())).intersection(today.get("frozen", ()))
+    changes = {side: it for side, it in changes.items() if side.split()[0] not in frozen}
     for side, (_, account) in changes.items():
         is_for_cash = _opens_with_cash(market, account) or _needs_own_cash(market, account)
         if not (is_for_cash or _is_rescued(side, earlier, today)):

@@ -31,7 +31,8 @@ def results_of(path: str, settings: dict[str, Any]) -> dict[str, Any]:
         "steps": [row.got.split()[0].rstrip(";,") for row in verbs],
         "balances": balances,
         "cash accounts": _cash_accounts(run),
-        "unpaid": _unpaid_deals(run),
+        "unpaid": _refused_deals(run, "E_FUNDS"),
+        "frozen": _refused_deals(run, "E_FROZEN"),
         "warnings": [str(warning.message) for warning in warned],
         "violated": sorted(check.name for check in run.summary.checks if not check.ok),
         "digest": run.digest,
@@ -52,11 +53,11 @@ def _cash_accounts(run: chainsim.Run) -> dict[str, str]:
     return accounts
 
 
-def _unpaid_deals(run: chainsim.Run) -> list[str]:
-    """The ids of the deals whose buyer lacked the price."""
+def _refused_deals(run: chainsim.Run, code: str) -> list[str]:
+    """The ids of the deals that the ledger refused to settle with ``code``."""
     deals = []
     for row in run.transactions.rows():
-        if row["type"] in ("DVP_ACCEPT", "SUBSCRIBE") and row["code"] == "E_FUNDS":
+        if row["type"] in ("DVP_ACCEPT", "SUBSCRIBE") and row["code"] == code:
             body = json.loads(row["body"])["body"]
             deals.append(body.get("id") or body["offer"])
     return deals
