@@ -11,9 +11,9 @@ from tools.acceptance import unseen
 
 VALIDATION = "docs/reference/validation.md"
 SENTENCES = """\
-- `chainsim explore` found {found} bugs that were planted in three protocols not used to develop it
+- `chainsim explore` finds {found} planted bugs in three protocols that it is not tuned on
   (version {bugs_version}, [method](docs/internals/testing.md#the-default-search)).
-- **Under light load,** the models of Raft and PBFT predicted the median latencies of etcd and
+- **Under light load,** the models of Raft and PBFT predict the median latencies of etcd and
   BFT-SMaRt {latency} (version {testbed_version}, [method]({testbed})).
 """
 

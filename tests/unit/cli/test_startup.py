@@ -34,7 +34,7 @@ RARE_PARTS = (
     "scenarios.workload.market.features",
     "xml",
 )
-"""What only some scenarios or options need."""
+"""The modules that only some scenarios or options need, so a plain run must not import them."""
 UNWANTED = {
     "--help": (
         *LIBRARIES,
