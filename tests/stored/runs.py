@@ -61,6 +61,9 @@ UNSEATED = "unseated-1-1ea80760"
 RETIRED = "retired-1-4a12c58e"
 ADVISED = "advised-1-f83f172c"
 HELD = "held-1-8be59e30"
+LIMITED = "limited-1-ff236d7e"
+OVERTAKEN = "overtaken-1-0ebc502e"
+LOADED = "sandbox-1-50298c17"
 EXTERNALS = (EXTERNAL, PAXOS, TENDERMINT)
 """The runs that can be repeated only with ``--exec``."""
 

@@ -17,11 +17,17 @@ from python_calamine import CalamineWorkbook
 from nodes.ledger.execution import Ledger
 from tests.stored.outputs import json_keys
 from tests.stored.releases import STORED
-from tests.stored.runs import ADVISED, GOVERNED, MOVED, RUNS, VERBS, flat
+from tests.stored.runs import ADVISED, GOVERNED, LIMITED, MOVED, RUNS, VERBS, flat
 from tests.unit.chain.edits import execute
 from tests.unit.cli.conftest import Chainsim
 
-SOURCES = {"54e9525": VERBS, "696ca9d": GOVERNED, "a97a702": MOVED, "0bd4a0e": ADVISED}
+SOURCES = {
+    "54e9525": VERBS,
+    "696ca9d": GOVERNED,
+    "a97a702": MOVED,
+    "0bd4a0e": ADVISED,
+    "26b127c": LIMITED,
+}
 """The run from which each release made its samples."""
 PROOFS = {
     ("54e9525", "payment"): "invoice-1",
@@ -30,6 +36,7 @@ PROOFS = {
     ("696ca9d", "asset"): "BILL",
     ("a97a702", "payment"): "reçu-1",
     ("0bd4a0e", "payment"): "reçu-2",
+    ("26b127c", "payment"): "reçu-3",
 }
 """The argument of ``show`` for each stored proof."""
 PAGES = {
@@ -39,6 +46,8 @@ PAGES = {
     ("a97a702", "programme"): "programme",
     ("a97a702", "custodian"): "exchange-a",
     ("0bd4a0e", "programme"): "programme",
+    ("26b127c", "programme"): "programme",
+    ("26b127c", "investor"): "asia-fund",
 }
 """The argument of ``show`` for each stored JSON output."""
 PROSE = frozenset({"sentence", "notes", "line", "text"})
@@ -134,7 +143,7 @@ def test_show_gives_the_released_json_for_a_stored_run(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", ["696ca9d", "a97a702", "0bd4a0e"])
+@pytest.mark.parametrize("commit", ["696ca9d", "a97a702", "0bd4a0e", "26b127c"])
 def test_show_reads_a_released_final_state_without_executing_a_block(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch, run: str, commit: str
 ) -> None:
@@ -186,7 +195,7 @@ def csv_columns(folder: Path) -> dict[tuple[str, str], list[str]]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", ["0bd4a0e"])
+@pytest.mark.parametrize("commit", ["0bd4a0e", "26b127c"])
 def test_a_stored_run_exports_every_column_of_its_released_tables(
     chainsim: Chainsim, run: str, commit: str
 ) -> None:

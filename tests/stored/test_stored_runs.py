@@ -15,8 +15,9 @@ user's checks. ``54e9525/`` has schema 5 with verbs, rules version 8, an outside
 that verification needs. ``696ca9d/`` has schema 6 with verbs of governance and ``trades``, rules
 version 9, the signed final state, and a fork under too small a quorum. ``a97a702/`` has a ``move``,
 candidates for a seat, travel data, former keys and root causes. ``0bd4a0e/`` has advisory limits, a
-lengthened run, a column of countries, held messages and ``change-view``. Stored samples never
-change; each release adds a folder.
+lengthened run, a column of countries, held messages and ``change-view``. ``26b127c/`` has rules
+version 10 with limits on holders, stated cash accounts and entry nodes, races, and a load that the
+ledger can't keep up with. Stored samples never change; each release adds a folder.
 """
 
 from __future__ import annotations
@@ -55,6 +56,7 @@ from tests.stored.runs import (
     LATER_BESU,
     LATER_OVERSEAS,
     LICENSOR,
+    LOADED,
     MIXED,
     NAMED,
     NODE,
@@ -329,7 +331,7 @@ def test_a_stored_run_is_loaded_with_its_recorded_chain_id(chainsim: Chainsim, r
     scenario = load_recorded(Path("runs", run))
     genesis = make_genesis(scenario, Keys(scenario.seed, scenario.consensus.signatures))
     earlier_rules = {TENDERMINT: 4, LATE: 5, NODE: 4, STANDBY: 5}  # their schemas' defaults
-    earlier_rules[SMALL_QUORUM] = 8
+    earlier_rules |= dict.fromkeys((SMALL_QUORUM, LOADED), 8)
     earlier_rules |= dict.fromkeys((BOND_FORK, MIXED, DIVERGED, BOTH_SITES), 5)
     earlier_rules |= dict.fromkeys((SPENT_TWICE, ESCAPED, OWN_CHECK, LICENSOR), 5)
     recorded = earlier_rules.get(run, RULES_VERSIONS[RUNS[run].parent.name])

@@ -33,6 +33,7 @@ ARGUMENTS = {
     "696ca9d": "standby-day.toml --targets city:islamabad,bank-a",
     "a97a702": "standby-day.toml --targets city:islamabad,bank-a",
     "0bd4a0e": "standby-day.toml --targets city:islamabad,bank-a",
+    "26b127c": "standby-day.toml --targets city:islamabad,bank-a",
 }
 """The scenario and the targets of each release's test."""
 RELEASES = releases_with(INTERRUPTED)

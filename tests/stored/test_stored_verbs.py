@@ -16,8 +16,10 @@ from tests.stored.runs import (
     ADVISED,
     GOVERNED,
     HELD,
+    LIMITED,
     MOVED,
     OUTSIDER,
+    OVERTAKEN,
     RETIRED,
     RUNS,
     TRADING,
@@ -141,9 +143,12 @@ def test_released_faults_keep_their_nodes_their_rejected_votes_and_their_root_ca
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "kept"), [(ADVISED, "0.15.0"), (HELD, "0.14.0")])
-def test_a_run_of_0_15_0_repeats_its_digest_under_the_release_that_it_ran_as(
-    name: str, kept: str
+@pytest.mark.parametrize(
+    ("name", "kept"),
+    [(ADVISED, "0.15.0"), (HELD, "0.14.0"), (LIMITED, None), (OVERTAKEN, "0.15.0")],
+)
+def test_a_run_since_0_15_0_repeats_its_digest_under_the_release_that_it_ran_as(
+    name: str, kept: str | None
 ) -> None:
     file = RUNS[name] / "scenario.toml"
     assert load(str(file)).as_release == kept

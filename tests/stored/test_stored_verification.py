@@ -32,6 +32,9 @@ COMPLETE = (
     runs.RETIRED,
     runs.ADVISED,
     runs.HELD,
+    runs.LIMITED,
+    runs.OVERTAKEN,
+    runs.LOADED,
 )
 """The runs since 0.12.0, which store their origin, signed requests and checkpoints."""
 INCOMPLETE = [name for name in runs.RUNS if name not in (*COMPLETE, runs.SMALL_QUORUM)]
