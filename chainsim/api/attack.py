@@ -11,7 +11,6 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim import __version__
-from chainsim.api.attributes import explains_mistakes
 from chainsim.explore.sweep.executors import OnFallback, workers
 from chainsim.report.templates import environment
 from chainsim.runs.idle_cost import long_test_warning
@@ -25,6 +24,7 @@ from chainsim.studies.stress.runs import Progress
 from chainsim.support import stopping
 from chainsim.support.exit_codes import ExitCode, Refused, writing
 from chainsim.support.output_files import write_or_refuse
+from chainsim.support.text.hints import GivesHints
 from consensus.protocol import PROTOCOLS
 from scenarios.loader import brief_toml
 from scenarios.market.genesis import has_assets
@@ -125,8 +125,7 @@ class AttackJob:
         return wording
 
 
-@explains_mistakes
-class AttackTest:
+class AttackTest(GivesHints):
     """The result of ``attack``: what a coalition of validators can do, and the remedy."""
 
     def __init__(self, wording: AttackWording, folder: Path) -> None:

@@ -9,7 +9,6 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from chainsim.api.attributes import explains_mistakes
 from chainsim.api.chains import read_genesis, stored_summary, validator_chain, verify_folder
 from chainsim.chain.browse.reader import Chain
 from chainsim.chain.browse.source import Source
@@ -20,7 +19,6 @@ from consensus.protocol import without_users_code
 from nodes.ledger.genesis import Genesis
 
 
-@explains_mistakes
 class RunChain(Chain):
     """The chain in a run's folder: its blocks, transactions, accounts and assets."""
 

@@ -8,7 +8,6 @@ from decimal import Decimal
 from functools import partial
 from typing import Final
 
-from chainsim.api.attributes import explains_mistakes
 from chainsim.api.results import Variation
 from chainsim.explore.sweep.executors import OnFallback, require_importable, workers
 from chainsim.studies.planning.capacity import Capacity as OneSeed
@@ -107,7 +106,6 @@ def _finished(executor: Executor, searches: Sequence[Steps[OneSeed]]) -> Iterato
             running[executor.submit(measure, *task)] = steps
 
 
-@explains_mistakes
 class Capacity(Variation):
     """The result of a capacity search over several seeds; the lowest capacity is reported. As with
     ``run --limit``, only an unexpected violation of safety is a failure."""

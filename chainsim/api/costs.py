@@ -10,7 +10,6 @@ from typing import Final, get_args
 from msgspec.structs import astuple, replace
 
 from chainsim.api.arguments import whole_number
-from chainsim.api.attributes import explains_mistakes
 from chainsim.api.run_outcome import Outcome
 from chainsim.api.table import Table
 from chainsim.runs.forecast import Watch
@@ -78,7 +77,6 @@ def _per_hour(trades: str, market_us: int) -> int:
     return -(-count * HOUR_US // unit_us)
 
 
-@explains_mistakes
 class Costs(Outcome):
     """The result of ``costs``. It fails if the network can't carry the trades."""
 

@@ -21,7 +21,6 @@ from chainsim.api.arguments import (
     whole_number,
 )
 from chainsim.api.attack import AttackJob, AttackTest
-from chainsim.api.attributes import explains_mistakes
 from chainsim.api.findings import Observer
 from chainsim.api.loading import Source
 from chainsim.api.results import Sweep, Variation, VariationInterrupted
@@ -39,6 +38,7 @@ from chainsim.studies.stress.outages.ranges import is_range
 from chainsim.studies.stress.outages.variants import Variants
 from chainsim.studies.stress.runs import MAX_SEED, Runs
 from chainsim.support.exit_codes import Refused
+from chainsim.support.text.hints import explains_mistakes
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
 from scenarios.support import shell

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, Self, TypeVar
 
 import trio
 
-from chainsim.api.attributes import PARTY_GROUPS, explains_mistakes, refuse_unknown
+from chainsim.api.party_methods import PARTY_GROUPS
 from chainsim.processes.deployed import outcomes, reading
 from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.deployed.intents import Result
@@ -21,6 +21,7 @@ from chainsim.processes.deployed.submit import OperatorClient, submit
 from chainsim.processes.deployed.turns import NoTurn, turns_of
 from chainsim.support.advisories import warn
 from chainsim.support.exit_codes import Refused, require_real_nodes
+from chainsim.support.text.hints import GivesHints, refuse_unknown
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.values.units import UnitError, parse_duration
 from scenarios.verbs.names import Names
@@ -33,7 +34,7 @@ Place = str | os.PathLike[str]
 Transactions = Place | Iterable[Mapping[str, Any]]
 
 
-class _DeployedParty:
+class _DeployedParty(GivesHints):
     """Checks the arguments of ``Party`` and ``AsyncParty``, and turns them into orders."""
 
     def __init__(self, folder: Place, *, timeout: str = "30s") -> None:
@@ -110,7 +111,6 @@ class _DeployedParty:
         return orders_of(self._folder, items)
 
 
-@explains_mistakes
 class Party(_DeployedParty):
     """The party that owns a deployment folder. Each call connects, and blocks until it is done.
 
@@ -197,7 +197,6 @@ class Party(_DeployedParty):
         return results
 
 
-@explains_mistakes
 class AsyncParty(_DeployedParty):
     """``Party`` for trio: ``async with AsyncParty(folder) as party`` stays connected.
 

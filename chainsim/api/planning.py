@@ -14,7 +14,6 @@ from chainsim.api.arguments import (
     time_limit_s,
     whole_number,
 )
-from chainsim.api.attributes import explains_mistakes
 from chainsim.api.capacity import Capacity, search
 from chainsim.api.costs import Costs, price
 from chainsim.api.loading import Source
@@ -24,6 +23,7 @@ from chainsim.protocols.external import commands
 from chainsim.studies.planning.trades import Kind
 from chainsim.studies.planning.variation import Point
 from chainsim.support.advisories import warn
+from chainsim.support.text.hints import explains_mistakes
 from scenarios.schema import Scenario
 
 

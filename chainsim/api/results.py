@@ -6,7 +6,6 @@ from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from chainsim.api.attributes import explains_mistakes
 from chainsim.api.run_outcome import Outcome, Run
 from chainsim.api.table import Table
 from chainsim.api.varying import csv_lines, rank_cells
@@ -24,7 +23,6 @@ from scenarios.tables.metrics import METRICS
 __all__ = ["Outcome", "Run", "Sweep", "Variation", "VariationInterrupted"]
 
 
-@explains_mistakes
 class Variation(Outcome):
     """The runs of ``vary``; its exit code is that of ``run --vary --strict``."""
 
@@ -99,7 +97,6 @@ def _with_unit(column: str) -> str:
     return column + {"duration": "_us", "money": "_minor"}.get(unit, "")
 
 
-@explains_mistakes
 class Sweep(Outcome):
     """The result of ``sweep``."""
 

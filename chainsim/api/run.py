@@ -21,7 +21,6 @@ from chainsim.api import loading
 from chainsim.api.arguments import (
     load_with_warnings,
 )
-from chainsim.api.attributes import explains_mistakes
 from chainsim.api.loading import Source
 from chainsim.api.run_outcome import Run
 from chainsim.api.values import Settings, as_text, overrides
@@ -29,6 +28,7 @@ from chainsim.protocols.external import commands
 from chainsim.results.storage import run_folder
 from chainsim.runs.recorded import RunFailed, record, record_steps
 from chainsim.support.exit_codes import Refused
+from chainsim.support.text.hints import explains_mistakes
 from chainsim.trace.recorder import Level
 from consensus.protocol import without_users_code
 from scenarios.errors import did_you_mean

@@ -7,7 +7,6 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from chainsim.api.attributes import explains_mistakes
 from chainsim.api.ledger_tables import Ledger, not_recorded
 from chainsim.api.table import Table, as_html, without_math
 from chainsim.chain.schema import NO_LEDGER
@@ -21,6 +20,7 @@ from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.exit_codes import ExitCode
 from chainsim.support.text.foreign import harmless
+from chainsim.support.text.hints import GivesHints
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from chainsim.api.browsing import RunChain
 
 
-class Outcome:
+class Outcome(GivesHints):
     """Base class of the API's results: their verdict, exit code and display."""
 
     exit_code: ExitCode
@@ -76,7 +76,6 @@ class Outcome:
         )
 
 
-@explains_mistakes
 class Run(Outcome):
     """A fresh or stored run. Tables are read on first use; times are virtual microseconds.
 

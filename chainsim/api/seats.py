@@ -9,7 +9,6 @@ from typing import Any, Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.api.attributes import explains_mistakes
 from chainsim.api.table import Table
 from chainsim.results.figures.validators.coalitions import (
     cities_needed,
@@ -23,6 +22,7 @@ from chainsim.results.figures.validators.coalitions import (
 from chainsim.results.wording.downtime import cause
 from chainsim.runs.failover import yearly_downtime
 from chainsim.support.exit_codes import Refused
+from chainsim.support.text.hints import GivesHints
 from consensus.types import max_byzantine, max_faulty, quorum_size
 from scenarios.errors import did_you_mean, join
 from scenarios.places.cities import city_matrix, matrix_names
@@ -35,8 +35,7 @@ from scenarios.tables.reliability_spec import ADDED_PREFIX, OVERRIDES, Reliabili
 from scenarios.tables.table import ROLES
 
 
-@explains_mistakes
-class Seats:
+class Seats(GivesHints):
     """The result of ``seats`` for the ``current`` validator set and any ``changed`` one."""
 
     def __init__(

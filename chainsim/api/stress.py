@@ -10,7 +10,6 @@ from typing import Final
 
 import msgspec
 
-from chainsim.api.attributes import explains_mistakes
 from chainsim.api.results import Variation
 from chainsim.api.variation_export import as_csv
 from chainsim.api.varying import rank_cells
@@ -170,7 +169,6 @@ def _check(options: Options) -> None:
             )
 
 
-@explains_mistakes
 class StressTest(Variation):
     """The result of ``stress``: a ranked ``Variation`` with its findings and its page."""
 

@@ -9,17 +9,16 @@ from importlib import import_module
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
-from chainsim.api.attributes import explains_mistakes
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.columns import aligned
 from chainsim.support.text.foreign import harmless
+from chainsim.support.text.hints import GivesHints
 
 SHOWN_ROWS: Final = 20
 SHOWN_CHARACTERS: Final = 120
 
 
-@explains_mistakes
-class Table(dict[str, list[Any]]):
+class Table(GivesHints, dict[str, list[Any]]):
     """Named columns of equal length, for ``pandas.DataFrame(table)``.
 
     As with a data frame, ``table[name]`` is a column, iteration yields the columns' names, and

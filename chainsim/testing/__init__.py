@@ -23,6 +23,7 @@ schedules and transactions in ``chainsim.testing.strategies``.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterable
 
 from chainsim.api.loading import Source
@@ -33,6 +34,7 @@ from chainsim.testing.control import CheckFailed, Cluster, ClusterFailure, Injec
 from chainsim.testing.errors import WrongUse, explains_unknown_arguments
 from chainsim.testing.messages import MessageRow
 from chainsim.testing.orders import Order
+from chainsim.testing.wrong_imports import WrongImportFinder
 from consensus.types import Quorum
 from scenarios.user_code.users_checks import Check
 
@@ -50,6 +52,8 @@ __all__ = [
     "WrongUse",
     "cluster",
 ]
+
+sys.meta_path.append(WrongImportFinder())
 
 
 @explains_unknown_arguments

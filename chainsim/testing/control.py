@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
-from chainsim.api.attributes import explains_mistakes, refuse_unknown
 from chainsim.checks.base import moment
 from chainsim.report.wording.complaints import complaints
 from chainsim.results.figures.run_result import RunResult
@@ -30,6 +29,7 @@ from chainsim.runs.recording import Recording
 from chainsim.runs.settings import world_settings
 from chainsim.support.advisories import warn
 from chainsim.support.output_files import write_file
+from chainsim.support.text.hints import refuse_unknown
 from chainsim.testing import black_box, used_clusters, verdict
 from chainsim.testing.durations import Duration, duration_us
 from chainsim.testing.errors import WrongUse, as_wrong_use
@@ -83,7 +83,6 @@ class NotReached(ClusterFailure):
     """A wait for the network timed out; the message gives the facts of the stall."""
 
 
-@explains_mistakes
 class Cluster(MessageRules):
     """A simulated network under a test's control; create one with ``chainsim.testing.cluster``."""
 

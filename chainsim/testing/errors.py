@@ -4,8 +4,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import ParamSpec, TypeVar
 
-from chainsim.api.attributes import explaining_keywords
 from chainsim.support.exit_codes import Refused
+from chainsim.support.text.hints import explains_mistakes
 from scenarios.verbs.spec import VerbError
 
 P = ParamSpec("P")
@@ -32,7 +32,7 @@ class UnknownArgument(WrongUse, TypeError):
 def explains_unknown_arguments(create: Callable[P, T]) -> Callable[P, T]:
     """Makes a factory of clusters name ``settings`` too when it gets an unknown keyword."""
     advice = 'Give the fields of a scenario as settings={"consensus.window": 16}'
-    return explaining_keywords(create, UnknownArgument, advice)
+    return explains_mistakes(create, UnknownArgument, advice)
 
 
 def ungrouped(error: BaseException) -> BaseException:

@@ -10,9 +10,9 @@ from typing import Any, Final, Self
 
 from msgspec.structs import replace
 
-from chainsim.api.attributes import explains_mistakes
 from chainsim.runs.recording import ended
 from chainsim.support.advisories import caller
+from chainsim.support.text.hints import GivesHints
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.faults import (
     check_fault,
@@ -37,8 +37,7 @@ _NOBODY: Final = -2
 _OWN_TIMING: Final = "it has no end, or its own timing. Most faults take a duration, as for_"
 
 
-@explains_mistakes
-class Injected:
+class Injected(GivesHints):
     """A fault that a test injected. ``with`` heals it after the block, unless that raises."""
 
     def __init__(self, cluster: FaultOperations, index: int) -> None:

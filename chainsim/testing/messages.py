@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from chainsim.support.text.hints import refuse_unknown
 from chainsim.trace.records import MessageMoved, Record
 from consensus.messages import Message
 
@@ -30,6 +31,9 @@ class MessageRow(NamedTuple):
     """``delivered``, ``dropped``, or ``sent`` while it is under way or held."""
     message: Any
     """The protocol's message as it was sent, with the fields of its type."""
+
+    if not TYPE_CHECKING:  # type: ignore[misc]  # a type checker would accept every name
+        __getattr__ = refuse_unknown  # a named tuple can't inherit from ``GivesHints``
 
 
 def message_row(at_us: int, from_: str, to: str, message: Message, fate: str) -> MessageRow:

@@ -8,7 +8,6 @@ from typing import Any, Final, TypeVar
 
 import trio
 
-from chainsim.api.attributes import explains_mistakes
 from chainsim.processes.deployed.intents import Result
 from chainsim.processes.deployed.reading import Balance, Lookup
 from chainsim.testing.base import make_scenario
@@ -26,7 +25,6 @@ SETTLING_US: Final = 60_000_000
 """The time that open requests get at the end of a test."""
 
 
-@explains_mistakes
 class Network(Cluster):
     """The ``net`` of ``async with network() as net``: a ``Cluster`` with async parties."""
 
@@ -65,7 +63,6 @@ def make_network(n: int = 4, *, messages: bool = False, **options: Any) -> Netwo
     return Network(make_scenario(n, **options), messages=messages)
 
 
-@explains_mistakes
 class AsyncSimulatedParty(Business[Awaitable[Result]]):
     """``SimulatedParty`` with calls to await. Cancelling a call doesn't recall what it has sent."""
 

@@ -12,6 +12,7 @@ from typing import Final
 import msgspec
 
 from chainsim.results.history.request_log import Ticket
+from chainsim.support.text.hints import GivesHints
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.stepper import Stepper
 from chainsim.testing.untested import warn_untested
@@ -22,7 +23,7 @@ from scenarios.workload.transfers import Transfers
 ASSET: Final = "PKR"
 
 
-class Order(msgspec.Struct, frozen=True):
+class Order(msgspec.Struct, GivesHints, frozen=True):
     """A transaction, and the party that sends it."""
 
     client: str

@@ -6,13 +6,13 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.api.attributes import explains_mistakes
 from chainsim.checks.results import Outcome, outcome_of
 from chainsim.processes.deployed import outcomes
 from chainsim.processes.deployed.intents import Intent, Result, is_conflict
 from chainsim.results.history.request_log import Ticket
 from chainsim.runs.live_verbs import SentVerb
 from chainsim.support.text.amounts import scenario_units
+from chainsim.support.text.hints import GivesHints
 from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.verbs import remark, shortfall, stop_reason
 from chainsim.testing.stepper import Stepper
@@ -36,8 +36,7 @@ def readable(stepper: Stepper, result: Result, sent: Submission) -> Result:
     return replace(result, detail=refusals.readable(result.detail, sent))
 
 
-@explains_mistakes
-class Pending:
+class Pending(GivesHints):
     """A transaction or a verb that was sent. It stays valid when the run is executed again."""
 
     def __init__(self, stepper: Stepper, text: str, due_us: int) -> None:

@@ -9,10 +9,11 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from chainsim.chain.browse.deal_book import DealBook
 from chainsim.chain.browse.statement_values import DealLine
+from chainsim.support.text.hints import refuse_unknown
 from chainsim.support.text.subjects import Subjects
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.stepper import Stepper
@@ -28,6 +29,9 @@ class StatementPage(NamedTuple):
 
     lines: list[DealLine]
     cursor: str
+
+    if not TYPE_CHECKING:  # type: ignore[misc]  # a type checker would accept every name
+        __getattr__ = refuse_unknown  # a named tuple can't inherit from ``GivesHints``
 
 
 class StatementFeed:

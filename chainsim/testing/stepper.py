@@ -39,6 +39,8 @@ class Stepper:
         """The test's filter functions, by the index of their fault."""
         self.has_raised = False
         """Whether an exception has passed through the simulation."""
+        self.ledgers_read: Final[set[str]] = set()
+        """The validators whose ledgers the test has read, since a wait last cleared this set."""
         self._is_stopping = False
         self._build()
 

@@ -124,26 +124,34 @@ class TimeOperations(Readings, ABC):
         if holds():
             return
         stepper = self._stepper
-        recorded = self._statuses()
+        recorded = self._standing()
 
         def holds_between_milestones() -> bool:
             # A process has a new height or view before the trace does, but a test that has waited
-            # for one goes on to read the trace. So these count only from the next milestone.
-            self._shown_statuses = recorded
+            # for one goes on to read the trace. So these, and all that follows from them, count
+            # only from the next milestone.
+            self._shown = recorded
+            stepper.ledgers_read.clear()
             try:
                 is_met = self._predicates.ends_run(holds)
             finally:
-                self._shown_statuses = None
-            if is_met and self._statuses() != recorded and not self._predicates.has_error:
-                return self._predicates.ends_run(holds)
-            return is_met
+                self._shown = None
+            if not is_met or self._predicates.has_error:
+                return is_met
+            present = self._standing()
+            if present == recorded:
+                return True
+            # A ledger can't show an earlier height, so a condition that read a newer one waits.
+            if any(present.height(node) != recorded.height(node) for node in stepper.ledgers_read):
+                return False
+            return self._predicates.ends_run(holds)
 
         def holds_at_record(record: Record) -> bool:
             nonlocal recorded
             stepper.now_us = max(stepper.now_us, record.at_us)
             if isinstance(record, MessageMoved):
                 return holds_between_milestones()
-            recorded = self._statuses()
+            recorded = self._standing()
             return self._predicates.ends_run(holds)
 
         def holds_after_event(now_us: int) -> bool:

@@ -19,12 +19,13 @@ from chainsim.chain.browse.programme import Programme, programme_of
 from chainsim.chain.browse.screens import screen_of
 from chainsim.chain.browse.search import Found, NotFound, Search
 from chainsim.chain.browse.source import Source
+from chainsim.support.text.hints import GivesHints
 
 S = TypeVar("S", bound=values.Shown)
 F = TypeVar("F", bound=Found)
 
 
-class Chain:
+class Chain(GivesHints):
     """A stored chain. Its methods raise ``Refused`` for an unknown name or an unreadable file."""
 
     def __init__(self, source: Source) -> None:

@@ -16,6 +16,7 @@ import msgspec
 from chainsim.processes.deployed.folder import Unusable
 from chainsim.processes.deployed.orders import Order
 from chainsim.processes.files import replace_file, sync_path
+from chainsim.support.text.hints import GivesHints
 from nodes.ledger.genesis import Predecessor
 from nodes.ledger.request_checks.references import CONFLICT
 from nodes.ledger.values.codes import E_DUP, E_EXPIRED, E_SCHEMA
@@ -28,7 +29,7 @@ LEFT_OUT: Final = "recovery left it out"
 """The prefix of the result detail for a request that was lost when its chain was retired."""
 
 
-class Result(msgspec.Struct, kw_only=True, omit_defaults=True):
+class Result(msgspec.Struct, GivesHints, kw_only=True, omit_defaults=True):
     """The outcome of one submitted transaction."""
 
     number: int | None = None

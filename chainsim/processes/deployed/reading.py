@@ -16,6 +16,7 @@ from chainsim.processes.deployed.outcomes import named, result_from
 from chainsim.processes.deployed.queries import Answer, Holding, Kind, PaymentState, only_as_number
 from chainsim.processes.deployed.submit import OperatorClient, client_of
 from chainsim.support import event_loop
+from chainsim.support.text.hints import GivesHints
 from nodes.ledger.request_checks import references
 from nodes.ledger.transactions import decode
 from nodes.ledger.versions import RULES_V1
@@ -27,7 +28,7 @@ T = TypeVar("T")
 FoundBy = Literal["", "reference", "number"]
 
 
-class Balance(msgspec.Struct, frozen=True, omit_defaults=True):
+class Balance(msgspec.Struct, GivesHints, frozen=True, omit_defaults=True):
     """An account's holdings after block ``height``, in minor units."""
 
     account: str
@@ -43,7 +44,7 @@ class Balance(msgspec.Struct, frozen=True, omit_defaults=True):
         return sum(it.free for it in self.holdings if it.asset == asset)
 
 
-class Lookup(msgspec.Struct, frozen=True):
+class Lookup(msgspec.Struct, GivesHints, frozen=True):
     """The receipt of a transaction as of block ``height``; None if none was found."""
 
     height: int

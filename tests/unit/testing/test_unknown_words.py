@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Mapping
-from enum import Enum
+import subprocess
+import sys
+import textwrap
+from importlib import import_module
 
 import pytest
 
 import chainsim
-from chainsim._packages import PACKAGES
 from chainsim.testing import WrongUse, cluster, used_clusters
-from consensus.types import Committee
+from consensus.pbft.replica import Replica
 from scenarios.errors import typing_hint
+from tests.sources import ROOT
 
 
 @pytest.mark.parametrize("word", ["revok", "rrevoke", "rewoke", "ervoke", "revoek", "REVOKE"])
@@ -46,40 +47,98 @@ def test_the_error_of_a_property_is_not_hidden(monkeypatch):
         _ = c.views
 
 
-def reachable(value, depth, found):
-    """Collect one object of each of chainsim's classes within ``depth`` attributes of a value."""
-    is_own = type(value).__module__.partition(".")[0] in PACKAGES
-    if is_own and not isinstance(value, Enum | Counter | list):
-        found.setdefault(type(value), value)
-        for name in dir(value) if depth else ():
-            if not name.startswith("_") and not callable(inner := getattr(value, name)):
-                reachable(inner, depth - 1, found)
-    elif isinstance(value, list | tuple | Mapping):
-        for inner in value.values() if isinstance(value, Mapping) else value:
-            reachable(inner, depth, found)
-    return found
+@pytest.mark.slow
+def test_the_objects_of_the_kit_and_the_api_name_their_attributes():
+    c = cluster(scenario="sandbox", messages=True)
+    party, run = c.party("bank-a"), chainsim.run("quick")
+    handed_out = [
+        *(party.pay("1 USD", to="bank-b"), party.balance(), party.statement(), party.receipt(1)),
+        *(c, party, party.send, party.send.pay("1 USD", to="bank-b"), c.crash(c.nodes[-1])),
+        *(c.messages[0], run, run.chain, run.requests, chainsim.seats("quick")),
+        chainsim.vary("quick", {"network.loss": [0]}),
+    ]
+    for value in handed_out:
+        with pytest.raises(AttributeError, match=r"\n  \w+: "):
+            _ = value.no_such_thing
 
 
 @pytest.mark.slow
-def test_every_object_that_is_handed_out_names_its_attributes():
-    c = cluster(scenario="sandbox", messages=True)
-    party, node = c.party("bank-a"), c.nodes[0]
-    handed_out = [
-        *(party.pay("1 USD", to="bank-b"), party.balance(), party.statement(), party.receipt(1)),
-        *(c, party, party.send.pay("1 USD", to="bank-b"), c.crash(c.nodes[-1]), c.result()),
-        *(c.chain(node), c.programme(), c.disk(node), c.replica(node).log),
-        *(chainsim.run("quick"), chainsim.vary("quick", {"network.loss": [0]})),
-        chainsim.seats("quick"),
-    ]
-    objects = reachable(handed_out, 1, {}) | {"replica": c.replica(node)}
-    assert len(objects) > 40
-    silent = []
-    for value in objects.values():
-        with pytest.raises(AttributeError) as caught:
-            _ = value.no_such_thing
-        if "\n  " not in str(caught.value):
-            silent.append(type(value))
-    assert silent == [Committee]  # every vote reads its attributes
+def test_using_the_kit_and_the_api_changes_no_class():
+    program = """
+        import sys
+        import chainsim.api.run, chainsim.testing, consensus.pbft.replica
+
+        def classes():
+            packages = ("chainsim", "consensus", "nodes", "scenarios")
+            modules = [it for name, it in sys.modules.items() if name.startswith(packages)]
+            kinds = [it for module in modules for it in vars(module).values()]
+            return [kind for kind in kinds if isinstance(kind, type)]
+
+        def functions(kind):
+            return {name: it for name, it in vars(kind).items() if callable(it)}
+
+        before = {kind: functions(kind) for kind in classes()}
+        c = chainsim.testing.cluster()
+        c.submit("a")
+        c.settle()
+        c.check()
+        chainsim.run("quick").chain.block(1)
+        assert len(before) > 500
+        assert [kind for kind in before if functions(kind) != before[kind]] == []
+    """
+    subprocess.run([sys.executable, "-c", textwrap.dedent(program)], cwd=ROOT, check=True)
+
+
+class Switches:
+    def __getattr__(self, name):
+        if name == "is_switched_on":
+            return True
+        raise AttributeError(name)
+
+
+class Variant(Replica, Switches):
+    pass
+
+
+def test_a_variant_reads_attributes_through_its_own_mixin():
+    assert cluster(protocol=Variant).replica("r0").is_switched_on
+
+
+@pytest.mark.parametrize("kind", [Replica, chainsim.Node, chainsim.Attack, chainsim.Check])
+def test_a_class_that_users_subclass_has_no_hints(kind):
+    cluster().run_for("1ms")
+    assert not hasattr(kind, "__getattr__")
+
+
+def test_a_subclass_of_an_object_with_hints_keeps_its_mixin_and_its_methods():
+    def own_method(self):
+        pass
+
+    own_run = type("OwnRun", (chainsim.Run, Switches), {"own_method": own_method})
+    assert own_run.__new__(own_run).is_switched_on
+    assert own_run.own_method is own_method
+
+
+@pytest.mark.parametrize(
+    ("name", "module"),
+    [
+        ("Attack", "chainsim"),
+        ("run", "chainsim"),
+        ("schedules", "chainsim.testing.strategies"),
+        ("Replica", "consensus.pbft.replica"),
+        ("Persist", "consensus.effects"),
+    ],
+)
+def test_a_wrong_import_from_the_kit_names_one_that_works(name, module):
+    with pytest.raises(ImportError, match=f"from {module} import {name}$"):
+        __import__("chainsim.testing", fromlist=[name])
+    assert hasattr(import_module(module), name)
+    assert not hasattr(chainsim.testing, name)
+
+
+def test_an_unknown_module_of_the_kit_is_still_not_found():
+    with pytest.raises(ModuleNotFoundError):
+        import_module("chainsim.testing.no_such_thing")
 
 
 def test_a_row_of_messages_names_only_its_fields():

@@ -23,6 +23,7 @@ def has_two_commits(c):
     [
         has_two_commits,
         lambda c: c.heights["r1"] == 0 and has_two_commits(c),
+        lambda c: c.leader == "r0" and c.balance("dealer-b") > 0 and has_two_commits(c),
         lambda c: c.waiting("r0") == ("a",),
         lambda c: c.sent["prepare"] > 0,
     ],
@@ -48,6 +49,57 @@ def test_a_height_or_view_counts_from_the_next_milestone():
     c.run_until(lambda c: c.views["r3"] == 1)
     assert c.records[-1].at_us == c.now_us
     assert c.reproduces()
+
+
+def crash_the_leader(c):
+    c.crash(c.leader)
+    c.party("bank-a").send.pay("1 USD", to="bank-b")
+
+
+def pay(c):
+    c.party("bank-a").send.pay("1 USD", to="bank-b")
+
+
+def issue(c):
+    c.party("ministry").send.issue("1m USD BOND", to="bank-a")
+
+
+def remove_a_validator(c):
+    c.fault("remove-validator", node=c.nodes[-1])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("change", "reading"),
+    [
+        (crash_the_leader, lambda c: c.leader),
+        (crash_the_leader, lambda c: c.primary),
+        (remove_a_validator, lambda c: c.quorum),
+        (pay, lambda c: c.balance("bank-a")),
+        (pay, lambda c: c.balance("bank-a", node=c.nodes[2])),
+        (issue, lambda c: repr(c.programme())),
+    ],
+)
+def test_what_follows_from_views_or_heights_counts_from_the_next_milestone(change, reading):
+    stops_us = set()
+    for records_messages in (False, True):
+        c = cluster(scenario="programme", settings={"workload": []}, messages=records_messages)
+        c.run_for("20s")
+        change(c)
+        before = reading(c)
+        c.run_until(lambda c, before=before: reading(c) != before)
+        milestones = [it for it in c.records if not isinstance(it, records.MessageMoved)]
+        assert milestones[-1].at_us == c.now_us
+        stops_us.add(c.now_us)
+    assert len(stops_us) == 1
+
+
+def test_a_wait_for_the_new_leader_ends_with_its_entry_into_the_view():
+    c = cluster()
+    c.crash("r0")
+    c.submit("a")
+    c.run_until(lambda c: c.leader == "r1")
+    assert [it.node for it in c.records if getattr(it, "event", "") == "new-view-entered"] == ["r1"]
 
 
 def test_reading_the_messages_builds_each_row_once(monkeypatch):

@@ -1,0 +1,102 @@
+"""Errors that name the right words when a user guesses an attribute or a keyword.
+
+Only the objects of the Python API and of the test kit give such hints. The simulator's values have
+none, because a ``__getattr__`` slows every read of an attribute under Python 3.11. Nor have the
+classes that users subclass, whose attributes are the users' business.
+"""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Mapping, Sequence
+from functools import cache, wraps
+from typing import TYPE_CHECKING, Any, TypeVar, cast
+
+from scenarios.errors import by_group, nearest, typing_hint
+
+_C = TypeVar("_C", bound=Callable[..., Any])
+
+
+class GivesHints:
+    """Base class of objects that list their attributes when asked for an unknown one, and whose
+    constructor and public methods list their keywords likewise."""
+
+    __slots__ = ()  # so that a struct can inherit from it
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        if not cls.__module__.startswith("chainsim."):
+            return  # a user's subclass stays as it was written
+        for name, method in list(vars(cls).items()):
+            is_public = name == "__init__" or not name.startswith("_")
+            if is_public and inspect.isfunction(method):
+                setattr(cls, name, explains_mistakes(method))
+
+    if not TYPE_CHECKING:  # a type checker would accept every name
+
+        def __getattr__(self, name: str) -> object:
+            __tracebackhide__ = True
+            # A user's subclass may list a mixin with its own ``__getattr__`` after this class.
+            if of_mixin := getattr(super(), "__getattr__", None):
+                return of_mixin(name)
+            return refuse_unknown(self, name)
+
+
+def refuse_unknown(
+    owner: object, name: str, groups: Mapping[str, Sequence[str]] | None = None
+) -> object:
+    """Implements ``__getattr__``: raises an ``AttributeError`` that lists the public attributes
+    of ``owner``, in ``groups`` as far as those have them."""
+    __tracebackhide__ = True
+    if name.startswith("_") or hasattr(type(owner), name):
+        # Python also comes here when a property fails, whose own error must not be hidden.
+        return object.__getattribute__(owner, name)
+    # Given the object, Python would add its own guess, such as `revoke` for `revive`.
+    raise AttributeError(_unknown_attribute(owner, name, groups or {}), name=name, obj=None)
+
+
+def _unknown_attribute(owner: object, name: str, groups: Mapping[str, Sequence[str]]) -> str:
+    # A named tuple lists its fields, without the methods of every tuple.
+    names = getattr(type(owner), "_fields", None) or dir(owner)
+    public = [word for word in names if not word.startswith("_")]
+    own = {title: [word for word in group if word in public] for title, group in groups.items()}
+    own["other" if groups else "attributes"] = sorted(set(public).difference(*groups.values()))
+    problem = f"{type(owner).__name__!r} object has no attribute {name!r}"
+    return "\n  ".join([problem + typing_hint(name, public), *by_group(own)])
+
+
+def explains_mistakes(function: _C, error: type[TypeError] = TypeError, advice: str = "") -> _C:
+    """Wrap a function so that an unknown keyword raises ``error``, which lists the function's
+    keywords and ends with ``advice``."""
+
+    def refuse_unknown_keywords(options: Mapping[str, object]) -> None:
+        __tracebackhide__ = True
+        for name in options:
+            if (known := _keywords(function)) is not None and name not in known:
+                problem = (
+                    f'unknown argument "{name}" of {function.__name__}(){nearest(name, known)}'
+                )
+                takes = f"it takes: {', '.join(known) or 'no keywords'}"
+                raise error("\n  ".join(filter(None, (problem, takes, advice))))
+
+    def call(*arguments: object, **options: object) -> object:
+        __tracebackhide__ = True
+        refuse_unknown_keywords(options)
+        return function(*arguments, **options)
+
+    async def call_async(*arguments: object, **options: object) -> object:
+        __tracebackhide__ = True
+        refuse_unknown_keywords(options)
+        return await function(*arguments, **options)
+
+    return cast(_C, wraps(function)(call_async if inspect.iscoroutinefunction(function) else call))
+
+
+@cache
+def _keywords(function: Callable[..., object]) -> tuple[str, ...] | None:
+    """The keywords of a function; None if it takes any, and so checks them itself."""
+    parameters = inspect.signature(function).parameters.values()
+    if any(each.kind is each.VAR_KEYWORD for each in parameters):
+        return None
+    named = (it for it in parameters if it.kind in (it.POSITIONAL_OR_KEYWORD, it.KEYWORD_ONLY))
+    return tuple(each.name for each in named if each.name != "self")
