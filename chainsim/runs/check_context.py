@@ -21,6 +21,7 @@ from nodes.ledger.succession import first_state, opening_balances
 from nodes.mempool import block_room
 from scenarios.plan.watching import watch_list
 from scenarios.schema import Scenario, light_observers, own_values
+from scenarios.support.rng import PPM
 from scenarios.tables.expect_spec import ExpectAdvisory
 from scenarios.validation.fault_budget import total_clock_error_us
 from scenarios.values.units import CLOCK_DAY_US
@@ -101,6 +102,7 @@ def check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
         within_us=scenario.expect.within,
         lossless=is_simulated,
         loss_ppm=0 if is_simulated and not setup.spec.declared.opaque else scenario.network.loss,
+        loses_all_messages=is_simulated and scenario.network.loss == PPM,
         client_settings=setup.spec.clients,
         block_room=block_room(setup.parameters, _largest_request(setup)),
         clock_error_us=total_clock_error_us(scenario),

@@ -106,6 +106,8 @@ class Causes:
         self._timeout: Final = leader_timeout(self._context.protocol, self._context.parameters)
 
     def find(self, wait: Wait) -> Cause:
+        if self._context.loses_all_messages:  # queues and timers then grow only as a consequence
+            return self._no_quorum(wait) or Cause("loss", "links lost all messages", "network.loss")
         if censorship := self._censorship(wait):
             return censorship
         if wait.node in self._context.honest:
@@ -356,7 +358,7 @@ class OpaqueCauses(Causes):
 
     def find(self, wait: Wait) -> Cause:
         is_raft = self._context.protocol is declaration_of("raft")
-        if is_raft and not wait.is_overdue:
+        if self._context.loses_all_messages or (is_raft and not wait.is_overdue):
             return super().find(wait)
         unknown = self._heavy_loss(wait) or (NOT_A_FAULT if wait.is_overdue else UNKNOWN)
         if wait.node in self._context.honest:

@@ -142,7 +142,8 @@ class OpaqueLiveness(Liveness):
         waits = (since_us for _, _, since_us in cluster.requests.oldest())
         quiet_us = max(quorum.since_us, cluster.requests.changed_us, cluster.executed_us)
         running = cluster.connectivity.running
-        if not cluster.connectivity.may_have_quorum():  # only messages under way still matter
+        if not cluster.connectivity.may_have_quorum() or self._is_waiting_in_vain():
+            # Only messages that are under way still matter.
             step_us = cluster.bounds.conditions(running, quiet_us, quiet_us).step_us
             return now_us - quiet_us > cluster.bounds.repair_us + STEPS * step_us
         since_us = min(waits, default=quiet_us)
@@ -169,7 +170,8 @@ class OpaqueLiveness(Liveness):
         """Report requests that are open at the end, or note the fault that excuses them."""
         connectivity, quorum = self.cluster.connectivity, self._stability.quorum()
         waiting = sorted({client for client, _ in self.cluster.servable()})
-        if self.findings or not all(map(connectivity.is_reachable, waiting)):
+        is_cut_off = not all(map(connectivity.is_reachable, waiting))
+        if self.findings or is_cut_off or self._is_waiting_in_vain():
             super()._report_open_requests(end)
             return
         obstacles = (self._stability.obstacle(quorum, client) for client in waiting)

@@ -228,6 +228,11 @@ class Liveness(ClusterCheck):
     def on_message_cap(self, until_us: int) -> bool:
         return any(self._deadline_before(until_us, *it) for it in self.cluster.requests.oldest())
 
+    def _is_waiting_in_vain(self) -> bool:
+        """Whether a client waits although no message can arrive. The progress bound allows hours
+        for a lucky attempt under heavy loss, but here there is none to wait for."""
+        return self.context.loses_all_messages and bool(self.cluster.servable())
+
     def _is_stuck(self, now_us: int) -> bool:
         """Whether the cluster has made no progress for longer than a correct protocol may need."""
         cluster, bounds = self.cluster, self.cluster.bounds
@@ -242,7 +247,7 @@ class Liveness(ClusterCheck):
             since_us = max((since_us, *(at for it, _, at in cluster.laggards() if it in laggards)))
         waiting = [*cluster.requests.waiting_clients(), *laggards]
         quorum = cluster.connectivity.best_effort()
-        if cluster.connectivity.may_have_quorum():
+        if cluster.connectivity.may_have_quorum() and not self._is_waiting_in_vain():
             bound_us = self._bound.progress_us(quorum, since_us, *waiting)
         else:  # only messages that are under way can still change anything
             conditions = bounds.conditions(quorum.members.union(waiting), since_us, since_us)

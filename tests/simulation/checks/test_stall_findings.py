@@ -13,6 +13,7 @@ from chainsim.report.terminal.summary import print_summary
 from chainsim.results.values.summary import RunSummary, to_json
 from chainsim.runs import build
 from chainsim.runs.recorded import summarise
+from chainsim.support.exit_codes import ExitCode
 from scenarios.loader import load_text
 
 pytestmark = pytest.mark.slow
@@ -111,6 +112,17 @@ def test_a_finding_names_the_cause_of_a_stall_and_its_setting(
     stall = stall_of(run(*overrides))
     assert (stall.cause, stall.setting) == (cause, setting)
     assert f"; see {setting}" in stall.explanation
+
+
+@pytest.mark.parametrize("transport", ["datagram", "ordered", "tcp"])
+@pytest.mark.parametrize("protocol", ["pbft", "qbft", "besu", "raft"])
+def test_the_loss_of_all_messages_is_blamed_without_a_wait_for_the_bound(protocol, transport):
+    settings = f"consensus.protocol={protocol}", f"network.transport={transport}"
+    summary = run(*settings, "network.loss=1")
+    stall = stall_of(summary)
+    assert summary.exit_code == ExitCode.LIVENESS
+    assert (stall.cause, stall.setting) == ("loss", "network.loss")
+    assert stall.seen_us < 120_000_000  # the shortest of the bounds is 20 minutes
 
 
 COINCIDENCES = {
