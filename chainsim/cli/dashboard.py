@@ -63,15 +63,17 @@ def player(speed: int | None, *, is_lengthened: bool = False) -> Player:
     from chainsim.dashboard.app import App
     from chainsim.dashboard.playback.live_run import LiveRun
     from chainsim.runs.recorded import Played
+    from chainsim.simulation.scheduler import gc_disabled
     from chainsim.trace.recorder import Recorder
     from scenarios.reading.by_hand import SANDBOX
 
     def play(scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
-        run = LiveRun(scenario, new_recorder, is_lengthened=is_lengthened)
-        app = App(run, speed)
-        if scenario.name == SANDBOX:
-            app.say("for bills, a sukuk, investors and a cap: chainsim run programme --live")
-        _watch(app)
+        with gc_disabled():
+            run = LiveRun(scenario, new_recorder, is_lengthened=is_lengthened)
+            app = App(run, speed)
+            if scenario.name == SANDBOX:
+                app.say("for bills, a sukuk, investors and a cap: chainsim run programme --live")
+            _watch(app)
         return Played(run.scenario, run.simulation, run.leave())
 
     return play
@@ -132,12 +134,14 @@ def replay_live(
     from chainsim.dashboard.app import App
     from chainsim.dashboard.playback.live_run import LiveRun
     from chainsim.dashboard.playback.replay_check import ReplayCheck
+    from chainsim.simulation.scheduler import gc_disabled
 
     check = ReplayCheck(folder)
-    run = LiveRun(scenario, check.recorder, check.legacy, cut_us=check.cut_us)
-    app = App(run, speed, replay=check.statement)
-    if at_us is not None:
-        app.player.playing = False
-        run.go_to(at_us)
-    _watch(app)
+    with gc_disabled():
+        run = LiveRun(scenario, check.recorder, check.legacy, cut_us=check.cut_us)
+        app = App(run, speed, replay=check.statement)
+        if at_us is not None:
+            app.player.playing = False
+            run.go_to(at_us)
+        _watch(app)
     return check.exit_code(run), check.status(run)

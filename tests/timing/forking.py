@@ -1,8 +1,7 @@
 """A pytest plugin: ``--forking only`` and ``--forking none`` divide the test files between them.
 
 A fork takes longer the more memory its process has, and collecting the whole suite triples the
-memory of a worker. CI therefore gives the files that fork most often a session of their own. So it
-does with those that often rewind the dashboard, since each rewind scans the whole heap for garbage.
+memory of a worker. CI therefore gives the files that fork most often a session of their own.
 """
 
 from __future__ import annotations
@@ -22,9 +21,6 @@ FORKING = (
     "tests/stored/test_stored_stress_tests.py",
     "tests/unit/cli/test_full_queue.py",
     "tests/unit/cli/test_stress_",
-    "tests/unit/dashboard/test_commands.py",
-    "tests/unit/dashboard/test_every_key.py",
-    "tests/unit/dashboard/test_live_run.py",
     "tests/unit/studies/stress/",
 )
 """The beginnings of the paths of these files."""

@@ -68,6 +68,9 @@ class LiveRun:
     ``make_recorder`` supplies a recorder for each execution, which restarts the trace file.
     ``is_lengthened`` says that the duration is only an upper limit for watching. ``cut_us``
     interrupts the run at that time, for the replay of an interrupted one.
+
+    A caller that uses ``gc_disabled`` must create the run inside that block. Otherwise the first
+    execution is frozen, and no rewind frees it.
     """
 
     REAL: ClassVar[bool] = False
@@ -387,8 +390,7 @@ class LiveRun:
         # Boots the nodes, and installs the kernel's periodic stop test, as in a normal run.
         self.simulation.world.run(0, stop=self._stop)
         if self.executions > 1 and not gc.isenabled():
-            # Earlier executions have cycles, and the dashboard has frozen the first one.
-            gc.unfreeze()
+            # Earlier executions have cycles. What ``gc_disabled`` has frozen is not scanned.
             gc.collect()
 
     def _follow(self) -> None:

@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import gc
 import re
+import weakref
 from pathlib import Path
 
 import pytest
 
+from chainsim.cli import dashboard
 from chainsim.dashboard.actions import scenario_file
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.scene import statements
 from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.dashboard.playback.replay_check import ReplayCheck
 from chainsim.results.figures.run_result import RunResult
-from chainsim.runs.build import Simulation, build
+from chainsim.runs.build import build
 from chainsim.runs.recorded import Played, run_recorded
 from chainsim.runs.replay import replay
 from chainsim.simulation.scheduler import gc_disabled
@@ -24,12 +26,12 @@ from scenarios.loader import load
 from scenarios.schema import Scenario
 from tests.cases import sized
 from tests.unit.dashboard.support import (
-    arrive,
     finish,
     in_view,
     live,
     press,
     screen,
+    small,
     until,
     unwatched,
 )
@@ -133,16 +135,27 @@ def test_replay_of_an_interrupted_run_stops_where_it_did(events: int, tmp_path: 
     assert check.exit_code(run) == ExitCode.INTERRUPTED
 
 
-def test_rewinding_frees_earlier_executions() -> None:
-    run = live(market())
-    with gc_disabled():
-        for _ in range(2):
-            until(run, 2 * SECOND_US)
-            run.go_to(SECOND_US)
-            arrive(run)
-        gc.unfreeze()
-        simulations = [each for each in gc.get_objects() if type(each) is Simulation]
-    assert [each for each in simulations if each.scenario is run.scenario] == [run.simulation]
+@pytest.mark.usefixtures("collector")
+@pytest.mark.parametrize("is_replay", [False, True])
+def test_rewinding_frees_earlier_executions_and_scans_nothing_older(
+    is_replay: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def rewind_twice(app: App) -> None:
+        with gc_disabled():  # as in ``watch``
+            for _ in range(2):
+                until(app.run, SECOND_US)
+                earlier = weakref.ref(app.run.simulation)
+                app.run.go_to(0)
+                observed.append((earlier() is None, gc.get_freeze_count() > 0))
+
+    observed, scenario = [], small()
+    monkeypatch.setattr(dashboard, "_watch", rewind_twice)
+    if is_replay:
+        folder = Path(run_recorded(scenario, tmp_path, "milestones").run_dir)
+        dashboard.replay_live(scenario, folder, None, None)
+    else:
+        dashboard.player(None)(scenario, Recorder)
+    assert observed == [(True, True), (True, True)]
 
 
 def test_header_says_that_the_duration_was_extended() -> None:
