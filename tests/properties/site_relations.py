@@ -19,6 +19,7 @@ from pathlib import Path
 import chainsim
 from chainsim.api.loading import load
 from chainsim.dashboard.app import App
+from chainsim.dashboard.model.market.standing import Standing
 from chainsim.report.observed import observe
 from chainsim.report.outages import days_with_outages
 from chainsim.report.story.recovery import interruptions, recovery_of
@@ -26,6 +27,8 @@ from chainsim.results.figures.formulas import measure
 from chainsim.results.figures.money.loss_attribution import portions
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.tables.run_tables import Tables
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.money.obligations import BREACHES
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.spans import NEVER_US, Spans
@@ -173,11 +176,58 @@ def report_agrees(trial: Trial) -> Iterator[str]:
         yield _unless(abs(day.uptime_ppm - right) <= 1, f"the report's uptime is {day}: {right}")
 
 
+def _waiting_rows(table: SettlementTable, at_us: int) -> Iterator[Movement]:
+    """The rows of a finished run that, at ``at_us``, had been waiting for longer than is normal."""
+    for row in table.rows:
+        if row.plan.at_us is None or at_us - row.plan.at_us <= table.tolerance_us:
+            continue
+        if row.ending is None or at_us < (row.ended_us or 0):
+            yield row
+
+
+def _is_held_up(trial: Trial, row: Movement, account: str, at_us: int) -> bool:
+    """Whether the summary must count a waiting row as held up by the faults at ``at_us``."""
+    # A row has no comparison if it ends alike in both runs.
+    twin = row.comparisons.get(account)
+    if twin is None or twin.settled_us is None:
+        return False
+    if at_us - twin.settled_us < trial.tables.settlements.tolerance_us:
+        return False
+    if row.plan.step is None:
+        return True
+    # A served party's step may only wait for its turn behind an absent party's, which is no harm.
+    step = trial.tables.requests.planned[row.plan.step]
+    is_offered = step.offered_us is not None and step.offered_us <= at_us
+    return is_offered or at_us in trial.absent(step.client) | trial.outages
+
+
+def _waiting_agrees(trial: Trial, standing: Standing, at_us: int) -> Iterator[str]:
+    """The dashboard's waiting and overdue amounts are those of the summary's table.
+
+    The dashboard has no run without faults, so it also shows what waits or fails in that run, such
+    as a payment whose payer lacks the cash. Only the rest must fit into the peak of the hold-up.
+    """
+    expected = {"held": Counter(), "overdue": Counter()}
+    held_up = 0
+    for row in _waiting_rows(trial.tables.settlements, at_us):
+        state = "overdue" if (row.due.at_us or NEVER_US) < at_us else "held"
+        for account in row.amounts:
+            value = row.value(account) or 0
+            expected[state][row.asset] += value
+            if row.asset == "EUR" and _is_held_up(trial, row, account, at_us):
+                held_up += value
+    for state, right in expected.items():
+        shown = Counter({asset: part.value for asset, part in standing[state].items()})
+        problem = f"at {at_us}, the dashboard has {shown} {state}, but the summary's table {right}"
+        yield _unless(shown == right, problem)
+    peak = trial.summary.measured["value_held_up"].value
+    yield _unless(held_up <= peak, f"faults hold up {held_up} at {at_us}, but the peak is {peak}")
+
+
 def dashboard_agrees(trial: Trial) -> Iterator[str]:
-    """Just before each fault ends, the dashboard has no more waiting than the summary's peak,
+    """Just before each fault ends, the dashboard has the amounts waiting that the summary implies,
     and marks the parties that the summary has as absent. At the end, it has the same figures."""
     app = App(live(trial.scenario), 1_000)
-    peak = trial.summary.measured["value_held_up"].value
     for at_us in sorted(fault.at + fault.for_ - 1 for fault in trial.scenario.faults if fault.for_):
         until(app.run, at_us)
         if app.run.over:
@@ -185,9 +235,7 @@ def dashboard_agrees(trial: Trial) -> Iterator[str]:
         market = app.scene().market
         if market.table.until_us != at_us:
             continue  # a market with many rows is not read for each frame
-        if waiting := market.standing["held"].get("EUR"):
-            value = waiting.value
-            yield _unless(value <= peak, f"the dashboard has {value} waiting, the summary {peak}")
+        yield from _waiting_agrees(trial, market.standing, at_us)
         for client, party in market.parties.items():
             if party.absence:
                 is_unserved = at_us in trial.absent(client) | trial.outages
@@ -560,6 +608,18 @@ OF_OUTPUTS = (report_agrees, dashboard_agrees, varied_row_agrees, stress_row_agr
 RELATIONS = (*OF_ONE_RUN, *OF_OUTPUTS, browsing_agrees)
 
 
+def surveyed_market(seed: int) -> Table:
+    """The market of a seed, with the optional features whose turn it is."""
+    return site_market(
+        seed,
+        schema=4 if seed % 4 < 2 else 6,
+        has_verbs=seed % 10 == 4,
+        has_outsider=seed % 10 in (3, 4),
+        has_view_change=seed % 5 in (1, 4),
+        has_addressed_steps=seed % 7 in (2, 3),
+    )
+
+
 def survey(seeds: Iterable[int], *, outputs: bool = True) -> tuple[Counter[str], list[str]]:
     """For each relation, the number of scenarios in which it applied; and all its breaches."""
     applied = Counter(dict.fromkeys((relation.__name__ for relation in RELATIONS), 0))
@@ -567,15 +627,7 @@ def survey(seeds: Iterable[int], *, outputs: bool = True) -> tuple[Counter[str],
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # such as those on cities that have only a standby site
         for seed in seeds:
-            market = site_market(
-                seed,
-                schema=4 if seed % 4 < 2 else 6,
-                has_verbs=seed % 10 == 4,
-                has_outsider=seed % 10 in (3, 4),
-                has_view_change=seed % 5 in (1, 4),
-                has_addressed_steps=seed % 7 in (2, 3),
-            )
-            trial = Trial(market)
+            trial = Trial(surveyed_market(seed))
             relations = [*OF_ONE_RUN]
             if outputs:
                 relations.append(OF_OUTPUTS[seed % len(OF_OUTPUTS)])

@@ -1,9 +1,18 @@
 """What generated markets say about parties and outages agrees with their traces."""
 
 import pytest
+from msgspec.structs import replace
 
+from chainsim.dashboard.model.market import reader
+from chainsim.dashboard.model.market.standing import standing_of
 from tests.cases import sized
-from tests.properties.site_relations import Trial, done_verbs_explain_the_holdings, survey
+from tests.properties.site_relations import (
+    Trial,
+    dashboard_agrees,
+    done_verbs_explain_the_holdings,
+    survey,
+    surveyed_market,
+)
 from tests.properties.sites import site_market
 
 pytestmark = pytest.mark.slow
@@ -21,6 +30,29 @@ def test_every_relation_applies_to_some_market_and_holds_in_all():
     applied.update(also_applied)
     assert breaches + more_breaches == []
     assert [name for name, count in applied.items() if not count] == []
+
+
+@pytest.fixture(scope="module")
+def short_of_cash():
+    """A market in which some payments wait because of the faults, and one for lack of cash."""
+    return Trial(surveyed_market(7041))
+
+
+def test_the_dashboard_may_show_more_waiting_than_the_faults_hold_up(short_of_cash):
+    assert set(dashboard_agrees(short_of_cash)) == {""}
+
+
+@pytest.mark.parametrize("error", [1, -1])
+def test_a_waiting_amount_that_is_wrong_by_a_cent_breaks_the_relation(
+    short_of_cash, monkeypatch, error
+):
+    def falsified(*arguments, **options):
+        standing = standing_of(*arguments, **options)
+        waiting = standing["held"]["EUR"]
+        return standing | {"held": {"EUR": replace(waiting, value=waiting.value + error)}}
+
+    monkeypatch.setattr(reader, "standing_of", falsified)
+    assert any(dashboard_agrees(short_of_cash))
 
 
 def test_generated_verbs_that_are_reported_as_done_explain_the_holdings():
