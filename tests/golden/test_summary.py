@@ -122,7 +122,7 @@ def test_summary_fits_the_width_and_matches_golden_file(
 def test_summary_uses_ascii_symbols_on_an_ascii_terminal() -> None:
     text = frame(BAD, 80, encoding="ascii")
     assert "X FAILS" in text
-    assert "ok equal" not in text
+    assert "equal: all" not in text
 
 
 def test_interrupted_summary_shows_safety_violations_but_no_unmet_expectations() -> None:

@@ -102,7 +102,7 @@ def test_closing_line_counts_what_a_lost_client_never_sent(
         main(["run", "gridlock", "--set", crash])
     closing = " ".join(capsys.readouterr().out.split())
     assert "transactions could never be sent" in closing
-    assert "later transactions still waited" not in closing, "the others go on without it"
+    assert "still waited for an earlier one" not in closing, "the others go on without it"
     assert "client bank-b was lost" in closing
 
 

@@ -180,7 +180,7 @@ def test_each_change_of_permission_is_told_once():
     assert story.count("regulator") == 4
     assert story.count("the validators") == 2
     assert "never caught up" not in story
-    assert "east fetched" not in story
+    assert "fetched the ledger's state" not in story
 
 
 def test_a_certificate_and_a_later_licence_are_two_changes():

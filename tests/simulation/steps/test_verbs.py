@@ -279,7 +279,7 @@ def test_summary_gives_only_the_first_reason_of_a_failed_sale():
     )
     assert "wanted OK, got E_FUNDS" in text
     assert "(E_STATE)" not in text
-    assert "refused trade settlement" not in text
+    assert "trade settlement" not in text
     assert text.count("refused sale") == 1
 
 

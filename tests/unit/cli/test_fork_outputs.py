@@ -15,6 +15,7 @@ from rich.console import Console
 from chainsim import run, testing
 from chainsim.api.results import Run
 from chainsim.examples.two_phase import TwoPhase
+from chainsim.report.summary.overview import overview_of
 from chainsim.report.terminal.summary import print_summary
 from chainsim.results.values.summary import RunSummary, from_json
 from tests.simulation.attacks.forks import forgetting, forked
@@ -85,7 +86,8 @@ def test_the_report_leads_with_the_fork(bond: Run, chainsim: Chainsim) -> None:
     assert "held by &lt;b&gt;[red]Bank&lt;/b&gt;" in page
     assert "✗ on branch B" in page
     assert 'data-culprit="exchange-b"' in page
-    assert not re.search("common ledger|caught up", page)
+    assert "caught up" not in page
+    assert overview_of(bond.summary).story.is_in_doubt  # so its opening has only alarms
 
 
 def test_a_stored_fork_of_an_earlier_release_says_what_it_lacks(bond: Run) -> None:

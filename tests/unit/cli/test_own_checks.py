@@ -89,7 +89,7 @@ def test_a_failure_violates_safety_in_the_checks_words_and_leaves_the_digest(pro
 def test_the_story_quotes_a_check_and_does_not_doubt_the_ledger(chainsim: Chainsim, small) -> None:
     printed = " ".join(chainsim("run", small, "--set", setting(Never)).stdout.split())
     assert "height 1: no {block} of the primary is good. No money was misplaced" in printed
-    assert "may not stand" not in printed
+    assert "ownership is uncertain" not in printed.lower()
 
 
 @pytest.mark.slow

@@ -195,15 +195,14 @@ def test_the_csv_names_the_amounts_that_are_lower_bounds(chainsim):
 
 
 @pytest.mark.slow
-def test_another_faults_harm_is_not_presented_as_the_targets(chainsim, tmp_path):
+def test_another_faults_harm_is_not_presented_as_the_targets(chainsim, golden, tmp_path):
     both = 'faults=[{kind="crash",for="1m"},{kind="crash",node="birch",at="15h"}]'
     varied = ("--vary", "faults[0].node=cb,cedar", "--vary", "faults[0].at=11h,12h")
     ranked = ("--rank", "value_failed_or_late", "--chart", "map.svg")
     shown = chainsim(*RUN, "--set", both, *varied, *ranked).stdout
-    assert "harmful starts" not in shown
-    assert "The worst outage may be missing" in shown
-    for text in (shown, (tmp_path / "map.svg").read_text()):
-        assert "1 other fault" in text
+    # The other fault harms every run, so the table of targets must not count harmful runs.
+    golden("stress-test-other-fault.txt", shown.replace(_program(shown), "chainsim"))
+    assert "1 other fault" in (tmp_path / "map.svg").read_text()
 
 
 @pytest.mark.slow

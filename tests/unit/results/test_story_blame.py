@@ -220,6 +220,8 @@ def test_every_byzantine_behaviour_has_a_phrase():
 
 
 def test_a_payment_that_fails_anyway_is_not_explained_by_the_outage():
-    story = told(run(pay("1T16:30", "elm", "oak", 50), crash("1T16:00", NETWORK, "2h")))
-    assert "With or without the faults, 50.00 EUR" in story
-    assert "had not executed" not in story
+    summary = run(pay("1T16:30", "elm", "oak", 50), crash("1T16:00", NETWORK, "2h"))
+    [setback] = summary.money.setbacks
+    assert (setback.value, setback.origin) == (50_00, "anyway")
+    assert (setback.ground, setback.cause) == ("unknown", None)
+    assert "With or without the faults, 50.00 EUR" in told(summary)
