@@ -137,30 +137,42 @@ class Parameters(msgspec.Struct, frozen=True, kw_only=True):
     """Tuning that all validators share; times in microseconds of local clock."""
 
     block_max_txs: Positive = 200
-    """Maximum number of transactions in one block."""
+    """Maximum number of transactions in one block. More gives more throughput under load; fewer
+    gives shorter blocks when a queue has built up."""
     block_max_bytes: Annotated[int, msgspec.Meta(ge=1, le=MAX_BLOCK_BYTES)] | None = None
-    """Maximum size of the signed transactions in one block, as sent; a larger transaction gets a
-    block of its own. Left out: 256 KiB of operations and payloads, about 2,200 transfers."""
+    """Maximum size of the signed transactions in one block, as sent, up to 7 MiB; a larger
+    transaction gets a block of its own. Only the leader applies it; other validators accept larger
+    blocks. More gives more throughput with large blocks or payloads; smaller blocks take less time
+    to send. Left out: 256 KiB, counting only operations and payloads, about 2,200 transfers."""
     block_interval_us: int = 100_000
     """The shortest time between two proposals of a primary, unless a block is full. A longer one
-    gives fewer and larger blocks."""
+    gives fewer and larger blocks, so less work per transaction; a shorter one gives quicker
+    finality."""
     checkpoint_interval: Positive = 10
-    """K: validators take a checkpoint every K blocks."""
+    """K: validators take a checkpoint (a signed state) every K blocks. A higher value saves
+    messages; with a lower one, logs are shorter and membership changes take effect sooner."""
     window: Positive = 20
     """L: the maximum number of blocks in progress above the last checkpoint; at least twice
-    ``checkpoint_interval``."""
+    ``checkpoint_interval``. A higher value helps over long distances; a lower one takes less
+    memory, and membership changes take effect sooner."""
     request_timeout_us: int = 2_000_000
     """The time a request may wait for execution before validators replace the primary. A client
-    sends a request again after the same time."""
+    sends a request again after the same time. It must be above the longest time until a transaction
+    is final, at full load without faults, or validators replace working primaries. A higher value
+    slows the recovery from a failed primary, and a Byzantine one can delay each block by almost
+    this long."""
     view_change_timeout_us: int = 2_000_000
-    """The time a new view may take to execute a request, before validators go to the next
-    one. It doubles with each view that fails."""
+    """The time a new view may take to execute a request, before validators go to the next one. It
+    should be above three message trips with their fsyncs. It doubles with each view that fails,
+    until one works. With a higher value, each failed view costs more time."""
     max_view_timeout_us: int | None = None
-    """The cap on the doubling of both time-outs, which shortens the wait after a long outage. If a
-    view needs longer than the cap, every view fails. Left out: no cap."""
+    """The cap at which PBFT and QBFT stop doubling both time-outs; no shorter than either. After a
+    long outage, each failed leader can cost this long. A lower cap gives more view changes during
+    an outage, and if a view needs longer than the cap, every view fails and the ledger stops. Left
+    out: no cap."""
     status_interval_us: int = 1_000_000
     """The interval at which a validator requests missing messages; more than twice the largest
-    round trip."""
+    round trip. With a lower value, lost messages are replaced sooner."""
     clock_drift_us: Annotated[int, FIXED] = CLOCK_DRIFT_US
     """Maximum lead of a proposal's block time over the local clock; later ones are postponed."""
     qbft: QbftOptions = QbftOptions()

@@ -66,7 +66,9 @@ class ExpectBalance(Table, frozen=True, kw_only=True):
     """The expected balance of an account at the end of the run."""
 
     account: str
-    """An account's id, like exchange-a/cash, or a party's for the account that a verb would use."""
+    """An account's id, like exchange-a/cash. A party's id means the account that a verb would use
+    at the end, plus what its moves left behind; an amount that omits those leftovers gives the
+    verdict ``!``. An unopened account meets no balance while its owner has holdings elsewhere."""
     amount: Money
     """The expected amount, with its currency or series."""
     partition: Literal["free", "reserved", "frozen", "pledged"] = "free"
@@ -127,9 +129,11 @@ class Expect(Table, frozen=True, kw_only=True):
     finality_p99: Duration | None = None
     """99 % of the transactions are final within this time."""
     culprits: tuple[Name, ...] | None = None
-    """Misbehaviour is proven against exactly these validators; a fork's culprits may be added."""
+    """Misbehaviour is proven against exactly these validators. Those that only a fork's
+    investigation finds may be omitted."""
     sometimes: tuple[str, ...] = ()
-    """Events and fault kinds that must occur at least once, to rule out a vacuous pass."""
+    """Events and fault kinds, such as ``"view-change"``, that must occur at least once, to rule out
+    a vacuous pass."""
     halt_alone_never: tuple[Group, ...] = ()
     """Roles whose validators can't halt the network by themselves; ``city`` stands for every
     city, and ``owner`` for every owner. It counts validators only: the absence of the central
@@ -140,20 +144,22 @@ class Expect(Table, frozen=True, kw_only=True):
     max_downtime_per_year: Duration | None = None
     """The most expected downtime, as ``chainsim seats`` computes it from ``[reliability]``."""
     beside: Literal["undisturbed"] | None = None
-    """``undisturbed`` runs the scenario a second time without its faults, and shows both in the
-    summary."""
+    """``undisturbed`` runs the scenario a second time, with the same seed and without its faults.
+    The summary shows both and lists what the faults changed, and the ``beside_`` figures come from
+    the second run."""
     receipts: tuple[ExpectReceipts, ...] = ()
     """Expected numbers of receipts, by transaction type and result code."""
     balance: tuple[ExpectBalance, ...] = ()
-    """Expected final balances."""
+    """Expected balances after the last agreed block."""
     metric: tuple[ExpectMetric, ...] = ()
     """Limits on figures, each as a table or as text like ``"longest outage <= 3s"``."""
     checks: tuple[str, ...] | None = None
     """Your own checks, as ``module:Class``. A failure of one is a violation of safety."""
     refusals: Literal["report", "named", "ignore"] = "report"
-    """Treatment of refused transactions whose code the scenario doesn't expect. ``report``: list
-    them, and fail the run unless they come from a script, transfers or trades. ``named``: any of
-    them fails the run. ``ignore``: list none."""
+    """Treatment of refused transactions that neither ``expect_code`` nor ``expect.receipts``
+    expects. ``named``: any of them fails the run. ``report``: likewise, but those of the workloads
+    ``script``, ``transfers``, ``dvp`` and ``trades`` are only listed. ``ignore``: all are allowed,
+    and none is listed."""
     obligations: Literal["on-time", "paid"] | None = None
     """``on-time``: no coupon, redemption, allotment, queued payment or planned trade may be unpaid,
     failed or late. ``paid``: all that became binding on the ledger must settle, though perhaps

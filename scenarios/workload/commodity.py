@@ -37,7 +37,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
 
     start: Time = 500_000
     """When the first business day begins. Use the same ``start`` as in the ``days`` workload. From
-    schema 6, the default is 0."""
+    schema 6, the default is ``"0s"``."""
     series: str
     """The id of the commodity series."""
     account: AccountId | None = None

@@ -46,7 +46,7 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
     NEEDS_DAYS = False
 
     start: Time = 500_000
-    """When the first day opens. From schema 6, the default is 0."""
+    """When the first day opens. From schema 6, the default is ``"0s"``."""
     count: Annotated[int, msgspec.Meta(ge=1, le=10_000)] | None = None
     """The number of days to open. Left out: all that begin before the end of the run."""
     pkr_per_usd: Decimal | None = None

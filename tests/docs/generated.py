@@ -34,6 +34,7 @@ from tests.docs import (
     verb_reference,
     workload_reference,
 )
+from tests.docs.fields import table
 
 ROOT = Path(__file__).parents[2]
 
@@ -223,13 +224,6 @@ def verb_fields() -> str:
     return f"{by_verb}\n{table(('field', 'type', 'meaning'), verb_reference.meanings())}"
 
 
-def table(heading: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
-    """A Markdown table."""
-    heading = tuple(heading)
-    lines = [heading, ("---",) * len(heading), *rows]
-    return "".join(f"| {' | '.join(line)} |\n" for line in lines)
-
-
 GENERATED: dict[str, Callable[[], str]] = {
     "headlines": headlines.section,
     "trust": lambda: table(("power", "who has it"), trust.rows()),
@@ -237,6 +231,7 @@ GENERATED: dict[str, Callable[[], str]] = {
         ("figure", "label", "unit", "definition"),
         [(f"`{n}`", it.label, it.unit, it.meaning) for n, it in METRICS.items()],
     ),
+    "scenario-tables": settings.scenario_tables,
     "settings-network": lambda: described("network"),
     "settings-cpu": lambda: described("cpu"),
     "settings-disk": lambda: described("disk"),

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import shlex
-import tomllib
 from pathlib import Path
 
 import pytest
@@ -16,7 +15,6 @@ from chainsim.results.values import summary as run_summary
 from chainsim.support.exit_codes import ExitCode
 from chainsim.trace import records
 from scenarios import loader
-from scenarios.schema import Consensus
 from tests.cases import sized
 from tests.docs.generated import GENERATED
 from tests.docs.pages import (
@@ -236,25 +234,6 @@ def test_run_folder_page_lists_every_field_record_and_table(
     heading: str, names: tuple[str, ...]
 ) -> None:
     assert sorted(rows("docs/reference/run-folder.md", heading)) == sorted(names)
-
-
-@pytest.mark.parametrize("page", ["docs/reference/simulation.md", "docs/reference/settings.md"])
-def test_documented_setting_defaults_match_the_loader(page: str) -> None:
-    text = 'schema = 6\nname = "defaults"\nduration = "1s"\nvalidators = 4\n[clients]\n'
-    scenario = loader.load_text(text)
-    resolved = tomllib.loads(loader.resolved_toml(scenario))
-    given = re.findall(
-        r"^\| `(\w+)\.(\w+)` \| `([^`]+)` \|", (ROOT / page).read_text("utf-8"), re.MULTILINE
-    )
-    assert given
-    for table, field, value in given:
-        assert tomllib.loads(f"value = {value}")["value"] == resolved[table][field], field
-
-
-def test_settings_page_lists_every_consensus_setting() -> None:
-    text = (ROOT / "docs/reference/settings.md").read_text("utf-8")
-    shown = re.findall(r"^\| `consensus\.(\w+)` \|", text, re.MULTILINE)
-    assert sorted(shown) == sorted({*Consensus.__struct_fields__} - {"protocol"})
 
 
 @pytest.mark.slow

@@ -36,7 +36,7 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
 
     start: Time = 500_000
     """When the first business day opens. The ``start`` of a ``days`` workload overrides this
-    field. From schema 6, the default is 0."""
+    field. From schema 6, the default is ``"0s"``."""
     stop: Time
     """When the workload ends. Allow six business days, so that every deal can finish."""
     cycles: Annotated[int, msgspec.Meta(ge=1, le=10_000)] = 6

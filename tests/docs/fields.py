@@ -1,0 +1,106 @@
+"""Makes the tables of docs/fields/ from declarations, and refuses a field without a description."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Iterator
+
+import msgspec
+from msgspec import inspect
+
+from scenarios.syntax.conversion import struct_type
+from scenarios.syntax.descriptions import as_text, descriptions
+from scenarios.values.units import UNITS
+
+PLAIN = {
+    inspect.BoolType: "boolean",
+    inspect.DateType: "date",
+    inspect.DecimalType: "decimal",
+    inspect.DictType: "table",
+    inspect.StrType: "text",
+    inspect.StructType: "table",
+}
+"""The page's word for each type without a unit or bounds. A new kind of type needs an entry."""
+LATEST_DEFAULT = re.compile(r" From schema 6, the default is `(.+)`\.$")
+"""Matches the end of the description of a field whose struct keeps the default of older schemas."""
+
+
+def table(heading: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
+    """A Markdown table."""
+    heading = tuple(heading)
+    lines = [heading, ("---",) * len(heading), *rows]
+    return "".join(f"| {' | '.join(line)} |\n" for line in lines)
+
+
+def meaning(cls: type, name: str) -> str:
+    """The docstring of a field, which every field that a page lists must have."""
+    text = descriptions(cls).get(name)
+    assert text, f"{cls.__module__}.{cls.__name__}.{name} needs a docstring below its declaration"
+    return text
+
+
+def field_row(cls: type, field: inspect.Field, prefix: str = "") -> tuple[str, ...]:
+    """The name, type, default and meaning of a field, as a scenario file writes them."""
+    default, text = _default(field), meaning(cls, field.name)
+    if latest := LATEST_DEFAULT.search(text):
+        default, text = f"`{latest[1]}`", text[: latest.start()]
+    return f"`{prefix}{field.encode_name}`", _kind(field.type), default, text
+
+
+def section(heading: str, cls: type, inherited: Iterable[str] = ()) -> str:
+    """A heading, the docstring of a struct, and a table of its fields but the ``inherited``."""
+    assert cls.__doc__, f"{cls.__module__}.{cls.__name__} needs a docstring"
+    fields = [field for field in struct_type(cls).fields if field.name not in inherited]
+    text = f"\n{heading}\n\n{as_text(cls.__doc__)}\n"
+    if fields:
+        rows = [field_row(cls, field) for field in fields]
+        text += "\n" + table(("field", "type", "default", "meaning"), rows)
+    return text
+
+
+def inner_tables(type_: inspect.Type, suffix: str = "") -> Iterator[tuple[str, type]]:
+    """The structs that a value may be or list, each with ``[]`` if it is listed."""
+    match type_:
+        case inspect.Metadata():
+            yield from inner_tables(type_.type, suffix)
+        case inspect.UnionType():
+            for member in type_.types:
+                yield from inner_tables(member, suffix)
+        case inspect.VarTupleType():
+            yield from inner_tables(type_.item_type, suffix + "[]")
+        case inspect.DictType():
+            yield from inner_tables(type_.value_type, suffix + ".*")
+        case inspect.StructType():
+            yield suffix, type_.cls
+
+
+def _kind(type_: inspect.Type) -> str:
+    match type_:
+        case inspect.Metadata():
+            is_file = "x-file" in (type_.extra_json_schema or {})
+            return (_unit(type_) or _kind(type_.type)) + (" or file" if is_file else "")
+        case inspect.UnionType():
+            return " or ".join(_kind(it) for it in type_.types if type(it) is not inspect.NoneType)
+        case inspect.VarTupleType():
+            item = _kind(type_.item_type).replace("text", "name").replace("money", "amount")
+            return f"list of {item}" + ("" if item.endswith("`") else "s")
+        case inspect.LiteralType():
+            return " or ".join(f'`"{value}"`' for value in type_.values)
+        case inspect.IntType():
+            low = "" if type_.ge is None else f" from {type_.ge}"
+            return f"integer{low}" + (f" to {type_.le:,}" if type_.le else "")
+    return PLAIN[type(type_)]
+
+
+def _unit(type_: inspect.Type) -> str | None:
+    return (getattr(type_, "extra", None) or {}).get("unit")
+
+
+def _default(field: inspect.Field) -> str:
+    if field.required:
+        return "required"
+    if field.default in (None, msgspec.NODEFAULT, "", ()):
+        return ""
+    value = UNITS[unit].show(field.default) if (unit := _unit(field.type)) else field.default
+    return f"`{json.dumps(value) if isinstance(value, str | bool) else value}`"

@@ -1,0 +1,50 @@
+"""The lists of docs/fields/ are complete, and each of their entries has a description."""
+
+from __future__ import annotations
+
+import re
+import tomllib
+
+import msgspec
+import pytest
+
+from scenarios import loader
+from scenarios.writing.json_schema import json_schema
+from tests.docs.fields import section
+from tests.docs.pages import ROOT, rows
+
+SCENARIO = "docs/fields/scenario.md"
+SETTINGS = ("calendar", "consensus", "network", "cpu", "disk", "clients")
+
+
+class PartlyDescribed(msgspec.Struct):
+    """A table of which one field lacks a description."""
+
+    height: int
+    """The height of the last block."""
+    view: int = 0
+
+
+def test_a_field_without_a_description_cannot_be_listed() -> None:
+    with pytest.raises(AssertionError, match=r"PartlyDescribed\.view"):
+        section("## example", PartlyDescribed)
+    assert "`height`" in section("## example", PartlyDescribed, inherited=["view"])
+
+
+@pytest.mark.parametrize("name", SETTINGS)
+def test_listed_defaults_of_settings_match_the_loader(name: str) -> None:
+    text = 'schema = 6\nname = "defaults"\nduration = "1s"\nvalidators = 4\n[clients]\n'
+    resolved = tomllib.loads(loader.resolved_toml(loader.load_text(text)))
+    page = (ROOT / SCENARIO).read_text("utf-8")
+    listed = page.split(f"\n## {name}\n")[1].split("\n#")[0]
+    defaults = re.findall(r"^\| `(\w+)` \|[^|]*\| `([^`]+)` \|", listed, re.MULTILINE)
+    assert defaults
+    for field, value in defaults:
+        assert tomllib.loads(f"value = {value}")["value"] == resolved[name][field], field
+
+
+@pytest.mark.parametrize("name", ["Consensus", "Network", "Expect"])
+def test_listed_fields_are_those_of_the_json_schema(name: str) -> None:
+    assert rows(SCENARIO, f"\n## {name.lower()}") == list(
+        json_schema()["$defs"][name]["properties"]
+    )
