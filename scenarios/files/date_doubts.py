@@ -1,4 +1,7 @@
-"""Warns of dates that are readable, but that their weekday or their column contradicts."""
+"""Warns of dates that are readable, but that their weekday or their column contradicts.
+
+If a spreadsheet seems to have swapped day and month, the dates are still read as written.
+"""
 
 from __future__ import annotations
 

@@ -29,10 +29,12 @@ ISIN: Final = re.compile(r"\b[A-Z]{2}[A-Z0-9]{9}[0-9]\b")
 ASSET_KEYS: Final[tuple[str, ...]] = ("isin", "asset", "currency")
 ASSET_COLUMNS: Final = (
     Column("asset", ("asset", "series", "security", "instrument", "security id", "bond"),
-           required=False, meaning="a currency or security"),
+           required=False, meaning="a currency or security",
+           description="A currency, or a security by its id or name."),
     Column("isin", ("isin", "isin code", "isin no", "isin number", "security isin", "cusip"),
-           required=False),
-    Column("currency", ("currency", "ccy", "currency code", "curr", "cur"), required=False),
+           required=False, description="A security, by its ISIN."),
+    Column("currency", ("currency", "ccy", "currency code", "curr", "cur"), required=False,
+           description="The currency of the amount."),
 )  # fmt: skip
 
 

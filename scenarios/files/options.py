@@ -39,13 +39,15 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     file: str
     """The file's path, relative to the scenario's folder."""
     text: str | None = None
-    """The table itself, as CSV; ``file`` then only names it. The API passes a DataFrame so."""
+    """The table itself, as inline CSV; ``file`` is then only a label. The API passes a DataFrame
+    so."""
     sheet: str | None = None
-    """The worksheet to read. Left out: the one with the required columns."""
+    """The worksheet to read, including its hidden rows. Left out: the visible one with the required
+    columns."""
     encoding: str | None = None
     """The encoding of non-UTF-8 text without a byte-order mark, like "cp1252"."""
     decimal: DecimalMark | None = None
-    """The decimal mark, if the numbers are ambiguous."""
+    """The decimal mark, for ambiguous numbers like 1.500."""
     dates: DateOrder | None = None
     """The order of day, month and year in dates like 3/4/2021 and 210403."""
     rounding: Literal["half-even", "half-up", "down"] | None = None
@@ -53,52 +55,72 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     measured: Literal["one-way", "round-trip"] | None = None
     """Whether latencies are one-way or round-trip, if the header doesn't say."""
     timezone: str | None = None
-    """For iCalendar and logs: the market's time zone, like "Asia/Karachi"."""
+    """The market's time zone, like ``"Europe/Berlin"`` or ``"+05:00"``. In a log, times in another
+    zone are converted, and those without a zone are local; left out, all times must be in one zone,
+    and are taken as written. In iCalendar, whole days from midnight UTC keep their dates; left out,
+    each event's own zone counts, and events in UTC use the calendar's zone."""
     closed: tuple[str, ...] = ()
-    """For iCalendar: events that mention one of these phrases close the market."""
+    """For iCalendar: events with one of these phrases in their title, description or categories
+    close the market."""
     open: tuple[str, ...] = ()
-    """For iCalendar: other events that mention one of these phrases leave it open."""
+    """For iCalendar: events with one of these phrases leave the market open, unless ``closed``
+    matches too. ``""`` matches every event."""
     time_format: str | None = None
     """For a log: a ``strptime`` format like "%H%M%S", or "unix", "unix-ms" or "unix-us"."""
     negative: Literal["debit", "credit", "ignore"] | None = None
-    """For a log: whether ``from`` pays or receives the negative amounts, or pays all amounts."""
+    """For a log with negative amounts. ``debit``: ``from`` pays the negative amounts and receives
+    the positive ones. ``credit``: the reverse. ``ignore``: the parties' columns or the column
+    ``side`` give the direction. Rows with securities can't use ``debit`` or ``credit``."""
     weekends: Literal["monday", "next-business-day"] | None = None
-    """For a log: sends the rows of a weekend as the day after it begins, usually a Monday.
-    "next-business-day" also moves rows off holidays. Settlement dates move likewise."""
+    """For a log: ``monday`` moves the rows of a weekend to 00:00 on the first day after it, and
+    ``next-business-day`` also avoids holidays. Settlement dates move likewise."""
     columns: dict[str, str | int] = {}
-    """The header, or the number from 1, of each field's column: ``{ amount = "Nennwert" }``."""
+    """The header, or the number from 1, of each field's column: ``{ amount = "Nennwert", owner = 2
+    }``."""
     units: dict[str, str] = {}
-    """The unit of each field, like ``{ amount = "EUR million" }``."""
+    """The unit of each field, like ``{ amount = "EUR million" }``. ``"ones"`` means unscaled, and
+    ``"5000"`` reads 3 as three bonds of 5,000 each. Prices and rates take ``"%"``, ``"fraction"``,
+    ``"bp"``, ``"per 1000"`` or ``"per unit"``."""
     defaults: dict[str, str] = {}
     """The value of a field whose column is missing or empty, like ``{ custodian = "bank-a" }``."""
     names: dict[str, str] = {}
     """The scenario's id for a name in the file, like ``{ "Habib Bank" = "bank-a" }``."""
     where: dict[str, str] = {}
-    """Selects the rows with these cells, by header, like ``{ Tenor = "3-Month" }``."""
+    """Reads only the rows with these cells, by header, like ``{ Tenor = "3-Month" }``. Letter case
+    and spaces don't count, and ``"A|B"`` selects both values. The key ``section`` selects the rows
+    under a heading."""
     blanks: Literal["repeat", "empty"] | None = None
-    """Whether an empty cell in a column of ``where`` repeats the one above, as if merged."""
+    """``repeat``: ``where`` reads an empty cell as the value above it, as if merged. ``empty``
+    turns this off."""
     ignore: tuple[str, ...] = ()
     """The headers of columns to leave out."""
     skip: tuple[int | str, ...] = ()
-    """The lines to leave out: numbers, or ranges like "23-80"."""
+    """The lines to leave out, such as further tables: numbers or ranges, like ``[14, "23-80"]``."""
     unreadable: Literal["skip"] | None = None
-    """Whether to leave out and count the rows with a bad or blank cell. Left out: refuse them."""
+    """Leaves out and counts the rows with a bad or blank cell, but not ambiguous ones. Left out:
+    they are refused."""
     header: tuple[str, ...] = ()
-    """For a file without a header: the names of its columns, in order."""
+    """For a file without a header: the names of its columns, in order. For a square table of
+    latencies, these are the cities."""
     implied_decimals: Annotated[int, msgspec.Meta(ge=0, le=36)] = 0
-    """The number of an amount's last digits that are decimals, such as 18 for many tokens."""
+    """Divides every amount by this power of ten, such as 18 for the raw balances of many tokens."""
     repeated: Literal["median"] | None = None
     """For latencies: how to combine the measurements of one pair. Left out: they are refused."""
     row_order: Literal["as-columns"] | None = None
     """For a matrix whose rows have no names: confirms that they are in the order of its columns."""
     meanings: dict[str, str] = {}
-    """The meaning of each column, by header: a field, "ignore", or "only VALUE" to select rows."""
+    """The field that each column holds, by header: ``{ Nennwert = "amount", Branch = "ignore",
+    Status = "only open" }``. ``"ignore"`` leaves a column out, ``"*" = "ignore"`` all unknown ones,
+    and ``"only VALUE"`` reads only the rows with that value. A column without a header is called
+    like ``"column 3"``."""
     lines: dict[str, Literal["total", "record"]] = {}
-    """Whether a row that may be a total is one, by line: ``{ 14 = "total" }``."""
+    """Whether a row that may be a total is a ``total`` or an ordinary ``record``, by line: ``{ 14 =
+    "total" }``."""
     urgent: tuple[str | int, ...] = ()
     """For a log: the values in the column ``priority`` that mark an urgent payment."""
     ends: Literal["inclusive", "exclusive"] | None = None
-    """For a table of holidays: whether an end date is the last closed day, or the day after it."""
+    """For a table of holidays: whether an end date is the last closed day (``inclusive``, the
+    default), or the market is open on it."""
 
     def stated(self) -> dict[str, Any]:
         """The options that have a value, by name."""

@@ -76,6 +76,8 @@ class Column(msgspec.Struct, frozen=True):
     """Whether ``names`` is in order of preference, so that two matching headers are no error."""
     fits: Callable[[str], bool] | None = None
     """A test that the cells must pass if the column's header has several meanings."""
+    description: str = ""
+    """Describes the column in the manual's list of the columns of a log."""
 
 
 class CellEntry(msgspec.Struct, frozen=True, gc=False):

@@ -30,7 +30,11 @@ def table(heading: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
     """A Markdown table."""
     heading = tuple(heading)
     lines = [heading, ("---",) * len(heading), *rows]
-    return "".join(f"| {' | '.join(line)} |\n" for line in lines)
+    return "".join(f"| {' | '.join(map(_escaped, line))} |\n" for line in lines)
+
+
+def _escaped(cell: str) -> str:
+    return cell.replace("|", "\\|")
 
 
 def meaning(cls: type, name: str) -> str:

@@ -25,6 +25,7 @@ from scenarios.workload.market.features import FEATURES
 from tests.docs import (
     byzantine,
     consensus,
+    data_file_reference,
     faults,
     headlines,
     saved_figures,
@@ -232,6 +233,8 @@ GENERATED: dict[str, Callable[[], str]] = {
         [(f"`{n}`", it.label, it.unit, it.meaning) for n, it in METRICS.items()],
     ),
     "scenario-tables": settings.scenario_tables,
+    "file-options": data_file_reference.options,
+    "log-columns": data_file_reference.log_columns,
     "settings-network": lambda: described("network"),
     "settings-cpu": lambda: described("cpu"),
     "settings-disk": lambda: described("disk"),

@@ -1,4 +1,8 @@
-"""Places the holders of a register in the cities that its column ``city`` gives."""
+"""Places the holders of a register in the cities that its column ``city`` gives.
+
+If ``where`` filters by that column, it places no holder unless the options also have ``meanings = {
+City = "city" }``.
+"""
 
 from __future__ import annotations
 

@@ -32,7 +32,11 @@ _MAX_COUNTRIES: Final = 50
 
 
 def country_column(options: Reading) -> Column:
-    """The column of countries, with the headers that map it under these options."""
+    """The column of countries, with the headers that map it under these options.
+
+    Under schema 1, beside ``"*" = "ignore"``, or if ``where`` filters by it, no header does. The
+    column is then read only with ``columns = { country = "Country" }``.
+    """
     headers: tuple[str, ...] = ()
     if options.is_strict and not options.ignores_rest:
         headers = tuple(header for header in _HEADERS if not _selects_rows(header, options))

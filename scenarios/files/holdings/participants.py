@@ -2,6 +2,10 @@
 
 The table is read once for each asset, as a register of that asset would be, so that every column
 has its own unit, number format and check of totals.
+
+Rows with different codes in the column ``id`` are different parties, even if their names are equal;
+other files must then use the id. If two columns are mapped to ``id``, such as a national code and a
+BIC, the first gives the party's id.
 """
 
 from __future__ import annotations

@@ -52,42 +52,77 @@ _REFERENCE: Final = re.compile(
 )
 
 COLUMNS: Final = (
-    Column("time", _TIMES, units=(*HEADER_ZONES, "local")),
+    Column("time", _TIMES, units=(*HEADER_ZONES, "local"),
+           description="`09:30:00`, `2:05 p. m.`, or with a date and a zone: "
+                       "`2026-01-05T09:30:00.250+01:00`."),
     Column("from", (*SIDES["from"], *OWN), alternative="seller", doubtful=("debit",),
-           meaning="pays or delivers; in a statement, its own account"),
+           meaning="pays or delivers; in a statement, its own account",
+           description="The payer: an account, or a party by id, name or LEI. For securities, "
+                       "From and Sender mean the seller."),
     Column("to", (*SIDES["to"], *_named("counterparty")), alternative="buyer",
-           doubtful=("credit",), meaning="receives; in a statement, the other party"),
+           doubtful=("credit",), meaning="receives; in a statement, the other party",
+           description="The payee, named in the same way."),
     Column("amount", ("amount", "value", "payment amount", "settlement amount", "cash amount",
                       "cash", "consideration", "net amount"),
-           numeric=True, units=MONEY, alternative="price", summed=True),
+           numeric=True, units=MONEY, alternative="price", summed=True,
+           description="The cash, in major units."),
     *(Column(key, (), required=False, numeric=True, units=MONEY, replaces="amount", summed=True,
-             meaning=f"amounts {key} by from, in a column of their own") for key in WAYS),
-    Column("seller", _SELLERS, required=False),
-    Column("buyer", _named("buyer", "buying"), required=False),
+             meaning=f"amounts {key} by from, in a column of their own",
+             description=f"In place of `amount`: what `from` has {key}. A row with both `paid` "
+                         "and `received` is two payments. In a trade, the party that pays is the "
+                         "buyer.")
+      for key in WAYS),
+    Column("seller", _SELLERS, required=False,
+           description="The account or party that delivers securities."),
+    Column("buyer", _named("buyer", "buying"), required=False,
+           description="The account or party that receives securities."),
     Column("side", _DIRECTIONS, required=False, doubtful=_DIRECTIONS,
            meaning='add names = { VALUE = "debit" } where from pays, "credit" where it is paid; '
-                   'for trades, "buy" or "sell"'),
+                   'for trades, "buy" or "sell"',
+           description="The direction, if the columns are Party and Counterparty: debit or "
+                       "credit for a payment; buy or sell, deliver or receive for a trade. The "
+                       "option `names` translates other labels."),
     Column("quantity", ("quantity", "qty", "nominal", "nominal amount", "nominal value", "face",
                         "face value", "face amount", "par", "par amount", "par value"),
-           required=False, numeric=True, units=MONEY, meaning="of securities"),
+           required=False, numeric=True, units=MONEY, meaning="of securities",
+           description="The face value delivered, in major units."),
     Column("price", ("price", "clean price", "dirty price", "trade price"), required=False,
            numeric=True, units=("clean", "dirty", "%", "per", "100", "1000", "unit"),
-           meaning="per 100 or per unit"),
+           meaning="per 100 or per unit",
+           description="Used if there is no amount; per 100 of face value. For prices per share "
+                       'or bond, set `units.price`, as in `"dirty per unit"`; `units.quantity` '
+                       "then gives the face value of one. Accrued interest is added to a clean "
+                       "price."),
     Column("date", ("date", "business date", "business day", "trade date", "transaction date",
                     "payment date"), required=False, replaces="time",
-           meaning="or the number of the run's business day, from 1"),
+           meaning="or the number of the run's business day, from 1",
+           description="The date, if `time` includes none, or the number of the run's business "
+                       "day from 1; by default its first day. In a log without times, rows are "
+                       "sent at 00:00."),
     Column("settlement_date", ("settlement date", "value date", "settle date", "isd",
-                               "intended settlement date"), required=False, replaces="time"),
-    Column("zone", ("zone", "time zone", "timezone", "tz", "utc offset"), required=False),
+                               "intended settlement date"), required=False, replaces="time",
+           description="A trade settles from this day on; a payment is sent when this day "
+                       "begins."),
+    Column("zone", ("zone", "time zone", "timezone", "tz", "utc offset"), required=False,
+           description="The time zone, if `time` includes none."),
     Column("reference", ("reference", "ref", "id", "trn", "uetr", "end to end id", "message id",
                          *(f"{what} {how}" for what in ("payment", "trade", "transaction", "txn",
                                                         "tx", "instruction")
                            for how in ("id", "ref", "reference", "no", "number"))),
-           required=False),
-    Column("priority", (), required=False, meaning="marks urgent payments"),
+           required=False,
+           description="The row's name in the results; by default its line number, but "
+                       "`log+WORKLOAD+ROW` on the ledger. Equal rows are all sent."),
+    Column("priority", (), required=False, meaning="marks urgent payments",
+           description='Marks urgent queued payments: `meanings = { Prio = "urgent if High|1" '
+                       '}`, or `"priority"` with the option `urgent = ["High", 1]`.'),
     Column("deadline", (), required=False, units=(*HEADER_ZONES, "local"),
-           meaning="when a queued payment expires"),
-    Column("role", (), required=False),
+           meaning="when a queued payment expires",
+           description="When a queued payment expires: a time on the day it is sent, or a date "
+                       'and time. A blank means never; `names = { EOD = "17:00" }` translates '
+                       "words."),
+    Column("role", (), required=False,
+           description="The role of parties that the genesis lacks. `defaults = { role = "
+                       '"dealer" }` adds them as dealers without funds.'),
     *names.ASSET_COLUMNS,
     UNIT_COLUMN,
 )  # fmt: skip

@@ -39,7 +39,13 @@ FACE_VALUE: Final = (
     "face value", "face amount", "nominal", "nominal amount", "nominal value", "par value",
     "par amount", "amount face value",
 )  # fmt: skip
-UNIT_COLUMN: Final = Column("unit", ("unit", "scale", "multiplier"), required=False, fits=is_unit)
+UNIT_COLUMN: Final = Column(
+    "unit",
+    ("unit", "scale", "multiplier"),
+    required=False,
+    fits=is_unit,
+    description="The scale or unit of the row's amounts.",
+)
 
 ROUNDINGS: Final = {"half-even": ROUND_HALF_EVEN, "half-up": ROUND_HALF_UP, "down": ROUND_DOWN}
 
