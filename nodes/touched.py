@@ -38,8 +38,14 @@ SEATS: Final = "changes of the committee"
 LICENCES: Final = "licences revoked"
 
 Act = Literal["conflicting", "changed", "added", "withheld", "ignored"]
-"""What a Byzantine validator did with a message. It counts once for each receiver. ``conflicting``:
-the same key has signed another content for that step. ``ignored``: a request that it received."""
+"""A way in which a Byzantine validator's messages differ from those of the wrapped honest one. Each
+is counted once for each receiver.
+
+``conflicting`` is a proposal or vote signed with a key that has already signed another batch for
+the same step of the protocol; it counts for the key's owner. ``changed`` is a message that the
+behaviour altered, ``added`` one that it invented, and ``withheld`` one that it dropped or delayed.
+``ignored`` is a request that a leader, an entry node or a coalition with a goal dropped on
+arrival."""
 
 
 class Deeds(msgspec.Struct):

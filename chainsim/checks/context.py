@@ -45,9 +45,10 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
     """The configuration of the run that checks judge; times in microseconds.
 
     ``honest`` excludes validators that are Byzantine, lose acknowledged writes or exceed the clock
-    drift bound, but not those that crash (docs/reference/adversary.md). It changes during the run,
-    as do ``clients`` and ``entry_nodes``: see ``roster``. The run also updates ``faults`` when one
-    is added, and the delays when a node joins. All checks share the context, and only read it.
+    drift bound, but not those that crash (docs/reference/faults-and-adversary.md). It changes
+    during the run, as do ``clients`` and ``entry_nodes``: see ``roster``. The run also updates
+    ``faults`` when one is added, and the delays when a node joins. All checks share the context,
+    and only read it.
     """
 
     committee: Committee

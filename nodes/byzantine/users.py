@@ -29,16 +29,25 @@ class Attack:
 
     An honest validator runs as usual, but the attack decides what it sends. Each validator gets a
     new instance whenever the fault begins. The instance survives the validator's crashes.
+
+    ``message.TYPE`` is a name such as "pre-prepare", "commit" or "reply"; ``consensus.messages``
+    has the classes. Proposals and votes have ``sender``, ``view``, ``sequence`` and ``digest``. A
+    proposal also has ``batch.requests``, unless ``batch`` is None, and each request has its party
+    as ``sender``. The packets of a ``chainsim.Node`` or an external protocol can be dropped,
+    delayed and repeated, but not signed.
     """
 
     STEADY: ClassVar[bool] = False
-    """Set this if the attack treats the periodic messages of an idle network alike, whatever their
-    time and number. The simulator may then skip idle hours."""
+    """Set this if the attack doesn't depend on time, counts or chance, and so treats the periodic
+    messages of an idle network alike. The simulator may then skip idle hours."""
 
     _behaviour: UsersBehaviour
 
     def on_send(self, to: NodeId, message: Message) -> None:
-        """The validator wants to send ``message`` to ``to``. It is dropped unless you send it."""
+        """The validator wants to send ``message`` to ``to``. It is dropped unless you send it.
+
+        If the fault sets ``types`` or ``receivers``, only the matching messages come here.
+        """
         self.send(to, message)
 
     def on_receive(self, message: Message) -> None:

@@ -238,7 +238,7 @@ def by_kind(*families: Iterable[type[Fault]]) -> dict[str, type[Fault]]:
 
 
 class NodeFault(Fault, frozen=True, kw_only=True):
-    """Base of faults that hit single nodes: ``node`` names one, ``nodes`` several."""
+    """A fault that hits single nodes: ``node`` names one, ``nodes`` several."""
 
     node: Selector | None = None
     """The affected node."""

@@ -26,7 +26,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     """Makes validators run a Byzantine ``behaviour``, each signing only with its own key.
 
     Without timing fields, the behaviour lasts for the whole run and survives crashes. Each
-    behaviour reads only some of the other fields; docs/reference/adversary.md lists them.
+    behaviour reads only some of the other fields; docs/fields/faults.md lists them.
     """
 
     PHRASE = "{who} cheated"

@@ -2,7 +2,7 @@
 
 A node takes the block times of its proposals from its clock, and measures its time-outs by it (PBFT
 rule 8). A validator whose clock is wrong by more than the drift bound counts as Byzantine
-(docs/reference/adversary.md).
+(docs/reference/faults-and-adversary.md).
 """
 
 from __future__ import annotations

@@ -195,13 +195,16 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
     corrupt: str | None = None
     """The name of a field to corrupt in transit; the signature is left unchanged."""
     hold_until: Ends | None = None
-    """Message types, such as a vote. The message is held until its receiver has sent one of them in
-    a later view than the message's own, or until the fault ends."""
+    """Message types, such as ``packet:vote``. The message is held until its receiver has sent one
+    of them in a later view than the message's own, or until the fault ends. On an ordered link, the
+    connection may reset meanwhile."""
     hold: bool | None = None
-    """The message is held until the fault ends."""
+    """The message is held until the fault ends. A released message still waits for any other hold
+    or ``clog`` that selects it. On an ordered link, a held message blocks those behind it."""
     picks: tuple[Whole, ...] | None = None
-    """Affect only the matching messages with these numbers, counted from 1. The test kit saves the
-    choices of a filter function here; they fit only the run in which they were made."""
+    """Affect only the matching messages with these numbers: ``[2, 5]`` selects the second and
+    fifth. The test kit saves the choices of a filter function here; they fit only the seed and the
+    faults with which they were made."""
 
     def _may_be_everywhere(self) -> bool:
         return True

@@ -2,7 +2,7 @@
 
 Node names in primitives are selectors (``primary``, ``role:exchange``), resolved each time a fault
 begins. Primitives on the same link, CPU, disk or clock combine regardless of their order in the
-file; see ``docs/reference/faults.md``.
+file; see ``docs/reference/faults-and-adversary.md``.
 """
 
 from __future__ import annotations

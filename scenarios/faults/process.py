@@ -28,10 +28,11 @@ class Crash(NodeFault, frozen=True, kw_only=True, tag="crash"):
 
     mode: Literal["durable", "amnesia"] = "durable"
     """``durable`` keeps the disk up to the last fsync. ``amnesia`` loses all of it, and the
-    validator counts as Byzantine."""
+    validator counts as Byzantine. Having forgotten its votes, it stays down, even at a ``restart``,
+    until ``rotate-key`` gives it a new key."""
     rejoins: bool = False
-    """With amnesia: an operator breaks rule 25 and gives the validator a new disk under its old
-    key. The validator can't notice."""
+    """With amnesia: an operator breaks rule 25 and boots the validator from an empty disk under its
+    old key. The validator can't notice, and may contradict its earlier votes."""
 
     def check(self) -> None:
         if self.rejoins and self.mode != "amnesia":
@@ -130,10 +131,14 @@ class LateStart(NodeFault, frozen=True, kw_only=True, tag="late-start"):
 
 class Diverge(NodeFault, frozen=True, kw_only=True, tag="diverge"):
     """A validator computes a balance differently from all others, as non-deterministic software
-    does. In the next block that moves money, it credits a few minor units too many.
+    does.
 
-    The fault has no end, and the validator doesn't count as Byzantine. Under PBFT and QBFT it must
-    stop voting once a stable checkpoint contradicts it. Raft never compares states.
+    In the next block that moves money, it credits a few minor units too many. Each chosen validator
+    makes a different error, so no two agree. The fault has no end: the wrong state survives a
+    restart, and a switch to a standby site. Only a state transfer before the validator has noticed
+    its error corrects it. The validator doesn't count as Byzantine. Under PBFT and QBFT it must
+    stop voting once a stable checkpoint contradicts it. Raft never compares states. The fault works
+    only with these three and their subclasses, and only in simulation.
     """
 
     PHRASE = "{who} {was} hit by a software bug"
@@ -149,8 +154,16 @@ class Diverge(NodeFault, frozen=True, kw_only=True, tag="diverge"):
 
 
 class ChangeView(NodeFault, frozen=True, kw_only=True, tag="change-view"):
-    """An honest validator calls for its next view, without waiting for a time-out. The others
-    follow once f+1 have called. A paused validator calls when it continues."""
+    """An honest validator calls for its next view, without waiting for a time-out.
+
+    Under QBFT it calls for its next round. Without ``node``, all validators call. The others follow
+    once f+1 have called. Under PBFT, fewer callers wait for the next view change, and don't vote
+    until then. A validator that is down misses the request, and a paused one calls when it
+    continues. An idle QBFT network records ``new-view-entered`` only with its next proposal.
+
+    The checks accept one change for each validator that was told. The fault works only in
+    simulation, and only with PBFT, QBFT and other protocols that declare ``leaves_on_request``.
+    """
 
     PHRASE = "{who} {was} told to call for another leader"
     STEADY = True

@@ -20,6 +20,9 @@ class Stage(Fault, frozen=True, kw_only=True, tag="stage"):
     Stages follow one another in file order, from time 0, and each lasts at most ``for``. A stage
     acts on messages as they arrive, so it also stops those in flight. A step is an event on which a
     validator writes to its disk. Selectors such as ``primary`` are resolved when they are used.
+
+    To start another kind of fault when a stage ends, list it directly after that stage, with ``when
+    = { event = "stage-ended" }``.
     """
 
     PHRASE = "some connections were cut in the middle of the work"
@@ -38,7 +41,8 @@ class Stage(Fault, frozen=True, kw_only=True, tag="stage"):
     """The number of such events to wait for."""
     steps: Whole | None = None
     """After the cue, each validator takes this many steps and then receives nothing more from
-    validators. It still sends. Left out: no limit."""
+    validators. It still sends. The event that produced the cue counts as a step. Left out: no
+    limit."""
     spared: tuple[Selector, ...] = ()
     """Validators to which ``steps`` doesn't apply; ``primary`` is the leader at the cue."""
     linger: Duration = 0

@@ -48,7 +48,7 @@ def fault_kinds() -> str:
         alone = per_module[kind.__module__] == 1
         description = first_sentence(kind.__module__) if alone else summary(kind)
         fields = ", ".join(f"`{field}`" for field in faults.own_fields(kind))
-        rows.append((f"`{name}`", description, fields))
+        rows.append((f"[`{name}`](../fields/faults.md#{name})", description, fields))
     return table(("fault", "description", "own fields"), rows)
 
 
@@ -241,6 +241,7 @@ GENERATED: dict[str, Callable[[], str]] = {
     "settings-clients": lambda: described("clients"),
     "protocols": lambda: table(*consensus.compared()),
     "faults": fault_kinds,
+    "fault-fields": faults.sections,
     "transaction-reference": lambda: "".join(
         f"\n## {name}\n\n{summary}\n"
         + ("\n" + table(("field", "type", "default", "remark"), rows) if rows else "")
