@@ -24,11 +24,12 @@ class Clients(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
 
     replies: Literal["f+1", "quorum"] | Positive = "f+1"
     """The equal replies that a client waits for: ``f+1``, ``quorum``, or a number between the two.
-    If the protocol tolerates only crashes, ``f+1`` means one."""
+    If the protocol tolerates only crashes, ``f+1`` means one. Fewer than f+1 replies could all be
+    false, and more than a quorum may never come."""
     payload_bytes: PayloadBytes = 0
     """Bytes added to every transaction. They count on the wire, in blocks and on disk. A signed
     transfer without payload has about 350 bytes (300 with ``signatures = "fast"``), before
-    transport headers."""
+    transport headers. At most 64 KiB."""
     reply_payload_bytes: PayloadBytes = 0
     """Bytes added to every reply."""
 

@@ -31,9 +31,11 @@ class Reliability(Table, frozen=True, kw_only=True):
     city: FailureTimes | None = None
     """The default for a failure of all validators in a city. Left out: no city fails."""
     owner: FailureTimes | None = None
-    """The default for a failure of all validators of an owner. Left out: no owner fails."""
+    """The default for a failure of all validators of an owner. It applies only to owners that some
+    validator's field ``owner`` names. Left out: no owner fails."""
     validators: dict[str, FailureTimes] | None = None
-    """Overrides by validator id."""
+    """Overrides by validator id. A validator from ``seats --add`` has no owner; give it times of
+    its own under its generated id, such as ``new-bank``."""
     cities: dict[str, FailureTimes] | None = None
     """Overrides by city."""
     owners: dict[str, FailureTimes] | None = None

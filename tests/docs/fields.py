@@ -63,6 +63,13 @@ def section(heading: str, cls: type, inherited: Iterable[str] = ()) -> str:
     return text
 
 
+def output_section(heading: str, cls: type) -> str:
+    """Like ``section``, for a struct that chainsim prints as JSON, and that no user writes."""
+    fields = msgspec.structs.fields(cls)
+    rows = [(f"`{field.encode_name}`", meaning(cls, field.name)) for field in fields]
+    return f"\n{heading}\n\n{as_text(cls.__doc__ or '')}\n\n{table(('field', 'meaning'), rows)}"
+
+
 def inner_tables(type_: inspect.Type, suffix: str = "") -> Iterator[tuple[str, type]]:
     """The structs that a value may be or list, each with ``[]`` if it is listed."""
     match type_:

@@ -28,6 +28,7 @@ from tests.docs import (
     data_file_reference,
     faults,
     headlines,
+    output_reference,
     saved_figures,
     settings,
     transaction_reference,
@@ -209,11 +210,6 @@ def first_sentence(module: str) -> str:
     return re.sub("``", "`", line[0].upper() + line[1:])
 
 
-def described(name: str) -> str:
-    """Tabulates the settings of the scenario table ``name``."""
-    return table(("setting", "default", "meaning"), settings.of_table(name))
-
-
 def workload(summary: str, rows: Iterable[Iterable[str]]) -> str:
     """The description of a workload, and the table of its fields."""
     return f"{summary}\n\n{table(('field', 'type', 'default', 'meaning'), rows)}"
@@ -235,10 +231,7 @@ GENERATED: dict[str, Callable[[], str]] = {
     "scenario-tables": settings.scenario_tables,
     "file-options": data_file_reference.options,
     "log-columns": data_file_reference.log_columns,
-    "settings-network": lambda: described("network"),
-    "settings-cpu": lambda: described("cpu"),
-    "settings-disk": lambda: described("disk"),
-    "settings-clients": lambda: described("clients"),
+    "seats-json": output_reference.seats,
     "protocols": lambda: table(*consensus.compared()),
     "faults": fault_kinds,
     "fault-fields": faults.sections,

@@ -1,16 +1,12 @@
-"""Table rows about scenario settings: defaults and descriptions."""
+"""The tables of a scenario file, for docs/fields/scenario.md."""
 
 from __future__ import annotations
-
-import json
-from collections.abc import Iterator
 
 from scenarios.faults import Fault
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import struct_type
 from scenarios.tables.expect_spec import ExpectAdvisory
 from scenarios.workload import Workload
-from scenarios.writing.json_schema import json_schema
 from tests.docs.fields import inner_tables, section
 
 LISTED_ELSEWHERE = (Fault, Workload, ExpectAdvisory)
@@ -37,14 +33,3 @@ def scenario_tables() -> str:
 
     add_tables_of(Scenario, "")
     return "".join(sections.values())
-
-
-def of_table(name: str) -> Iterator[tuple[str, str, str]]:
-    """Yields the name, default and description of each field of a scenario table."""
-    tables = json_schema()["$defs"]
-    field = tables["Scenario"]["properties"][name]
-    (reference,) = (it["$ref"] for it in field.get("anyOf", [field]) if "$ref" in it)
-    kind = reference.rpartition("/")[2]
-    for field, schema in tables[kind]["properties"].items():
-        default = json.dumps(schema["default"]) if "default" in schema else ""
-        yield f"`{name}.{field}`", f"`{default}`", schema["description"]

@@ -6,6 +6,9 @@
 
 A move is a crash and a boot from the same disk in another city. So the new site has all that was
 durable, and the two never run at once. Each fault stays with the site that it hit (``Window``).
+
+In a ``partition``, a standby whose city isn't named joins the unlisted validators, or else the
+largest group. The failure of a distant entry node causes no site switch.
 """
 
 from __future__ import annotations

@@ -243,7 +243,7 @@ def test_fault_on_an_unknown_node_gives_one_error():
 
 
 def test_standby_site_of_the_manual_works_with_the_default_latencies():
-    manual = Path(chainsim.__file__).parents[1] / "docs/reference/simulation.md"
+    manual = Path(chainsim.__file__).parents[1] / "docs/reference/models.md"
     example = re.search(r"`(standby = \{.*?\})`", manual.read_text(encoding="utf-8"))
     standby = tomllib.loads(example[1])
     validators = [{"id": f"v{n}", "city": "karachi", **standby} for n in range(4)]

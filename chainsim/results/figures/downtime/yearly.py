@@ -36,33 +36,43 @@ class Contributor(msgspec.Struct, frozen=True, kw_only=True):
     """The time without a quorum in which exactly these cities and owners are down."""
 
     cities: tuple[str, ...]
+    """The cities that are down."""
     owners: tuple[str, ...]
+    """The owners that are down."""
     validators: int
     """The number of other validators that must also have failed, each on its own."""
     least_reliable: tuple[str, ...]
     """The one of those validators that fails most often; empty if all are equal."""
     hours_per_year: float
+    """The expected time in this state."""
 
 
 class NoQuorum(msgspec.Struct, frozen=True, kw_only=True):
     """The expected time without a quorum."""
 
     hours_per_year: float
+    """The expected time without a quorum."""
     method: Literal["exact", "estimate"]
+    """``exact``, or ``estimate`` if the combinations of failures were sampled."""
     error_hours: float
     """Half the 95 % confidence interval of an estimate; 0 if exact."""
     outages_per_year: float
+    """The expected number of losses of the quorum."""
     contributors: tuple[Contributor, ...]
-    """The largest causes of the time without a quorum; they don't overlap."""
+    """Up to ten of the largest causes of the time without a quorum; they don't overlap."""
 
 
 class Failover(msgspec.Struct, frozen=True, kw_only=True):
     """One kind of leader failure: its yearly rate, and the measured time without service."""
 
     leaders_in_a_row: int
+    """The number of successive leaders that such a failure stops."""
     per_year: float
+    """The expected number of such failures."""
     failed_kind: Kind
+    """Whether a validator, a city or an owner failed in the simulation that measured the gap."""
     failed_name: str
+    """The name of that validator, city or owner."""
     gap_us: int | None
     """The time without results during this failover; None if it could not be measured."""
     lower_bound: bool
@@ -73,9 +83,11 @@ class EntryDowntime(msgspec.Struct, frozen=True, kw_only=True):
     """The expected time in which all entry nodes of some parties are down, with a quorum or not."""
 
     nodes: tuple[str, ...]
+    """A set of entry nodes."""
     parties: tuple[str, ...]
     """The parties that name these nodes; empty if they are the default, ``clients.via``."""
     hours_per_year: float
+    """The expected time in which all of them are down."""
 
 
 class Downtime(msgspec.Struct, frozen=True, kw_only=True):
@@ -84,24 +96,32 @@ class Downtime(msgspec.Struct, frozen=True, kw_only=True):
     hours_per_year: float
     """The time without a quorum plus the recovery and the measured failover time."""
     availability: float
+    """The share of time without downtime."""
     no_quorum: NoQuorum
+    """The time without a quorum, and its causes."""
     failover_hours_per_year: float | None
     """The yearly time spent replacing leaders; None if it could not be measured."""
     failovers: tuple[Failover, ...]
+    """The failures of leaders, grouped by how many successive leaders they stop."""
     failover_problem: str
-    """The reason why a gap is unknown or only a lower bound."""
+    """Empty, or the reason why a gap is unknown, and the total only a lower bound."""
     degraded_hours_per_year: float
     """The time with a quorum but with at least one validator down. It is not downtime."""
     rotating_leader: bool
     """Whether every validator leads in turn, so that gaps recur during the degraded time."""
     units: tuple[Unit, ...]
+    """Every validator, city and owner that can fail, with its ``kind``, ``name``, ``mtbf_us``,
+    ``mttr_us`` and ``validators``."""
     assumptions: tuple[str, ...]
+    """The assumptions, as sentences."""
     recovery_hours_per_year: float = 0.0
-    """The time after a quorum returns in which validators climb to a common round."""
+    """Under Besu's rules, the time after a quorum returns in which validators climb to a common
+    round; otherwise 0."""
     counted_hours_per_year: float = YEAR_HOURS
     """The hours of a year that the other figures count: all, or the market's opening hours."""
     entry_nodes: tuple[EntryDowntime, ...] | msgspec.UnsetType = msgspec.UNSET
-    """The further downtime of parties that send through entry nodes, the longest first."""
+    """Only with ``via``: the further downtime of parties that send through entry nodes, the longest
+    first."""
 
 
 def no_quorum(

@@ -73,7 +73,9 @@ class Threshold(msgspec.Struct, frozen=True):
     """The fewest members with which a goal is possible, and certain; None if no number is."""
 
     possible: int | None
+    """The fewest members with which the goal is possible."""
     certain: int | None
+    """The fewest members with which the goal is certain."""
     max_members: int | None = None
     """The largest coalition that leaves the honest validators at which the goal aims, if any."""
 
