@@ -104,6 +104,17 @@ def pytest_runtest_protocol() -> Generator[None, object, object]:
         gc.enable()
 
 
+@pytest.hookimpl(wrapper=True, specname="pytest_runtest_protocol")
+def pytest_runtest_protocol_restoring_the_path() -> Generator[None, object, object]:
+    """Restores ``sys.path`` after each test. A command appends its current folder, and all later
+    tests and their child processes would search thousands of them."""
+    before = sys.path.copy()
+    try:
+        return (yield)
+    finally:
+        sys.path[:] = before
+
+
 @pytest.fixture(scope="session", autouse=True)
 def _session_settings(tmp_path_factory: pytest.TempPathFactory) -> Generator[None]:
     """Applies the settings of all tests, in one fixture because each fixture slows every test."""

@@ -26,20 +26,26 @@ def import_path() -> list[str]:
     """``sys.path`` and chainsim's own folder. Folders that would hide a loaded module come last,
     such as one that pytest put first after the module was imported."""
     folders = list(dict.fromkeys([*map(str, sys.path), _ROOT]))
-    hiding = [it for after, it in enumerate(folders, 1) if _hides_module(it, folders[after:])]
+    hiding: list[str] = []
+    later: set[Path] = set()
+    for folder in reversed(folders):
+        with suppress(OSError):  # an entry of the path may be a zip file, or missing
+            place = Path(folder).absolute()
+            later.add(place)
+            if _hides_module(place, later):
+                hiding.insert(0, folder)
     return [folder for folder in folders if folder not in hiding] + hiding
 
 
-def _hides_module(folder: str, later_folders: list[str]) -> bool:
-    """Whether ``folder`` has the name of a module that was loaded from a later folder."""
-    with suppress(OSError):  # an entry of the path may be a zip file, or missing
-        later = {Path(each).absolute() for each in later_folders} - {Path(folder).absolute()}
-        for entry in Path(folder).iterdir():
-            module = sys.modules.get(entry.name.removesuffix(".py"))
-            if file := getattr(module, "__file__", None):
-                is_package = Path(file).stem == "__init__"
-                if Path(file).parents[1 if is_package else 0] in later:
-                    return True
+def _hides_module(folder: Path, others: set[Path]) -> bool:
+    """Whether ``folder`` has the name of a module that was loaded from one of the ``others``."""
+    for entry in folder.iterdir():
+        module = sys.modules.get(entry.name.removesuffix(".py"))
+        if file := getattr(module, "__file__", None):
+            is_package = Path(file).stem == "__init__"
+            source = Path(file).parents[1 if is_package else 0]
+            if source != folder and source in others:
+                return True
     return False
 
 
