@@ -1,7 +1,8 @@
 """A pytest plugin: ``--forking only`` and ``--forking none`` divide the test files between them.
 
 A fork takes longer the more memory its process has, and collecting the whole suite triples the
-memory of a worker. CI therefore gives the files that fork most often a session of their own.
+memory of a worker. CI therefore gives the files that fork most often a session of their own. So it
+does with those that often sweep a user's protocol, since each chunk scans the heap for its code.
 """
 
 from __future__ import annotations
@@ -19,8 +20,10 @@ FORKING = (
     "tests/simulation/studies/test_screening.py",
     "tests/simulation/studies/test_shared_run.py",
     "tests/stored/test_stored_stress_tests.py",
+    "tests/unit/cli/test_foreign_code.py",
     "tests/unit/cli/test_full_queue.py",
     "tests/unit/cli/test_stress_",
+    "tests/unit/explore/test_node_lines.py",
     "tests/unit/studies/stress/",
 )
 """The beginnings of the paths of these files."""

@@ -1,6 +1,7 @@
 """A fault means the same in an option, a file, the prompt and the test kit."""
 
 import shlex
+from functools import cache
 
 import pytest
 
@@ -30,6 +31,13 @@ def digest_of(scenario):
     return run.recorder.digest()
 
 
+@cache
+def without_faults(*settings):
+    """The scenario and its digest, which most kinds of fault share."""
+    scenario = load("sandbox", settings)
+    return scenario, digest_of(scenario)
+
+
 # Some faults of the disk have an effect only at a crash.
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")
@@ -42,7 +50,7 @@ def test_example_of_the_help_gives_the_same_run_everywhere(kind):
     if "at=" not in line and kind != "stage":  # the interfaces differ in their default time
         line += " at=5s"
     table = stated_table(line)
-    base = load("sandbox", settings)
+    base, base_digest = without_faults(*settings)
     in_file = load("sandbox", [*settings, f"faults=[{inline(table)}]"])
     assert load("sandbox", [*settings, f"--fault={line}"]).faults == in_file.faults
     assert load("sandbox", [*settings, f"faults=[{inline(line)}]"]).faults == in_file.faults
@@ -57,7 +65,7 @@ def test_example_of_the_help_gives_the_same_run_everywhere(kind):
     kit.run_for(END_US - kit.now_us)
 
     assert prompt.simulation.recorder.digest() == kit.digest == digest_of(in_file)
-    assert kit.digest != digest_of(base)
+    assert kit.digest != base_digest
 
 
 @pytest.mark.parametrize(

@@ -49,15 +49,16 @@ def test_a_scenario_runs_without_the_modules_of_posix(chainsim, small):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("jobs", ["1", "2"])
-def test_a_stress_test_without_forks_has_the_same_rows(chainsim, monkeypatch, jobs):
+def test_a_stress_test_without_forks_has_the_same_rows(chainsim, monkeypatch):
     Path("market.toml").write_text(MARKET)
     test = ("stress", "market.toml", "--set", RATE, "--targets", "city:north,birch", "--json")
     forked = json.loads(chainsim(*test, "--jobs", "1", "--out", "forked").stdout)
     monkeypatch.delattr(os, "fork", raising=False)
-    unforked = json.loads(chainsim(*test, "--jobs", jobs).stdout)
-    assert {run["screening"] for run in unforked["runs"]} == {"screened", "confirmed"}
-    assert (unforked["runs"], unforked["findings"]) == (forked["runs"], forked["findings"])
+    for jobs in ("1", "2"):
+        unforked = json.loads(chainsim(*test, "--jobs", jobs, "--out", f"jobs-{jobs}").stdout)
+        assert {run["screening"] for run in unforked["runs"]} == {"screened", "confirmed"}, jobs
+        assert unforked["runs"] == forked["runs"], jobs
+        assert unforked["findings"] == forked["findings"], jobs
 
 
 def test_real_nodes_are_refused_on_windows(chainsim, monkeypatch):

@@ -321,7 +321,9 @@ def test_a_worker_runs_the_current_code_of_a_node_or_check_or_is_refused(
     assert "another version of the module far_base" in " ".join(refused.stderr.split())
 
     install(there, NODE.replace("pass", ENDLESS))
-    [group] = json.loads(chainsim(*far).stdout)["sweeps"][0]["groups"]
+    # This process repeats the find, and would wait for the endless handler much longer.
+    hung = chainsim(*far, CHAINSIM_EXEC_TIMEOUT=HANDLER_S)
+    [group] = json.loads(hung.stdout)["sweeps"][0]["groups"]
     assert (group["check"], group["category"]) == ("child-failure", "hang")
 
     ruled = ("explore", "quick", "--set", 'expect.checks=["far_node:Own"]', "--seeds", "1")

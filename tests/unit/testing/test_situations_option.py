@@ -6,9 +6,15 @@ import sys
 
 import pytest
 
+from chainsim.runs.child_processes import Forks
 from tests.sources import ROOT
 
 pytestmark = pytest.mark.slow
+
+
+def arguments(variant, situation):
+    replica = f"--replica=tests.mutants.variants:{variant}"
+    return [str(ROOT / "tests/situations"), "-pno:cacheprovider", "-k", situation, replica]
 
 
 @pytest.mark.parametrize(
@@ -27,10 +33,24 @@ pytestmark = pytest.mark.slow
         ("LeavesBatchesToTheProposer", "never_returns", "r1 at height 0"),
     ],
 )
-def test_a_variant_with_a_bug_fails_a_situation(variant, situation, failure, tmp_path):
-    options = ["-k", situation, f"--replica=tests.mutants.variants:{variant}"]
+def test_a_variant_with_a_bug_fails_a_situation(variant, situation, failure, tmp_path, capfd):
+    def session():
+        os.chdir(tmp_path)
+        return pytest.main(arguments(variant, situation))
+
+    # Most of a new process's time would go to imports, which a fork already has.
+    codes = []
+    with Forks(1, on_wait=lambda: None) as forks:
+        forks.start(session, codes.append)
+        forks.wait()
+    printed = capfd.readouterr()
+    assert codes == [pytest.ExitCode.TESTS_FAILED], printed.out + printed.err
+    assert failure in printed.out
+
+
+def test_the_option_works_in_a_new_process_outside_the_clone(tmp_path):
     done = subprocess.run(
-        [sys.executable, "-m", "pytest", ROOT / "tests/situations", "-pno:cacheprovider", *options],
+        [sys.executable, "-m", "pytest", *arguments("StoresNoPrepared", "restarts_while_prepared")],
         cwd=tmp_path,
         env={**os.environ, "PYTHONPATH": str(ROOT)},
         capture_output=True,
@@ -38,4 +58,4 @@ def test_a_variant_with_a_bug_fails_a_situation(variant, situation, failure, tmp
         check=False,
     )
     assert done.returncode == pytest.ExitCode.TESTS_FAILED, done.stdout + done.stderr
-    assert failure in done.stdout
+    assert "CheckFailed: " in done.stdout
