@@ -15,7 +15,7 @@ from scenarios.syntax.settings import written
 
 
 def descriptions(cls: type) -> dict[str, str]:
-    """Field name -> its docstring on one line, those of base classes included.
+    """Name of a field or enum member -> its docstring on one line, with those of base classes.
 
     Fields without one are left out; so are all, if the source isn't installed.
     """
@@ -43,7 +43,7 @@ def _in_class(node: ast.ClassDef) -> dict[str, str]:
     for field, below in zip(node.body, node.body[1:], strict=False):
         match field, below:
             case (
-                ast.AnnAssign(target=ast.Name(id=name)),
+                ast.AnnAssign(target=ast.Name(id=name)) | ast.Assign(targets=[ast.Name(id=name)]),
                 ast.Expr(value=ast.Constant(value=str(text))),
             ):
                 found[name] = as_text(text)

@@ -27,10 +27,17 @@ class Check:
     _on_failure: Callable[[str], None]
 
     def on_block(self, block: Block) -> None:
-        """Called once for each decided block, in order of height."""
+        """Called once for each decided block, in order of height.
+
+        After a fork, a new instance may get another branch from genesis. Under ``--real``, a block
+        may be reported before its votes.
+        """
 
     def on_vote(self, vote: Vote) -> None:
-        """Called when an honest validator sends a vote, and again if it repeats the vote."""
+        """Called when an honest validator sends a vote, and again if it repeats the vote.
+
+        Empty blocks in skipped idle time have no votes.
+        """
 
     def on_view_change(self, change: ViewChange) -> None:
         """Called when an honest validator asks for a new view, and when it enters one."""
@@ -87,7 +94,9 @@ class Block(msgspec.Struct, frozen=True, kw_only=True):
     digest: str
     """The digest of the block's batch, as in ``Vote``."""
     receipts: tuple[Receipt, ...]
-    """The results of its transactions, even of refused ones, and of the ledger's own actions."""
+    """The results of its transactions, even of refused ones, and of the ledger's own actions. Each
+    has ``client``, ``type``, ``code``, ``detail`` and ``postings``; a posting has ``account``,
+    ``asset``, ``partition`` and ``delta``."""
     series: tuple[str, ...]
     """The ids of all series that exist after the block."""
     _holdings: Holdings

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Iterator
+from enum import Enum
 
 import msgspec
 from msgspec import inspect
@@ -68,6 +69,12 @@ def output_section(heading: str, cls: type) -> str:
     fields = msgspec.structs.fields(cls)
     rows = [(f"`{field.encode_name}`", meaning(cls, field.name)) for field in fields]
     return f"\n{heading}\n\n{as_text(cls.__doc__ or '')}\n\n{table(('field', 'meaning'), rows)}"
+
+
+def members(heading: str, kind: type[Enum]) -> str:
+    """A table of the values of an enum, with their meanings."""
+    rows = [(f"`{member.value}`", meaning(kind, member.name)) for member in kind]
+    return table((heading, "meaning"), rows)
 
 
 def inner_tables(type_: inspect.Type, suffix: str = "") -> Iterator[tuple[str, type]]:

@@ -10,6 +10,7 @@ from functools import partial
 from pathlib import Path
 
 from chainsim.checks import CHECKS, ELECTIONS
+from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.cli.list import _grouped
 from chainsim.cli.selftest.bench import runner
 from chainsim.cli.selftest.bench.measure import BenchRow
@@ -36,7 +37,7 @@ from tests.docs import (
     verb_reference,
     workload_reference,
 )
-from tests.docs.fields import table
+from tests.docs.fields import members, table
 
 ROOT = Path(__file__).parents[2]
 
@@ -257,6 +258,7 @@ GENERATED: dict[str, Callable[[], str]] = {
     "screening": lambda: saved_table("screening"),
     "bench-rows": bench_rows,
     "properties": properties,
+    "stalls": lambda: members("category", Failure),
     "proofs": proofs,
     "proven-byzantine": lambda: table(("behaviour", "proven against it"), byzantine.proven()),
 }

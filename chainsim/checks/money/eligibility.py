@@ -5,6 +5,10 @@ The rules cover countries, identity claims, holding limits, transfer windows, ap
 customer data for large payments (the travel rule). An identity claim counts only if a trusted
 issuer made it, and until it expires or that issuer revokes it. An approval is good for one
 transfer. ``holder_limits`` has the rules for the limits on holders.
+
+The check recounts those limits. A series that is merely above one violates no check. A wrong lapse
+at a limit violates ``auctions`` or ``offers``, and a matched trade that waits although it fits
+violates ``no-wrongful-refusal``.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 package main
 
-// Raft's promises, stated as claims (docs/reference/claims.md). They read the storage, which has
-// all that a Ready asked to store, and are emitted just before the message that makes the promise.
+// Raft's promises, stated as claims (docs/reference/checks-and-claims.md). They read the storage,
+// which has all that a Ready asked to store, and are emitted just before the message that makes the
+// promise.
 
 import (
 	"fmt"

@@ -26,7 +26,7 @@ UNDIRECTED: Final[dict[Undirected, str]] = {
 _NO_CLAIMS: Final = (
     "the protocol made no claim, so a double vote shows only if it ends in a fork. Add "
     "{} where a node records its own vote (after {}), not beside the send, so that a boot repeats "
-    "the claim from the disk (docs/reference/claims.md)"
+    "the claim from the disk (docs/reference/checks-and-claims.md)"
 )
 NO_CLAIMS: Final = _NO_CLAIMS.format('self.claim(f"{phase}/{index}/{round}", block_id)', "store")
 NO_PIPE_CLAIMS: Final = _NO_CLAIMS.format(

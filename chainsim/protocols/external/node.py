@@ -236,7 +236,8 @@ class Node:
         Claim a vote after you store it and before you send it, and again at boot.
 
         :param rule: ``same`` forbids another value, and ``grows`` a smaller one. ``backed``
-            requires that a quorum has claimed the value. docs/reference/claims.md has the others.
+            requires that a quorum has claimed the value. docs/reference/checks-and-claims.md has
+            the others.
         :param scope: Whether each node has its own keys, or the cluster shares them.
         :param by: The signers of the certificate, for ``backed`` and ``covers``.
         :param wait: As for ``send``; give a claim and its message the same value.
