@@ -2,15 +2,15 @@
 
 The first of these rules that applies decides:
 
-1. A usual abbreviation such as "U.K." gives its country. Two or three plain capitals are a code,
-   and never a name, although "END" spells India in Wolof.
-2. A name is looked up with its accents, and then without them. It gives its country unless it can
-   mean another too, as a code or in any other language. So "Áo" is Austria, "AO" is Angola, and
-   "Ao" is neither.
-3. A code in small letters gives its country.
+1. A usual abbreviation such as "U.K." gives its country.
+2. A code in capitals or in small letters gives its country, also with punctuation, as in "(DE)".
+3. A name is looked up with its accents, and then without them. It gives its country unless it can
+   mean another too in any other language.
+4. A code in mixed case, such as "Pak.", gives its country unless it is also another's name. So
+   "Áo" is Austria, "AO" and "ao" are Angola, and "Ao" is neither.
 
-Other letters with punctuation are marks, such as "S/D" for "no data". Numeric codes are not read,
-because they look like dialling codes: 233 is Estonia in ISO 3166, and Ghana on the telephone.
+Marks for "no data", such as "S/D" and "n.c.", give no country. Numeric codes are not read, because
+they look like dialling codes: 233 is Estonia in ISO 3166, and Ghana on the telephone.
 
 The names are the English short names of ISO 3166, and those of the Unicode CLDR.
 """
@@ -31,7 +31,7 @@ _ABBREVIATIONS: Final = {
     "BVI": "VG", "DRC": "CD", "GB": "GB", "HK": "HK", "KSA": "SA", "NZ": "NZ", "PNG": "PG",
     "PRC": "CN", "UAE": "AE", "UK": "GB", "US": "US", "USA": "US",
 }  # fmt: skip
-"""The initials that are also written with points. Others, such as "S.A.", have several meanings."""
+"""The usual initials of countries, which have no second meaning in any case or with points."""
 _OTHER_NAMES: Final = {
     "CD": "DR Congo", "CG": "Republic of the Congo", "CI": "Ivory Coast",
     "CN": "People's Republic of China", "CZ": "Czech Republic",
@@ -45,6 +45,15 @@ _NO_COUNTRIES: Final = ("AC", "CP", "DG", "EU", "QO", "TA", "XA", "XB", "ZZ")
 """The CLDR's regions and islands to which ISO 3166 assigns no code."""
 _CAPITALS: Final = re.compile("[A-Z]{2,3}")
 _THREE_LETTERS: Final = re.compile("[A-Za-z]{3}")
+_SHORT_TEXT: Final = re.compile(r"[\W_]*([A-Za-z](?:[.\s_-]*[A-Za-z]){1,2})[\W_]*")
+"""Matches two or three letters with punctuation. A slash between them always makes a mark."""
+_MARKS: Final = ("NA", "NC", "NR", "SD")
+"""The codes that usually mean "no data" if they have any punctuation, as in "<NA>"."""
+_DOUBTFUL_INITIALS: Final = re.compile("[NS].|BD|DK|MD")
+"""Matches the initials that may mean "no data": "not", "sin", "brak danych", "don't know" or
+"missing data". N and S also stand for North and South, so "S.A." need not be Saudi Arabia."""
+_OTHER_WORDS: Final = ("CAD", "END")
+"""A currency and the last line of many exported tables, which also spell Chad and India."""
 
 
 class _Names(NamedTuple):
@@ -68,19 +77,41 @@ def country_code(text: str) -> str | None:
 def possible_countries(text: str) -> list[str]:
     """The two-letter codes of the countries that a text may mean, in alphabetical order."""
     text = unicodedata.normalize("NFKC", text).strip()
-    if text.isascii() and (code := _ABBREVIATIONS.get(re.sub(r"[.\s]", "", text).upper())):
+    short = _short_letters(text)
+    if code := _ABBREVIATIONS.get(short.upper()):
         return [code]
-    if _CAPITALS.fullmatch(text):
-        return [_codes()[text]] if text in _codes() else []
+    if code := _codes().get(short.upper()):
+        if short.isupper() or short.islower():
+            return [code]
+        # Even a name that is too short to be trusted makes the code doubtful.
+        named = _countries_named(short) | _names().unaccented.get(_bare_key(short), set())
+        return sorted({code, *named})
+    # Capitals are more often initials than a name that has lost its accents, such as "SEC".
+    is_initials = _CAPITALS.fullmatch(text) and _accented_key(text) not in _names().official
+    if is_initials or text in _OTHER_WORDS:
+        return []
     # No language has an English name for another country, so most files need no further names.
     if code := _english_index().get(_accented_key(text)):
         return [code]
+    return sorted(_countries_named(text))
 
-    named = _countries_named(text)
-    if text.isascii() and (code := _codes().get(text.upper())):
-        # Even a name that is too short to be trusted makes the code doubtful.
-        return sorted({code, *named, *_names().unaccented.get(_bare_key(text), ())})
-    return sorted(named)
+
+def _short_letters(text: str) -> str:
+    """The letters of a text that may be a code or an abbreviation, such as "the U.K."; otherwise
+    an empty string."""
+    found = _SHORT_TEXT.fullmatch(re.sub(r"(?i)\bthe\b", "", text))
+    if not found:
+        return ""
+    short = "".join(filter(str.isalpha, found[1]))
+    if short == text or short.upper() in _ABBREVIATIONS:
+        return short
+    if short.upper() in _MARKS:
+        return ""
+    # Two small letters with points abbreviate ordinary words, as in "p.m." and "i.e.".
+    is_two_initials = len(short) == 2 and short != found[1]
+    if is_two_initials and (not short.isupper() or _DOUBTFUL_INITIALS.fullmatch(short)):
+        return ""
+    return short
 
 
 def _countries_named(text: str) -> set[str]:

@@ -80,20 +80,32 @@ def test_a_country_is_found_by_its_code_or_name_and_a_region_is_not(text, code):
 @pytest.mark.parametrize(
     ("code", "texts"),
     [
-        ("AO", "AO"),
+        ("AO", "AO|ao|AO.|(ao)"),
+        ("PK", "Pak|Pak.|PAK.|pak.|P.A.K.|P.K.|Pk.|(PK)|'pk'|PK*"),
+        ("MA", "Fas|FAS"),
         ("AT", "Áo|ÁO|A\u0301o|Osterreich"),
-        ("NG", "NGA"),
-        ("GB", "U.K.|u.k|U. K.|Ujedinjeno Kraljevstvo|Уједињено Краљевство"),
+        ("NG", "NGA|nga|NGA.|(nga)"),
+        ("GB", "U.K.|(U.K.)|the UK|u.k|U. K.|Ujedinjeno Kraljevstvo|Уједињено Краљевство"),
         ("US", "U.S.|Hoa Kỳ|美国|美國"),
         ("VG", "VIRGIN ISLANDS, BRITISH|Virgin Islands (British)"),
         ("KP", "Korea (the Democratic People's Republic of)|Democratic People's Republic of Korea"),
         ("NL", "Netherlands (Kingdom of the)"),
         ("FK", "Falkland Islands (the) [Malvinas]"),
-        (None, "Ao|Bi|Nga|S/D|s.d.|N/C|N.R.|S.A.|<NA>|N A|(DE)|Y|U/C|Sí|SEC|END|Sin"),
+        (None, "Ao|Bi|Nga|S/D|s.d.|N/C|N.R.|S.A.|<NA>|N A|Y|U/C|Sí|SEC|END|Sin"),
+        (None, "Nga.|(Ao)|(NA)|#NA|[nr]|N.C.|S.I.|b.d.|D.K.|p.m.|U/K|CAD"),
     ],
 )
 def test_capitals_are_a_code_accents_decide_a_name_and_a_mark_is_neither(code, texts):
     assert {country_code(text) for text in texts.split("|")} == {code}
+
+
+@pytest.mark.parametrize("form", ["{}", "{}.", "({})", "{}*"])
+def test_every_long_code_in_one_case_finds_its_own_country_with_punctuation(form):
+    for country in iso3166.countries:
+        if country.alpha2 == "XK":  # ISO 3166 assigns no code to Kosovo
+            continue
+        for text in (country.alpha3, country.alpha3.lower()):
+            assert country_code(form.format(text)) == country.alpha2, text
 
 
 def test_every_short_name_of_iso_3166_finds_its_own_country():
