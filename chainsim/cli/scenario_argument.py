@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -136,7 +137,9 @@ def _adopt_hash_seed(file: Path, *, replaces_fixed: bool) -> None:
     seed = hash_seed.recorded_in(file)
     if seed in (None, hash_seed.fixed()):
         return
-    if own_protocol.MAY_RESTART.get() and (replaces_fixed or hash_seed.fixed() is None):
+    # Under -E or -I, Python would ignore the variable, and the command would restart for ever.
+    may_restart = own_protocol.MAY_RESTART.get() and not sys.flags.ignore_environment
+    if may_restart and (replaces_fixed or hash_seed.fixed() is None):
         output.note(f"Using PYTHONHASHSEED={seed}, as recorded in {file}.")
         from chainsim.support.system.children import restart
 

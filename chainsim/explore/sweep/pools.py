@@ -10,7 +10,6 @@ import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import BrokenExecutor, Executor, Future, ProcessPoolExecutor, wait
 from contextlib import ExitStack, contextmanager
-from functools import partial
 from importlib.machinery import ModuleSpec
 from multiprocessing import get_context, parent_process
 from typing import Any, Final
@@ -53,10 +52,9 @@ class Workers(ProcessPoolExecutor):
     def __init__(self, count: int) -> None:
         count = min(count, MAX_WORKERS)
         self._import_path: Final = own_python.import_path()
-        prepare = partial(_prepare_worker, os.environ.get(own_python.SAFE_PATH))
         # This starts multiprocessing's resource tracker, which must outlive a SIGHUP to the group.
         with signals_postponed(), _starting(), own_python.spawning(self._import_path):
-            super().__init__(count, mp_context=get_context("spawn"), initializer=prepare)
+            super().__init__(count, mp_context=get_context("spawn"), initializer=_prepare_worker)
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
         """Submit a task; any worker process that it spawns ignores Ctrl-C."""
@@ -158,8 +156,7 @@ def workers_if_possible(
     return None
 
 
-def _prepare_worker(safe_path: str | None) -> None:
-    own_python.set_safe_path(safe_path)  # a script behind --exec may import the files beside it
+def _prepare_worker() -> None:
     standard_streams.protect()  # a user's protocol may print
     atexit.register(gc.freeze)  # or the pool would wait while Python scans all modules for garbage
     _end_with_parent()

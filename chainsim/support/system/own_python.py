@@ -13,11 +13,11 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import Final
+from types import SimpleNamespace
+from typing import Any, Final
 
 PYTHON: Final = (sys.executable, "-P")
 """The start of a child's command line. The child also needs ``environment``."""
-SAFE_PATH: Final = "PYTHONSAFEPATH"
 _ROOT: Final = str(Path(__file__).parents[3])
 _SPAWNING: Final = threading.Lock()
 
@@ -51,27 +51,32 @@ def _hides_module(folder: Path, others: set[Path]) -> bool:
 
 def environment() -> dict[str, str]:
     """The environment variables of a child that starts with ``PYTHON``."""
-    return {**os.environ, "PYTHONPATH": os.pathsep.join(import_path())}
+    variables = dict(os.environ)
+    # The child needs PYTHONPATH, so it can't be started with -E or -I like this process.
+    if sys.flags.ignore_environment:
+        variables = {name: it for name, it in variables.items() if not name.startswith("PYTHON")}
+    if sys.flags.no_user_site:
+        variables["PYTHONNOUSERSITE"] = "1"
+    return variables | {"PYTHONPATH": os.pathsep.join(import_path())}
 
 
 @contextmanager
 def spawning(path: list[str]) -> Iterator[None]:
     """Give a safe start, and then ``path``, to the processes that ``multiprocessing`` starts in the
-    block. It takes no options for Python, but passes on the environment and ``sys.path``."""
+    block. It takes no options for Python, but passes on ``sys.flags`` and ``sys.path``.
+
+    The variable PYTHONSAFEPATH would not do, because a child inherits ``-E`` and then ignores it.
+    """
     with _SPAWNING:
-        own_path, own_value = sys.path, os.environ.get(SAFE_PATH)
-        sys.path = path
-        set_safe_path("1")
+        own_path, own_flags = sys.path, sys.flags
+        sys.path, sys.flags = path, _with_safe_path(own_flags)
         try:
             yield
         finally:
-            sys.path = own_path
-            set_safe_path(own_value)
+            sys.path, sys.flags = own_path, own_flags
 
 
-def set_safe_path(value: str | None) -> None:
-    """Set the variable that stands for ``-P``; None removes it."""
-    if value is None:
-        os.environ.pop(SAFE_PATH, None)
-    else:
-        os.environ[SAFE_PATH] = value
+def _with_safe_path(flags: object) -> Any:
+    """A copy of Python's flags, which are read-only, with ``-P`` set."""
+    values = {name: getattr(flags, name) for name in dir(flags) if not name.startswith("_")}
+    return SimpleNamespace(**values | {"safe_path": True})

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -29,7 +30,7 @@ def users_folder(request, monkeypatch, tmp_path):
         (tmp_path / name).write_text("raise SystemExit(9)")
     (tmp_path / "mine.py").touch()
     monkeypatch.chdir(tmp_path)
-    monkeypatch.delenv(own_python.SAFE_PATH, raising=False)
+    monkeypatch.delenv("PYTHONSAFEPATH", raising=False)
     others = [entry for entry in sys.path if entry]
     here = str(tmp_path)
     monkeypatch.setattr(
@@ -46,8 +47,37 @@ def test_a_child_finds_the_users_module_and_none_that_hides_another(users_folder
 def test_a_worker_finds_the_users_module_and_passes_on_no_safe_path(users_folder):
     with Workers(1) as pool:
         assert WithoutMain(pool).submit(eval, NAME_OF_MINE).result() == "mine"
-        assert pool.submit(os.getenv, own_python.SAFE_PATH).result() is None
-    assert own_python.SAFE_PATH not in os.environ
+        assert pool.submit(os.getenv, "PYTHONSAFEPATH").result() is None
+    assert "PYTHONSAFEPATH" not in os.environ
+
+
+LAUNCHER = """
+import subprocess, sys
+sys.path.insert(0, {root!r})
+sys.pycache_prefix = {cache!r}
+from chainsim.explore.sweep.pools import Workers
+from chainsim.support.system import own_python
+if __name__ == "__main__":
+    with Workers(1) as pool:
+        pool.submit(exec, "import socket").result()
+    child = [*own_python.PYTHON, "-c", "import socket"]
+    subprocess.run(child, env=own_python.environment(), check=True)
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("flag", ["-E", "-I"])
+def test_children_of_a_python_that_ignores_its_environment_import_no_file_of_the_user(
+    flag, tmp_path
+):
+    root = str(Path(own_python.__file__).parents[3])
+    launcher = tmp_path / "bin" / "launcher.py"
+    launcher.parent.mkdir()
+    launcher.write_text(LAUNCHER.format(root=root, cache=sys.pycache_prefix))
+    (tmp_path / "socket.py").write_text("open('imported', 'w').close()")
+    variables = os.environ | {"PYTHONPATH": str(tmp_path), "PYTHONHOME": str(tmp_path)}
+    subprocess.run([sys.executable, "-B", flag, launcher], cwd=tmp_path, env=variables, check=True)
+    assert not (tmp_path / "imported").exists()
 
 
 def test_a_folder_that_hides_no_loaded_module_keeps_its_place(monkeypatch, tmp_path):
