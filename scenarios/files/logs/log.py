@@ -107,9 +107,15 @@ class _Reader:
         names.refuse_unknown_assets(found, options)
         check_signs(found, options)
         self._urgent: Final = urgent_values(found, options)
-        if word := unknown_word(found.units.get("price", ""), {*PERCENT, "clean", "dirty"}):
-            cause = f'unknown unit "{word}" of the price'
-            options.doubt(cause, f"{PRICES}; for example", units={"price": "clean per 100"})
+        word = unknown_word(found.units.get("price", ""), {*PERCENT, "clean", "dirty"})
+        self._price_doubt: Final = f'unknown unit "{word}" of the price' if word else ""
+        if not options.metals:  # otherwise the remedy depends on each row's asset
+            self._doubt_price_of_securities()
+
+    def _doubt_price_of_securities(self) -> None:
+        if self._price_doubt:
+            units = self._weights.for_securities("price", "clean per 100")
+            self._options.doubt(self._price_doubt, f"{PRICES}; for example", units=units)
 
     def row(self, record: Record) -> dict[str, Any]:
         row = self._when(record) | self._what(record)
@@ -228,6 +234,8 @@ class _Reader:
             if parse_amount(cash, options.decimals).minor:
                 what["amount"] = cash
         elif "price" in record.cells:
+            if self._price_doubt:
+                self._weights.doubt_price(self._price_doubt)
             what["amount"] = self._weights.cost(record, ounces, series, code)
         return what
 
@@ -252,11 +260,13 @@ class _Reader:
             )
             text += 'as face value; to keep it, as for shares, write "ones"; '
             text += f"if it counts bonds of {scale:,}"
-            raise OptionNeeded(text, record.line, units={"quantity": str(scale)})
+            units = self._weights.for_securities("quantity", str(scale))
+            raise OptionNeeded(text, record.line, units=units)
 
     def _price(self, cell: CellEntry, series: str) -> dict[str, Decimal]:
         """A row's clean or dirty price, converted to a price per 100 of face value."""
         found, options = self._found, self._options
+        self._doubt_price_of_securities()
         unit, header = found.units.get("price", ""), words(found.headers.get("price", ""))
         counted = options.units.get("quantity", "")
         factor = factor_of(unit, counted) or factor_of(header, counted)
@@ -265,7 +275,8 @@ class _Reader:
             kinds = ["dirty"]  # no interest accrues
         if len(kinds) != 1:
             text = f"{PRICES}; if it is clean, and per 100"
-            raise OptionNeeded(text, cell.line, cell.column, units={"price": "clean per 100"})
+            units = self._weights.for_securities("price", "clean per 100")
+            raise OptionNeeded(text, cell.line, cell.column, units=units)
         price, beside = found.figure(cell)
         if not PERCENT.issuperset(words(beside).split()):
             cause = f'the unit "{beside}" beside a price is not understood'
@@ -278,7 +289,8 @@ class _Reader:
             if not 2 <= price <= 300:
                 cause = "a price is far from 100, but is taken to be per 100 of face value"
                 question = f"{PRICES}; if it is per unit"
-                options.doubt(cause, question, cell.line, units={"price": f"{kinds[0]} per unit"})
+                units = self._weights.for_securities("price", f"{kinds[0]} per unit")
+                options.doubt(cause, question, cell.line, units=units)
         return {f"{kinds[0]}_price": price * (factor or 1)}
 
     def summarise(self, rows: list[dict[str, Any]]) -> None:

@@ -178,10 +178,35 @@ class Weights:
 
     def check_security(self, record: Record) -> None:
         """Refuse a unit like "million g" in a row of securities, whose scale it may mean."""
-        rest, of_metal = _split_option(self._options.units.get(self._key, ""), self._options)
+        rest, of_metal = self._stated(self._key)
         if not rest and weight_unit(of_metal).multiple != 1:
             cause = "the log has securities too, but units.quantity is only that of metal"
             raise self._question(self._key, cause, record.cells[self._key])
+
+    def for_securities(self, key: str, unit: str) -> dict[str, str]:
+        """The option ``units`` that gives securities a ``unit``, and keeps that of the metal."""
+        of_metal = self._stated(key)[1].strip()
+        return {key: f"{unit}, {of_metal}" if of_metal else unit}
+
+    def doubt_price(self, cause: str) -> None:
+        """Question the column's unit of the current row's price, unless an option states it."""
+        if not self._stated("price")[1]:
+            question = f"for {self._own or 'ounces'}"
+            self._options.doubt(cause, question, units=self._for_metal("price"))
+
+    def _for_metal(self, key: str) -> dict[str, str]:
+        """The option ``units`` with the current series' unit, and the stated one of securities."""
+        unit = _EXAMPLES[key].replace("oz", self._own.removesuffix("s") or "oz")
+        rest = self._stated(key)[0].strip()
+        return {key: f"{rest}, {unit}" if rest and self._has_securities(key) else unit}
+
+    def _has_securities(self, key: str) -> bool:
+        """Whether a column may have the quantities or prices of securities too."""
+        return key in _MIXED and bool(self._options.directory.series.keys() - self._options.metals)
+
+    def _stated(self, key: str) -> tuple[str, str]:
+        """The parts of an entry of ``units`` for securities, and for metal."""
+        return _split_option(self._options.units.get(key, ""), self._options)
 
     def _parsed(self, text: str, parse: Callable[[str], WeightUnit] = weight_unit) -> WeightUnit:
         """The unit in a text, as a multiple of the unit of the current row's series."""
@@ -251,7 +276,7 @@ class Weights:
         header = self._parsed(name, header_unit)
         if header.ounces is None and self._is_one_unit(below := self._found.own_units.get(key, "")):
             header = self._parsed(below)
-        rest, of_metal = _split_option(self._options.units.get(key, ""), self._options)
+        rest, of_metal = self._stated(key)
         if not of_metal:
             return self._parsed(rest), header
         given = self._parsed(of_metal)
@@ -317,12 +342,11 @@ class Weights:
 
     def _question(self, key: str, cause: str, cell: CellEntry) -> OptionNeeded:
         if self._own:
-            example = _EXAMPLES[key].replace("oz", self._own.removesuffix("s"))
             text = f"{cause}; for {self._own}"
-            return OptionNeeded(text, cell.line, cell.column, units={key: example})
+            return OptionNeeded(text, cell.line, cell.column, units=self._for_metal(key))
         text = f"{cause}; name it: {CHOICES}; for ounces"
-        question = OptionNeeded(text, cell.line, cell.column, units={key: _EXAMPLES[key]})
-        if key in _MIXED and self._options.directory.series.keys() - self._options.metals:
+        question = OptionNeeded(text, cell.line, cell.column, units=self._for_metal(key))
+        if self._has_securities(key):
             question.details.append(f'for both securities and metal, write like "{_MIXED[key]}"')
         return question
 
