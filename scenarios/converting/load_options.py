@@ -11,7 +11,9 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from nodes.ledger.instruments.registry import LATEST_YEAR
 from scenarios.calendar.opening_hours import total_us
+from scenarios.converting.run_length import length_problem
 from scenarios.errors import ScenarioError, ScenarioErrors, quoted
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.reading.by_hand import DURATION, RATE, SANDBOX
@@ -83,9 +85,10 @@ def _changed(scenario: Scenario, load: Steady, path: str, read: Read) -> Steady:
         return load
     # A load that starts while the market is closed waits for the opening.
     lasting = replace(load, stop=max(load.stop, scenario.duration))
-    periods = lasting.periods(hours_of(scenario), real_weeks_of(scenario))
-    start_us = periods[0][0] if periods else load.start
+    first = next(lasting.each_period(hours_of(scenario), real_weeks_of(scenario)), None)
+    start_us = first[0] if first else load.start
     load = replace(load, stop=start_us + length_us)
+    _require_reachable(scenario, load.stop, read)
     open_us = total_us(load.periods(hours_of(scenario), real_weeks_of(scenario)))
     if 0 < open_us < length_us:
         read.by_hand.notes.append(
@@ -110,6 +113,19 @@ def _values(read: Read) -> tuple[int | None, int]:
         problem = f"expected at least {show_duration(MIN_US)}; a shorter load shows no steady rate"
         raise _refusal(read, DURATION, problem)
     return rate, length_us
+
+
+def _require_reachable(scenario: Scenario, stop_us: int, read: Read) -> None:
+    """Raises ``ScenarioErrors`` if no run can last until a load's end. Call it before listing the
+    load's periods."""
+    if DURATION not in read.by_hand.load:
+        return
+    weeks = real_weeks_of(scenario)
+    if weeks and weeks.date_at(stop_us).year > LATEST_YEAR:
+        problem = f"the load must end by the year {LATEST_YEAR}; shorten it, as in {DURATION} 20s"
+        raise _refusal(read, DURATION, problem)
+    if problem := length_problem(replace(scenario, duration=stop_us, plan_until=None)):
+        raise _refusal(read, DURATION, problem)
 
 
 def _require_judgeable(scenario: Scenario, load: Steady, read: Read) -> None:

@@ -13,6 +13,7 @@ from scenarios.calendar import default_times
 from scenarios.converting import lengthening, load_options, older_schemas
 from scenarios.converting.limits import expand_limits
 from scenarios.converting.notation import Notation, rewrite_early
+from scenarios.converting.run_length import length_problem
 from scenarios.converting.short_forms import ShortForms
 from scenarios.converting.written_amounts import written_texts
 from scenarios.errors import ScenarioError, ScenarioErrors
@@ -181,6 +182,7 @@ def convert(expanded: Expanded) -> Converted:
     errors += notation.problems(scenario)
     errors += notation.bare_clock_problems(scenario, short.written_path)
     if not errors:
+        _refuse_endless(scenario, read)
         scenario = load_options.apply(with_owners_resolved(scenario), read)
         scenario = lengthening.fit(
             scenario,
@@ -189,9 +191,17 @@ def convert(expanded: Expanded) -> Converted:
             is_open_ended=read.request.name in OPEN_ENDED,
             may_extend="duration" not in read.overridden,
         )
+        _refuse_endless(scenario, read)  # an option may have lengthened the run
         read.by_hand.note_fault_budget(scenario)
         errors += read.by_hand.problems(scenario)
     return Converted(expanded, notation, scenario, tuple(errors))
+
+
+def _refuse_endless(scenario: Scenario, read: Read) -> None:
+    """Raises ``ScenarioErrors`` at once, because validation would go through all the days. A stored
+    run, which may have been interrupted, always opens."""
+    if not read.request.is_stored and (problem := length_problem(scenario)):
+        raise ScenarioErrors(read.request.name, [ScenarioError("duration", problem)])
 
 
 def _expand_workloads(

@@ -58,14 +58,19 @@ class Steady(Workload, frozen=True, kw_only=True):
         self, hours: OpeningHours | None, weeks: RealWeeks | None = None
     ) -> list[tuple[int, int]]:
         """The start and the end of each period in which the load runs."""
+        return list(self.each_period(hours, weeks))
+
+    def each_period(
+        self, hours: OpeningHours | None, weeks: RealWeeks | None
+    ) -> Iterator[tuple[int, int]]:
+        """Yield the ``periods``, for a caller that doesn't need all of them."""
         opened = hours if hours and self.within_hours else weeks
         if opened is None:
-            return [(self.start, self.stop)]
-        found = (
-            (from_us, until_us - self.lasts_us)
-            for from_us, until_us in opened.periods(self.start, self.stop + self.lasts_us)
-        )
-        return [(from_us, until_us) for from_us, until_us in found if from_us < until_us]
+            yield self.start, self.stop
+            return
+        for from_us, until_us in opened.periods(self.start, self.stop + self.lasts_us):
+            if from_us < until_us - self.lasts_us:
+                yield from_us, until_us - self.lasts_us
 
     def even_times(
         self, hours: OpeningHours | None = None, weeks: RealWeeks | None = None

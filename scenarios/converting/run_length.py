@@ -1,0 +1,52 @@
+"""Refuses a run that is too long to plan, before anything lists its days.
+
+Idle time costs nothing, so a long duration alone is valid. Only work on every day makes it absurd.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from scenarios.plan.openings import planned_timetable
+from scenarios.schema import Scenario
+from scenarios.values.units import CLOCK_DAY_US
+from scenarios.workload.commodity import Commodity
+from scenarios.workload.coupons import Coupons
+from scenarios.workload.days import Days
+
+MAX_DURATION_US: Final = 2**64 - 1
+"""A trace stores times in 64 bits, which limits a run that doesn't stop early."""
+MAX_WORKING_DAYS: Final = 200_000
+"""The limit on days with transactions. Simulating so many takes about half an hour."""
+MAX_LISTED_DAYS: Final = 10_000_000
+"""The limit on days whose dates or opening hours are only listed, which takes minutes."""
+
+
+def length_problem(scenario: Scenario) -> str:
+    """Why no run can reach the scenario's duration, with a remedy; otherwise an empty string."""
+    if scenario.duration > MAX_DURATION_US and scenario.stop_early is False:
+        years = MAX_DURATION_US // (365 * CLOCK_DAY_US)
+        return f"the limit is {years:,} years; shorten the run"
+    day_us = scenario.calendar.day
+    planned_us = scenario.plan_until or scenario.duration
+    # Validation reports a day without length.
+    if not day_us or planned_us // day_us <= MAX_WORKING_DAYS:
+        return ""
+    limit = _limit_on_days(scenario)
+    days = planned_timetable(scenario).count_before(planned_us)
+    if limit is None or days <= limit:
+        return ""
+    problem = f"the run would have {days:,} business days, but the limit is {limit:,}"
+    if day_us < CLOCK_DAY_US:
+        return f"{problem}; shorten the run, or raise calendar.day"
+    return f"{problem}; shorten the run"
+
+
+def _limit_on_days(scenario: Scenario) -> int | None:
+    """The maximum number of business days; None if nothing happens on each of them."""
+    workloads = scenario.workload
+    if any(isinstance(it, Days | Commodity) and it.count is None for it in workloads):
+        return MAX_WORKING_DAYS
+    if scenario.calendar.hours or any(isinstance(it, Coupons) for it in workloads):
+        return MAX_LISTED_DAYS
+    return None

@@ -1,0 +1,47 @@
+"""Durations that no run can reach are refused, and long ones that cost nothing are not."""
+
+from __future__ import annotations
+
+import pytest
+
+from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
+from scenarios.values.units import parse_duration
+
+MILLENNIUM = "duration=1000y"
+
+
+@pytest.mark.parametrize(
+    ("name", "settings", "place"),
+    [
+        ("sandbox", ["--duration=1000y"], '--duration "1000y"'),
+        ("sandbox", ["--duration=1000y", "calendar.day=10s"], '--duration "1000y"'),
+        ("sandbox", [MILLENNIUM], "duration"),
+        ("sandbox", [MILLENNIUM, "--rate=5"], "duration"),
+        ("sandbox", ["duration=1y", "calendar.day=10s"], "duration"),
+        ("sandbox", ["--fault=crash node=primary at=1000y for=1s"], "duration"),
+        ("quick", ["duration=1000000y", "stop_early=false"], "duration"),
+    ],
+)
+def test_a_duration_that_no_run_can_reach_is_refused(name, settings, place):
+    with pytest.raises(ScenarioErrors) as raised:
+        load(name, overrides=settings)
+    assert [error.path for error in raised.value.errors] == [place]
+
+
+@pytest.mark.parametrize(
+    ("name", "duration", "settings"),
+    [
+        ("quick", "1000000y", []),
+        ("quick", "1000y", ["stop_early=false"]),
+        ("sandbox", "1000y", ["workload[1].count=3"]),
+        ("sandbox", "100y", []),
+    ],
+)
+def test_a_long_duration_that_a_run_can_reach_loads(name, duration, settings):
+    scenario = load(name, overrides=[f"duration={duration}", *settings])
+    assert scenario.duration == parse_duration(duration)
+
+
+def test_the_scenario_of_a_stored_run_opens_whatever_its_duration():
+    scenario = load_text(resolved_toml(load("sandbox")), overrides=[MILLENNIUM], stored=True)
+    assert scenario.duration == parse_duration("1000y")
