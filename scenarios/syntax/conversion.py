@@ -137,7 +137,7 @@ class Converter:
     def value(self, type_: inspect.Type, value: Any, path: str) -> Any:
         """Convert ``value`` to ``type_``, or record an error and return ``FAILED``."""
         if isinstance(type_, inspect.Metadata):
-            unit = (type_.extra or {}).get("unit")
+            unit = _unit_of(type_)
             if unit is None:
                 return self._described(type_, value, path)
             try:
@@ -168,6 +168,9 @@ class Converter:
             return self.reject(
                 path, f'the table names no data file; add file = "NAME", or {header}'
             )
+        if "x-file" in schema and type(value) in (int, bool, Decimal):
+            forms = f"{wanted(type_.type)}, or the name of a data file"
+            return self.reject(path, f"expected {forms}, got {kind_of(value)}")
         words = schema.get("description")
         if words is None or not isinstance(value, str):
             return self.value(type_.type, value, path)
@@ -193,18 +196,46 @@ class Converter:
         tables = [t for t in members if isinstance(t, inspect.StructType)]
         if isinstance(value, dict) and len(tables) > 1:
             return self._member({str(t.tag): t.cls for t in tables}, value, path)
-        fitting = [t for t in members if _fits(t, value)]
-        if not fitting:
-            is_out_of_range = type(value) is int and isinstance(members[0], inspect.IntType)
-            got = value if is_out_of_range else kind_of(value)
-            return self.reject(path, f"expected {wanted(type_)}, got {got}")
-        member, usual = fitting[0], members[0]
-        has_parts = isinstance(usual, inspect.StructType | inspect.VarTupleType)
-        if has_parts and isinstance(member, inspect.LiteralType):
-            # A string that is not like the one word allowed was meant for the table or array.
-            is_word = value in member.values or remedies.for_choice(member.values, value)
-            member = member if is_word else usual
-        return self.value(member, value, path)
+        for member in (t for t in members if _fits(t, value)):
+            if isinstance(value, dict | list) and not _unit_of(member):
+                return self.value(member, value, path)  # its errors are those of its parts
+            attempt = Converter(self._families, self._plain)
+            converted = attempt.value(member, value, path)
+            if not attempt.errors:
+                return converted
+        got = quoted(value) if type(value) in (str, int, Decimal) else kind_of(value)
+        remedy = _union_remedy(members, value, path)
+        return self.reject(path, f"expected {wanted(type_)}, got {got}{remedy}")
+
+
+def _union_remedy(members: list[inspect.Type], value: Any, path: str) -> str:
+    """Advice for a text that has none of a field's forms, after the form that it resembles most."""
+    if not isinstance(value, str):
+        return ""
+    bare = remedies.unquoted(value)
+    for member in members:
+        if isinstance(member, inspect.LiteralType):
+            if hint := remedies.for_choice(member.values, value):
+                return hint
+        elif bare is not None and not isinstance(member, inspect.StrType):
+            attempt = Converter({})
+            attempt.value(member, bare, path)
+            if not attempt.errors:
+                return _UNQUOTE
+    usual, *others = members
+    if not all(isinstance(it, inspect.LiteralType) for it in others):
+        return ""
+    # A text that is not like the one word allowed was meant for the table or array.
+    if isinstance(usual, inspect.VarTupleType):
+        return remedies.for_array(usual.item_type, value, path)
+    if isinstance(usual, inspect.StructType):
+        return remedies.for_table(_fields_by_name(usual.cls), value, path)
+    return ""
+
+
+def _unit_of(type_: inspect.Type) -> str | None:
+    """The name of the unit that parses a type's values, if it has one."""
+    return (type_.extra or {}).get("unit") if isinstance(type_, inspect.Metadata) else None
 
 
 def date_of(text: str) -> datetime.date | str:
@@ -244,7 +275,7 @@ def _fields_by_name(cls: type) -> dict[str, inspect.Field]:
 def _fits(type_: inspect.Type, value: Any) -> bool:
     """Whether a value has the right shape for a type, such as a table for a struct."""
     if isinstance(type_, inspect.Metadata):
-        return _fits(type_.type, value) or (type_.extra or {}).get("unit") is not None
+        return _fits(type_.type, value) or _unit_of(type_) is not None
     if isinstance(type_, inspect.UnionType):
         return any(_fits(it, value) for it in type_.types if not isinstance(it, inspect.NoneType))
     if isinstance(type_, inspect.StructType | inspect.DictType):

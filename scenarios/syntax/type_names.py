@@ -7,6 +7,7 @@ from typing import Final
 
 from msgspec import inspect
 
+from scenarios.errors import quoted
 from scenarios.values.units import UNITS
 
 CHOICES: Final = re.compile(r"\^\(([a-z0-9-]+(?:\|[a-z0-9-]+)+)\)\$")
@@ -32,9 +33,11 @@ def wanted(type_: inspect.Type) -> str:
     if isinstance(type_, inspect.UnionType):
         members = [t for t in type_.types if not isinstance(t, inspect.NoneType)]
         kinds = [str(t.tag) for t in members if isinstance(t, inspect.StructType) and t.tag]
-        words = [wanted(t) for t in members if not isinstance(t, inspect.StructType) or not t.tag]
+        words = [_form(t) for t in members if not isinstance(t, inspect.StructType) or not t.tag]
         words += [f"a table with a kind ({', '.join(kinds)})"] if kinds else []
-        return " or ".join(dict.fromkeys(words))
+        forms = list(dict.fromkeys(words))
+        has_lists = any("," in form for form in forms)
+        return (", or " if has_lists else " or ").join(forms)
     if isinstance(type_, inspect.LiteralType):
         names = [str(v) for v in type_.values]
         return f"one of {', '.join(names)}" if len(names) > 1 else names[0]
@@ -50,6 +53,13 @@ def wanted(type_: inspect.Type) -> str:
             return "one of " + choices[1].replace("|", ", ")
         return f"a string like {type_.pattern}" if type_.pattern else "a string"
     return _SIMPLE[type(type_)]
+
+
+def _form(member: inspect.Type) -> str:
+    """Describe one member of a union. A single word is quoted, or "or none" would read as prose."""
+    if isinstance(member, inspect.LiteralType) and len(member.values) == 1:
+        return quoted(member.values[0])
+    return wanted(member)
 
 
 def bounds(type_: inspect.IntType) -> tuple[int | None, int | None]:

@@ -6,7 +6,14 @@ from collections.abc import Iterator
 from itertools import product
 from typing import Any, Final
 
-from scenarios.errors import ScenarioError, did_you_mean, printable, quoted, typing_hint, unknown
+from scenarios.errors import (
+    ScenarioError,
+    did_you_mean,
+    nearest,
+    printable,
+    quoted,
+    typing_hint,
+)
 from scenarios.market.genesis_spec import CrowdSpec, PartySpec
 from scenarios.places.cities import (
     CityMatrix,
@@ -46,7 +53,12 @@ def valid_matrix(scenario: Scenario) -> CityMatrix | None:
 
 
 def _cities(scenario: Scenario) -> Iterator[ScenarioError]:
-    yield from unknown("network.latency", "city matrix", scenario.network.latency, matrix_names())
+    latency = scenario.network.latency
+    if isinstance(latency, str) and latency not in matrix_names():
+        others = 'write a duration like "50ms", a table with a kind, or the name of a data file'
+        known = ", ".join(matrix_names())
+        hint = nearest(latency, matrix_names()) or f"; name one of {known}, or {others}"
+        yield ScenarioError("network.latency", f"unknown city matrix {quoted(latency)}{hint}")
     matrix = valid_matrix(scenario)
     if matrix is None:
         return

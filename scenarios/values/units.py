@@ -12,6 +12,7 @@ Duration        "60us" "100ms" "2m" "1h" "90d" "2w"  microseconds, 0 or more
 SignedDuration  the same, or with a leading minus    microseconds
 Time            a duration, or 2027-03-29T10:15:00   microseconds since the start
                 "10:15" "2:30 PM", or a date
+HoldDays        30 "30d" "4w"                        days
 Hours           "09:00-15:00"                        the same text in canonical form
 Rate            "50/s" "10/m" "0.5/h"                events per hour
 Bandwidth       "100Mbit" "1Gbit" "64kbit/s"         bits per second
@@ -38,6 +39,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 import msgspec
 
 from consensus.module_aliases import forward_attributes
+from nodes.ledger.values.records import MAX_HOLD_DAYS
 from scenarios.values.exact import EXACT, NUMBER, number_and_unit, scaled_integer
 from scenarios.values.exact import UnitError as UnitError  # noqa: PLC0414
 from scenarios.values.money import MONEY_WANTED, parse_amount, show_amount
@@ -195,6 +197,20 @@ def show_duration(value_us: int) -> str:
         if value_us and value_us % size == 0 and (unit in ("s", "ms") or value_us >= 10 * size):
             return f"{value_us // size}{unit}"
     return f"{value_us}us" if value_us else "0s"
+
+
+_HOLD_DAYS_WANTED: Final = f'a whole number of days from 1 to {MAX_HOLD_DAYS}, like 30 or "30d"'
+
+
+def _parse_hold_days(value: Any) -> int:
+    days = value
+    if isinstance(value, str):
+        days, rest_us = divmod(parse_signed_duration(value, _HOLD_DAYS_WANTED), CLOCK_DAY_US)
+        if rest_us:
+            raise UnitError(f"expected {_HOLD_DAYS_WANTED}")
+    if type(days) is not int or not 1 <= days <= MAX_HOLD_DAYS:
+        raise UnitError(f"expected {_HOLD_DAYS_WANTED}")
+    return days
 
 
 _HOURS_WANTED: Final = 'the clock times of the opening and the close, like "09:00-15:00"'
@@ -394,6 +410,7 @@ UNITS: Final[dict[str, Unit]] = {
         parse_signed_duration,
         lambda us: "-" + show_duration(-us) if us < 0 else show_duration(us),
     ),
+    "days": Unit(_HOLD_DAYS_WANTED, _parse_hold_days, int),
     "hours": Unit(_HOURS_WANTED, _canonical_hours, str),
     "rate": Unit(_RATE_WANTED, parse_rate, show_rate),
     "bandwidth": Unit(_BANDWIDTH_WANTED, parse_bandwidth, show_bandwidth),
@@ -429,6 +446,18 @@ def takes_file(use: str) -> msgspec.Meta:
 Duration = Annotated[int, _text("duration", _DURATION, "2s")]
 SignedDuration = Annotated[int, _text("signed-duration", _DURATION, "-2s")]
 Time = Annotated[int, _text("time", _TIME, "2s")]
+HoldDays = Annotated[
+    int,
+    msgspec.Meta(
+        extra={"unit": "days"},
+        extra_json_schema={
+            "x-unit": ["integer", "string"],
+            "minimum": 1,
+            "maximum": MAX_HOLD_DAYS,
+            "pattern": f"^{_DURATION.pattern}$",
+        },
+    ),
+]
 Hours = Annotated[str, _text("hours", _HOURS, "09:00-15:00")]
 Rate = Annotated[int, _text("rate", _RATE, "50/s")]
 Bandwidth = Annotated[int, _text("bandwidth", _BANDWIDTH, "100Mbit")]

@@ -7,9 +7,9 @@ from typing import Annotated, Final, Literal, NamedTuple
 import msgspec
 
 from nodes.ledger.transactions import Reference
-from nodes.ledger.values.records import MAX_HOLD_DAYS, MAX_INVESTORS, Role
+from nodes.ledger.values.records import MAX_INVESTORS, Role
 from scenarios.tables.table import Name, Table
-from scenarios.values.units import Percent, Price, ShareLimit, Time
+from scenarios.values.units import HoldDays, Percent, Price, ShareLimit, Time
 
 ANY_CODE: Final = "any"
 """The ``expect_code`` that accepts every outcome."""
@@ -119,8 +119,8 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
         None
     )
     """The maximum number of investors."""
-    hold_days: Annotated[int, msgspec.Meta(ge=1, le=MAX_HOLD_DAYS)] | Literal["none"] | None = None
-    """The calendar days before an investor may resell."""
+    hold_days: HoldDays | Literal["none"] | None = None
+    """The calendar days before an investor may resell, from 1 to 3,660: ``30`` or ``"30d"``."""
     by: str | None = None
     """The authority, custodian or validator that acts. Left out: the first that may."""
     as_: str | None = None

@@ -115,6 +115,7 @@ NEARLY_VALID = {
     "duration": NUMBER + "(us|ms|s|m|h)",
     "time": NUMBER + "(us|ms|s|m|h)",
     "signed-duration": "-?" + NUMBER + "(us|ms|s|m|h)",
+    "days": "[0-9]{1,4}(d|w)",
     "hours": r"0[0-9]:[0-6][0-9]-[12][0-4]:[0-6][0-9]",
     "rate": NUMBER + "/(s|m|h)",
     "bandwidth": NUMBER + "(k|M|G)?bit",
