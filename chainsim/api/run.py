@@ -70,15 +70,13 @@ def run(
     """Runs a scenario like ``chainsim run``; the first arguments are those of ``load``.
 
     With ``out``, the run folder is saved in that directory, with a trace of the detail ``trace``.
-    ``rate`` and ``duration`` set the steady load, like ``--rate`` and ``--duration``. With them,
-    the scenario may be left out, and is then ``sandbox``.
+    ``rate`` and ``duration`` set the steady load, like ``--rate`` and ``--duration``. Without
+    a scenario, it runs ``sandbox``.
     """
     if trace not in get_args(Level):
         raise Refused(f'unknown trace level "{trace}"{did_you_mean(trace, get_args(Level))}')
     given = {RATE: rate, DURATION: duration}
     options = [f"{it}={as_text(value, it[2:])}" for it, value in given.items() if value is not None]
-    if scenario is None and not options:
-        raise Refused('name a scenario, as in run("quick"), or a load, as in run(rate="200/s")')
     scenario = SANDBOX if scenario is None else scenario
     changes = (*options, *overrides(settings))
     with commands.temporary_permissions():

@@ -8,6 +8,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import rich_click as click
+from click import get_current_context
+from click.core import ParameterSource
 
 from chainsim.cli import dashboard, options, output
 from chainsim.cli.run_output import show
@@ -44,10 +46,9 @@ OPTION_GROUPS = {
 }
 """The options of each purpose, in the order of ``--help``."""
 
-NO_SCENARIO = """Error: name a scenario, or say what to try on a small market:
+FIRST_STEPS = """Without a scenario, this is the small market "sandbox". Also try:
   {chainsim} run --validators 10 --fault "crash node=primary at=5s for=10s"
   {chainsim} run --rate 200/s --duration 20s
-  {chainsim} run --live
   {chainsim} run programme --live    (a state's tokenised debt, gold and wheat)
   {chainsim} run quick    (`list` shows all shipped scenarios)"""
 
@@ -160,7 +161,7 @@ def command(
 
     NAME is a shipped scenario; an argument with a / or ending in .toml is a file. A folder
     stands for its .toml files. Several scenarios or seeds print one line per run.
-    Without a scenario, options such as these use the market "sandbox":
+    Without a scenario, it runs the small market "sandbox":
 
     \b
     chainsim run --rate 200/s --duration 20s
@@ -187,8 +188,6 @@ def command(
     with collecting(request.junit, " ".join(scenario) or SANDBOX) as suites:
         sizes = [] if validators is None else by_hand.sizes_of(validators)
         sets_load = rate is not None or duration is not None
-        if not (scenario or sizes or faults or protocol or request.live or sets_load):
-            raise Refused(NO_SCENARIO.format(chainsim=output.invocation()))
         by_hand.refuse_unquoted(sources, faults)
         if {"help", "list"}.intersection(faults):
             by_hand.print_fault_help(sources[0], by_hand.with_options(overrides, sizes, ()))
@@ -226,7 +225,15 @@ def command(
         summary = _run(request, sources[0], loaded)
         suites.append(of_run(batch.suite_name(sources[0], loaded), summary, loaded.expect))
     show(summary, loaded, as_json=request.as_json)
+    if _is_bare():
+        output.note("\n" + FIRST_STEPS.format(chainsim=output.invocation()))
     return summary.exit_code
+
+
+def _is_bare() -> bool:
+    """Whether the command line has neither a scenario nor an option."""
+    context = get_current_context()
+    return ParameterSource.COMMANDLINE not in map(context.get_parameter_source, context.params)
 
 
 def _check_varied(request: Request, *, several: bool) -> None:

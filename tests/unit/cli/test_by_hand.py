@@ -122,7 +122,6 @@ def test_comparison_of_sizes_prints_commands_with_the_options(chainsim: Chainsim
 @pytest.mark.parametrize(
     ("command", "remedy"),
     [
-        ("run", "run --validators 10 --fault"),
         ("run quick --set validators=10", "run --validators N keeps them"),
         ("run --validators ten", "from 1 to 1000"),
         ("run --fault crash primary", "--fault 'crash primary'"),
