@@ -84,8 +84,6 @@ class Costs(Outcome):
         self.scenario: Final = scenario
         self.report: Final = report
         """The fields of ``costs --json``."""
-        self.table: Final = Table.of(YearCosts.__struct_fields__, map(astuple, report.years))
-        """One row per year: its transactions and traffic, and the disk space at its end."""
         summed = ("business_days", "transactions", "traffic_bytes", "between_cities_bytes")
         self.total: Final = replace(report.years[-1], **{it: sum(self.table[it]) for it in summed})
         """The totals of ``table`` over all years."""
@@ -100,6 +98,11 @@ class Costs(Outcome):
             f"{byte_count(self.total.traffic_bytes)} of traffic, and "
             f"{byte_count(self.total.validator_disk_bytes)} of disk for a validator"
         ) + ("; the network fell behind" if self.overload else "")
+
+    @cached_property
+    def table(self) -> Table:
+        """One row per year: its transactions and traffic, and the disk space at its end."""
+        return Table.of(YearCosts.__struct_fields__, map(astuple, self.report.years))
 
     @cached_property
     def traffic(self) -> Table:

@@ -66,6 +66,11 @@ def vary(
     test. Its runs are ranked, by the figure ``rank`` if that is given. After Ctrl-C, the attribute
     ``so_far`` of the ``KeyboardInterrupt`` has the finished runs, if there are any. ``screen`` runs
     the market without consensus, and only the worst outages in full, like ``--screen``.
+
+    The result's ``table`` has each run's settings and figures. Its table ``medians`` has each
+    figure's median across seeds, and counts the seeds with downtime in ``seeds_with_outage``. In a
+    stress test, the worst run comes first, and ``ranked_by`` names the figure. The exception for a
+    lost worker has ``so_far`` too.
     """
     seeds, jobs = (
         whole_number("seeds", seeds, MAX_VARIED_SEEDS),
@@ -133,6 +138,10 @@ def attack(
 ) -> AttackTest:
     """Shows what the validators ``who`` could do together, like ``chainsim attack``. They are ids,
     or selectors such as ``role:exchange``. The sheet and the demonstrations are saved in ``out``.
+
+    The result has ``answers``, ``findings``, ``verdict``, ``notes``, ``page`` and ``exit_code``.
+    Its ``findings``, like those of ``--json``, have the ``remedy`` and the ``goals``, each with
+    ``needs``, ``answer``, ``means`` and a ``demonstration``.
     """
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     members = [who] if isinstance(who, str) else list(map(str, who))
@@ -164,6 +173,8 @@ def stress(
     are the options of ``chainsim stress``; the page, the rows and a journal are saved in ``out``.
 
     ``full=True`` and the result's ``check()`` together make the gate of ``--strict``.
+
+    The result is that of ``vary``, with ``findings``, ``page`` and ``notes``.
     """
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     varied = {path: _choices(path, choices) for path, choices in (vary or {}).items()}
@@ -215,7 +226,11 @@ def sweep(
     command: str | None = None,
 ) -> Sweep:
     """Searches for failures under random faults; the arguments are the options of
-    ``chainsim explore``. The journal and the first run of each failure are saved in ``out``."""
+    ``chainsim explore``. The journal and the first run of each failure are saved in ``out``.
+
+    The result's ``table`` lists groups of similar failures, ``attacks`` lists the costliest attacks
+    (with ``worst``), and ``report`` has the fields of ``--json``.
+    """
     span = seeds if isinstance(seeds, range) else range(whole_number("seeds", seeds, MAX_SEED))
     if span.step != 1 or not 0 <= span.start < span.stop <= MAX_SEED:
         raise Refused(f"seeds: expected consecutive seeds, like range(500, 600), got {span}")

@@ -40,6 +40,10 @@ def seats(
     """Finds who can halt or fork a network, and its downtime per year, like ``chainsim seats``.
 
     Changes are written as ``add=["bank:dubai"]``, ``remove=["sbp"]``, ``move={"sbp": "lahore"}``.
+
+    The result describes the scenario's validator set under the name ``current``, and after such
+    changes a second set, named ``changed``. Its ``report`` has the fields of ``--json``. It neither
+    passes nor fails; for a verdict, call ``run`` with expectations.
     """
     if isinstance(move, Mapping):
         move = [f"{id_}:{city}" for id_, city in move.items()]
@@ -65,7 +69,11 @@ def costs(
     command: str | None = None,
 ) -> Costs:
     """Measures traffic, disk space and CPU work; the arguments are the options of
-    ``chainsim costs``. A number of ``trades`` is per business day."""
+    ``chainsim costs``. A number of ``trades`` is per business day.
+
+    The result's ``report`` has the fields of ``--json``. It also has its ``assumptions``, and the
+    ``total`` of all years.
+    """
     volume = None if trades is None else f"{trades}{'/day' * isinstance(trades, Integral)}"
     with commands.temporary_permissions():
         loaded, _ = load_with_warnings(scenario, overrides(settings), None, command)
@@ -95,7 +103,13 @@ def capacity(
     """Finds the highest value of the setting ``path`` that meets ``limit`` and can be sustained,
     like ``run --vary PATH=LOW..HIGH --limit LIMIT``. After Ctrl-C, the attribute ``so_far`` of the
     ``KeyboardInterrupt`` has the bounds found, if any value was already tested. After ``time``,
-    the result has these bounds, and no ``holds_up_to``."""
+    the result has these bounds, and no ``holds_up_to``.
+
+    In the result, ``holds_up_to`` is the highest value that met the limit, such as "152/s", and
+    ``fails_at`` is the lowest that didn't. ``details`` names the bottleneck, and ``table`` lists
+    the runs, each with any ``failure``. ``holds_up_to`` is None if even the lowest value misses the
+    limit, which leaves ``ok`` true, or if ``time`` runs out, which makes ``is_finished`` false.
+    """
     seeds = whole_number("seeds", seeds, MAX_VARIED_SEEDS)
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     fixed, ends = overrides(settings), (as_text(low, path), as_text(high, path))

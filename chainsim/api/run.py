@@ -50,6 +50,9 @@ def load(
     ``settings`` override its values like ``--set``, and ``command`` is ``--exec``. A table is a
     dict, as in ``{"faults": [{"kind": "crash", "node": "primary", "at": "5s"}]}``. A fault can also
     be the text of ``--fault``, as in ``{"faults": ["crash node=primary at=5s"]}``.
+
+    The result is frozen, and the other functions and the test kit accept it. It has already read
+    its data files and presets, such as ``besu``; to override these, pass a file or dict instead.
     """
     with commands.temporary_permissions():
         return load_with_warnings(scenario, overrides(settings), seed, command, to_run=False)[0]

@@ -81,6 +81,12 @@ class Run(Outcome):
 
     ``summary`` has the fields of ``summary.json``, such as ``run.summary.height``. To read any
     figure by name, use ``dict(zip(run.figures["name"], run.figures["value"]))["finality_p50"]``.
+
+    It also has its ``scenario``, ``digest`` and ``folder``. Only a result of ``run()`` has
+    ``inputs`` (what was read from each data file) and ``result`` (the blocks and ``metrics``).
+    ``warnings`` lists serious doubts about the data files. ``fork`` has the branches, differences
+    and culprits of a fork, or is None; for a saved schedule, read the check ``agreement`` instead.
+    Reading a table that an older stored run lacks raises ``Refused``.
     """
 
     def __init__(
@@ -128,7 +134,10 @@ class Run(Outcome):
 
     @cached_property
     def transactions(self) -> Table:
-        """The ordered transactions, each with its block's time and its receipt's code."""
+        """The ordered transactions, accepted or refused, each with its receipt's code. ``time_us``
+        is the timestamp of the block, not the time of the client's reply, and ``body`` is the whole
+        transaction as JSON.
+        """
         return self._noted(self._ledger.transactions())
 
     @cached_property
@@ -148,7 +157,9 @@ class Run(Outcome):
 
     @cached_property
     def liquidity(self) -> Table:
-        """Each party's largest net debit of each day, with the faults and without them."""
+        """Each party's largest net debit of each day and currency, with the faults and without
+        them.
+        """
         return self._noted(self._ledger.liquidity())
 
     @cached_property

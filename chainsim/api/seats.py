@@ -68,7 +68,9 @@ class Seats(GivesHints):
 
     @cached_property
     def table(self) -> Table:
-        """One row per validator set; ``at_least`` marks a downtime that is only a lower bound."""
+        """One row per validator set. Its downtime is None without ``[reliability]``, and
+        ``at_least`` marks a lower bound.
+        """
         rows = []
         for name, members in self.sets.items():
             it, down = self.report[name], self.downtime.get(name)
@@ -80,7 +82,9 @@ class Seats(GivesHints):
 
     @cached_property
     def coalitions(self) -> Table:
-        """The smallest groups of roles, cities and owners that can halt or fork the network."""
+        """The smallest groups of up to four roles, cities or owners that can halt or fork the
+        network.
+        """
         return Table.of(
             ("set", "can", "by", "names", "size", "validators"),
             (

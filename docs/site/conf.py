@@ -72,7 +72,8 @@ def navigation() -> Iterator[str]:
 def api_reference() -> Iterator[str]:
     """Yields a section for each public module."""
     page = (DOCS / "reference/public-api.md").read_text("utf-8")
-    for module in re.findall(r"^\| `([\w.]+)` \|", page, re.MULTILINE):
+    modules = page.split("\n## Modules\n")[1].split("\n## ")[0]
+    for module in re.findall(r"^\| `([\w.]+)` \|", modules, re.MULTILINE):
         yield f"\n{module}\n{'-' * len(module)}\n\n.. automodule:: {module}\n"
 
 

@@ -24,6 +24,7 @@ from scenarios.support import data_files
 from scenarios.tables.metrics import METRICS
 from scenarios.workload.market.features import FEATURES
 from tests.docs import (
+    api_reference,
     byzantine,
     consensus,
     data_file_reference,
@@ -232,6 +233,8 @@ GENERATED: dict[str, Callable[[], str]] = {
     "scenario-tables": settings.scenario_tables,
     "file-options": data_file_reference.options,
     "log-columns": data_file_reference.log_columns,
+    "api-functions": api_reference.functions,
+    "api-tables": api_reference.tables,
     "seats-json": output_reference.seats,
     "protocols": lambda: table(*consensus.compared()),
     "faults": fault_kinds,

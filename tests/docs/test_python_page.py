@@ -13,7 +13,7 @@ from tests.docs.pages import ROOT, blocks
 pytestmark = pytest.mark.slow
 
 PAGE = (ROOT / "docs/guides/python.md").read_text("utf-8")
-REFERENCE = (ROOT / "docs/reference/python.md").read_text("utf-8")
+REFERENCE = (ROOT / "docs/fields/results.md").read_text("utf-8")
 
 
 def test_guide_goes_from_a_csv_file_to_a_chart_with_the_documented_columns(
@@ -26,18 +26,12 @@ def test_guide_goes_from_a_csv_file_to_a_chart_with_the_documented_columns(
     assert (tmp_path / "settled.png").read_bytes().startswith(b"\x89PNG")
     assert names["axes"].lines[0].get_ydata()[-1] == sum(names["paid"]["amount_minor"]) / 100
     assert list(names["latency"].index) == [0, 0.05]
-    rows = re.findall(r"^\| `([a-z]+)` \| [^|]+ \| (.*) \|$", REFERENCE, re.MULTILINE)
-    assert len(rows) == 13
-    for table, columns in rows:
-        if table == "requests":  # its columns are on another page
-            reference = (ROOT / "docs/reference/figures.md").read_text("utf-8")
-            section = reference.partition("## Requests")[2].partition("\n## ")[0]
-            named = re.findall(r"`(\w+)`", "".join(re.findall(r"^\| [^|]+", section, re.M)))
-            assert sorted(named) == sorted(names["run"].requests)
-        else:
-            assert re.findall(r"`(\w+)`", columns) == list(getattr(names["run"], table))
-    planned = re.findall(r"^\| `([A-Z]\w+)\.(\w+)` \| [^|]+ \| (.*) \|$", REFERENCE, re.MULTILINE)
-    assert len(planned) == 6
-    for result, table, columns in planned:
+    reference = (ROOT / "docs/reference/figures.md").read_text("utf-8")
+    section = reference.partition("## Requests")[2].partition("\n## ")[0]
+    named = re.findall(r"`(\w+)`", "".join(re.findall(r"^\| [^|]+", section, re.M)))
+    assert sorted(named) == sorted(names["run"].requests)
+    listed = re.findall(r"^\| `(Run|Seats|Costs)\.(\w+)` \|.* \| (.*) \|$", REFERENCE, re.MULTILINE)
+    assert len(listed) == 19
+    for result, table, columns in listed:
         assert re.findall(r"`(\w+)`", columns) == list(getattr(names[result.lower()], table))
     assert 5 < float(names["capacity"].holds_up_to.removesuffix("/s")) < 30
