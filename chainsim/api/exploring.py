@@ -188,10 +188,10 @@ def _resumption_notice(journal: Journal, job: Job, plan: Plan, title: str) -> st
             "The remaining seeds may be drawn differently than in that version. "
             f"To run all seeds with version {__version__}, leave out --resume."
         )
-    if any(plan.first <= seed < plan.last for seed in journal.failed_seeds):
+    if journal.failures(plan.first, plan.last):
         return (
-            f"All seeds of {title} run again. The saved batches had failures, and --resume "
-            "repeats those in case your code has been fixed."
+            f"All seeds of {title} run again. The saved batches had failures, and each of those "
+            "counts unless its recorded faults pass now."
         )
     if not journal.is_new:
         reason = "its journal has no result for this range of seeds"
@@ -204,8 +204,9 @@ def _resumption_notice(journal: Journal, job: Job, plan: Plan, title: str) -> st
 
 def _groups_to_save(done: SweepReport) -> list[Group]:
     """Each error is a bug of its own, whereas one bug may violate many properties."""
-    errors = [group for group in done.groups if group.kind == "error"]
-    return errors + [group for group in done.groups if group.kind != "error"][:SAVED]
+    repeatable = [group for group in done.groups if not group.recorded_by]
+    errors = [group for group in repeatable if group.kind == "error"]
+    return errors + [group for group in repeatable if group.kind != "error"][:SAVED]
 
 
 def _save_failures(
@@ -216,6 +217,15 @@ def _save_failures(
     waiting: deque[tuple[Saver, Group]] = deque()
     for job, done in reports:
         saver = Saver(job, plan.out, observer)
+        for group in done.groups:
+            if group.recorded_by:
+                saver.confirm(group)
+            if group.recorded_by:
+                observer.note(
+                    f"The violation of {group.check} in seed {group.seed} stands as version "
+                    f"{group.recorded_by} recorded it, because this sweep could not repeat it "
+                    "with the same faults. If you have repaired it, leave out --resume."
+                )
         for group in _groups_to_save(done):
             saver.record(group)
             if plan.shrink and not (done.interrupted or group.needs_hash_seed):

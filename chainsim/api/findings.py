@@ -17,7 +17,8 @@ from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import folder_of
 from chainsim.explore.sweep.ledger_run import needed_for, run_on_ledger
-from chainsim.explore.sweep.outcome import Found, NothingFails, run_scenario
+from chainsim.explore.sweep.outcome import Found, NothingFails, fault_kinds, run_scenario
+from chainsim.explore.sweep.recorded_failures import rebuilt, run_again
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.explore.sweep.watchdog import watchdog
@@ -35,7 +36,7 @@ from chainsim.support.exit_codes import writing
 from chainsim.support.output_files import write_or_refuse
 from chainsim.support.stopping import Abandoned, checkpoint, grace
 from consensus.protocol import is_external
-from scenarios.loader import brief_toml
+from scenarios.loader import brief_toml, resolved_toml
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.workload.script import Script
@@ -95,10 +96,23 @@ class Saver:
 
         return run_folder(scenario, self._out, self._job.further, progress, gives_up=True)
 
+    def confirm(self, group: Group) -> None:
+        """Clear ``recorded_by`` if a group's first failure repeats, so that it can be saved."""
+        scenario = rebuilt(group.scenario, group.recorded_by)
+        if scenario is None:
+            scenario = scenario_of(self._job, group.seed)
+            if not group.ledger_only and fault_kinds(scenario) != group.faults:
+                return  # the seed draws other faults than it did
+        failure = Found(group.check, group.kind, "", group.category, exception=group.exception)
+        with suppress(Abandoned), grace():
+            checkpoint()
+            if run_again(self._job, scenario, ledger_only=group.ledger_only).fails_like(failure):
+                group.scenario, group.recorded_by = resolved_toml(scenario), ""
+
     def record(self, group: Group) -> None:
-        """Save the first run of a group of similar failures, unless it is already saved. If there
-        is no time to run it again, save its scenario."""
-        if group.run_dir or group.repeat:
+        """Save the first run of a group of similar failures, unless it is already saved or only
+        recorded. If there is no time to run it again, save its scenario."""
+        if group.run_dir or group.repeat or group.recorded_by:
             return
         scenario = self.scenario_of(group)
         if not group.ledger_only:

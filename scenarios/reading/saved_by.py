@@ -42,6 +42,16 @@ def states_defaults(text: str) -> bool:
     return "\ntags = " in text and "\nreorder = " in text
 
 
+def with_header(text: str, release: str) -> str:
+    """The text of a find, with the header that names the release that found it."""
+    return f"# Violated checks, version {release}.\n{text}"
+
+
+def repeats_finds_of(release: str) -> bool:
+    """Whether a find of that release still fails for as long as its protocol is flawed."""
+    return re.match(r"0\.[0-8]\.", release) is None
+
+
 def keep_behaviour(document: dict[str, Any], text: str, path: Path) -> None:
     """Add the settings with which a file runs as it did in the release that saved it. Its generated
     header names that release, or else its run folder does."""

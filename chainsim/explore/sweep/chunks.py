@@ -19,8 +19,9 @@ from chainsim.explore.mutants import planted
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.node_lines import NodeLines
-from chainsim.explore.sweep.outcome import Outcome
+from chainsim.explore.sweep.outcome import Outcome, in_sweep
 from chainsim.explore.sweep.reach import Reach
+from chainsim.explore.sweep.recorded_failures import rejudged
 from chainsim.explore.sweep.strategies import STRATEGIES, scenario_of
 from chainsim.protocols.external import commands
 from chainsim.protocols.external.session import DETERMINISM_GAPS
@@ -93,12 +94,18 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def run_chunk(
-    job: Job, first: int, count: int, proposed: tuple[Scenario, ...] = (), limit_s: float = inf
+    job: Job,
+    first: int,
+    count: int,
+    proposed: tuple[Scenario, ...] = (),
+    limit_s: float = inf,
+    recorded: tuple[Outcome, ...] = (),
 ) -> Chunk:
     """Run ``count`` seeds from ``first``; with ``stop_on_failure``, up to the first failure.
 
-    ``proposed`` has the scenario of each seed if the strategy is a guided search. Raises
-    ``Interrupted`` if a run is abandoned, as it is after ``limit_s``.
+    ``proposed`` has the scenario of each seed if the strategy is a guided search. ``recorded``
+    has the journal's failures of these seeds. Raises ``Interrupted`` if a run is abandoned, as it
+    is after ``limit_s``.
     """
     start_ns, children_ns = wall_clock.cpu_ns(), commands.cpu_ns()
     node_lines = NodeLines()
@@ -108,8 +115,8 @@ def run_chunk(
         with time_limit(limit_s), gc_disabled(), planted(job.mutant), watch, abandonable():
             if job.backwards and count == 1:
                 # One seed has no order to reverse: an extra run exposes state that leaks.
-                _run(job, first, count, proposed)
-            outcomes = _run(job, first, count, proposed)
+                _run(job, first, count, proposed, ())
+            outcomes = _run(job, first, count, proposed, recorded)
     except Abandoned:
         raise Interrupted from None
     busy_ns = wall_clock.cpu_ns() - start_ns + max(0, commands.cpu_ns() - children_ns)
@@ -149,13 +156,22 @@ def run_chunk(
     )
 
 
-def _run(job: Job, first: int, count: int, proposed: tuple[Scenario, ...]) -> list[Outcome]:
+def _run(
+    job: Job, first: int, count: int, proposed: tuple[Scenario, ...], recorded: tuple[Outcome, ...]
+) -> list[Outcome]:
+    earlier_failures = {failure.seed: failure for failure in recorded}
     outcomes: list[Outcome] = []
     seeds = range(first, first + count)
     for seed in reversed(seeds) if job.backwards else seeds:
         scenario = proposed[seed - first] if proposed else scenario_of(job, seed)
-        outcomes.append(STRATEGIES[job.strategy].run(job, seed, scenario))
-        if job.stop_on_failure and job.counted(outcomes[-1]).found:
+        outcome = STRATEGIES[job.strategy].run(job, seed, scenario)
+        if job.counted(outcome).found and not outcome.scenario:
+            # A later release may draw other faults for the seed.
+            outcome = in_sweep(outcome, seed, scenario)
+        if seed in earlier_failures:
+            outcome = rejudged(job, earlier_failures[seed], outcome)
+        outcomes.append(outcome)
+        if job.stop_on_failure and job.counted(outcome).found:
             break
         if seed % COLLECT_EVERY == COLLECT_EVERY - 1:
             gc.collect()

@@ -30,7 +30,7 @@ class Group(msgspec.Struct, kw_only=True):
     shrunk: str = ""
     """The file with the smallest scenario that fails in the same way."""
     scenario: str = ""
-    """The scenario of its first failure as TOML, if the seed alone doesn't determine it."""
+    """The scenario of its first failure as TOML; empty if it wasn't recorded."""
     category: str = ""
     """The broken claim or the kind of finding, if its check has several."""
     ledger_only: bool = False
@@ -47,6 +47,9 @@ class Group(msgspec.Struct, kw_only=True):
     """``Found.seems_diskless`` of its first failure."""
     needs_hash_seed: bool = False
     """Whether the remedy is a fixed ``PYTHONHASHSEED``, so that shrinking is of no use."""
+    recorded_by: str = ""
+    """The version that recorded its first failure, if a resumed sweep could not repeat that. The
+    failure then stands as recorded, and no run of it is saved."""
 
     @property
     def title(self) -> str:
@@ -115,4 +118,5 @@ def _group(outcome: Outcome) -> Group:
         exception=first.exception,
         seems_diskless=first.seems_diskless,
         needs_hash_seed=first.needs_hash_seed,
+        recorded_by=outcome.recorded_by,
     )

@@ -1,6 +1,8 @@
 """The journal of a sweep: a header and one line for each finished chunk, append-only.
 
 A sweep that starts again uses no saved result, but keeps them until a new one contradicts them.
+When a resumed sweep drops the saved results, their failures move into the new header. So a failure
+stays in the journal until a later line has judged its seed again.
 """
 
 from __future__ import annotations
@@ -10,12 +12,15 @@ from pathlib import Path
 from typing import Final, Literal
 
 import msgspec
+from msgspec.structs import replace
 
 from chainsim import __version__
 from chainsim.explore.generate.model import FaultModel, former_sizes
 from chainsim.explore.sweep.chunks import CHUNK, Chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal_file import NAME, JournalFile
+from chainsim.explore.sweep.outcome import Outcome
+from chainsim.explore.sweep.recorded_failures import saved_scenario
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.protocols.external import hash_seed
 from chainsim.protocols.external.protocol_code import UNKNOWN, joint_digest, program_digest
@@ -58,12 +63,14 @@ class Header(msgspec.Struct, frozen=True, kw_only=True):
     """The ``joint_digest`` of the user's code; empty in the journals up to 0.9.0."""
     hash_seed: int | None = None
     """The fixed ``PYTHONHASHSEED`` on which the results may depend."""
+    failures: tuple[Outcome, ...] = ()
+    """The failures of dropped results, which are still to be judged again."""
 
 
 def base_text(base: Scenario) -> str:
     """Return the scenario as TOML without its ``[explore]`` table, to identify it in a journal."""
     # Released journals were hashed without the schema, so the header has it.
-    text = resolved_toml(msgspec.structs.replace(base, explore=None, schema=1, warnings=None))
+    text = resolved_toml(replace(base, explore=None, schema=1, warnings=None))
     return text.replace("\nper_usd = 0\n", "\n")  # once loaded, that is the same as no rate
 
 
@@ -114,10 +121,11 @@ class Journal:
         """What has changed since the journal was begun, so that no saved result is used."""
         self.version = __version__
         """The version of chainsim that began the journal."""
+        self._job: Final = job
         self._resumes: Final = resume
         self._done: dict[tuple[int, int], Chunk] = {}
-        self.failed_seeds: Final[set[int]] = set()
-        """The failing seeds of the saved results that are left out, so that they run again."""
+        self._failures: Final[dict[int, Outcome]] = {}
+        """By seed: the saved failures, if the sweep is resumed."""
         try:
             self._file: Final = JournalFile(folder)
             saved = self._file.header(Header)
@@ -134,6 +142,11 @@ class Journal:
         """The saved result of the batch of ``count`` seeds from ``first``, if any."""
         return self._done.get((first, count)) if self._resumes else None
 
+    def failures(self, first: int, last: int) -> tuple[Outcome, ...]:
+        """The saved failures of the seeds ``first`` to ``last - 1``, which must not get lost."""
+        seeds = sorted(seed for seed in self._failures if first <= seed < last)
+        return tuple(self._failures[seed] for seed in seeds)
+
     def has_results(self, first: int, last: int) -> bool:
         """Whether a sweep of the seeds ``first`` to ``last - 1`` uses any saved result: that of a
         single seed, or of a batch with the same bounds as one of its own."""
@@ -146,13 +159,26 @@ class Journal:
 
     def add(self, chunk: Chunk, count: int) -> None:
         """Append and flush the result of a chunk of ``count`` seeds, unless it is saved."""
+        self._note_failures(chunk, __version__)
         if saved := self._done.get((chunk.first, count)):
             if (saved.digest, saved.failing) == (chunk.digest, chunk.failing):
                 return
             self._clear()  # code has changed that the header doesn't cover
         elif any(map(self._has_passed, chunk.failing)):  # likewise, in a chunk of another size
             self._clear()
-        self._file.append(Line(count=count, chunk=chunk, format=FORMAT))
+        self._file.append(Line(count=count, chunk=chunk, format=FORMAT, version=__version__))
+
+    def _note_failures(self, chunk: Chunk, version: str) -> None:
+        """Replace the saved failures of a chunk's seeds with those that ``version`` found in it."""
+        if not self._resumes:
+            return
+        for seed in range(chunk.first, chunk.first + chunk.runs):
+            self._failures.pop(seed, None)
+        for failure in map(self._job.counted, chunk.outcomes):
+            if failure.found:
+                self._failures[failure.seed] = replace(
+                    failure, recorded_by=failure.recorded_by or version
+                )
 
     def _has_passed(self, seed: int) -> bool:
         saved = self._done.values()
@@ -163,7 +189,7 @@ class Journal:
 
     def _clear(self) -> None:
         self._done.clear()
-        self._file.restart(self._header)
+        self._file.restart(replace(self._header, failures=tuple(self._failures.values())))
 
     def _has_same_code(self, saved: Header) -> bool:
         if self.code == UNKNOWN:
@@ -184,13 +210,29 @@ class Journal:
             self.changed = "schema"
         elif header.hash_seed not in (None, self._header.hash_seed):
             self.changed = "hash seed"
-        for line in () if self.changed else self._file.entries(Line):
-            if self.code and line.chunk.failures:
-                # The failure may have been fixed in a file that the digest doesn't cover.
-                self.failed_seeds.update(line.chunk.failing)
+        if header.schema and header.schema != self._header.schema:
+            return  # the failures are those of a scenario with another meaning
+        self._failures.update((failure.seed, failure) for failure in header.failures)
+        for line in self._file.entries(Line):
+            version = line.version or header.version
+            chunk = line.chunk if version == __version__ else self._of_release(line.chunk, version)
+            self._note_failures(chunk, version)
+            # A failure of the user's code may have been fixed in a file that no digest covers.
+            if self.changed or (self.code and chunk.failures):
                 continue
-            if line.format == FORMAT or (line.count > 1 and not line.chunk.failures):
-                self._done[line.chunk.first, line.count] = line.chunk
+            if line.format == FORMAT or (line.count > 1 and not chunk.failures):
+                self._done[chunk.first, line.count] = chunk
+
+    def _of_release(self, chunk: Chunk, version: str) -> Chunk:
+        """Mark the failures in a chunk of another release, and add the scenarios that it saved."""
+        runs = self.path.parent.parent
+        failures = []
+        for failure in chunk.outcomes:
+            toml = failure.scenario or saved_scenario(runs, self._job, failure)
+            failures.append(
+                replace(failure, scenario=toml, recorded_by=failure.recorded_by or version)
+            )
+        return replace(chunk, outcomes=tuple(failures))
 
 
 class Line(msgspec.Struct, frozen=True):
@@ -199,17 +241,19 @@ class Line(msgspec.Struct, frozen=True):
     count: int
     chunk: Chunk
     format: int = 1
+    version: str = ""
+    """The version of chainsim that wrote the line; empty up to 0.16.0."""
 
 
 def as_begun(runs: Path, job: Job, *, any_checks: bool = True, any_sizes: bool = True) -> Job:
     """Return ``job`` as the sweep to resume ran it: perhaps without its optional checks, or with
     the sizes of an earlier release. The flags say which of the two the user has left open."""
-    former = msgspec.structs.replace(job.model, sizes=former_sizes(job.base, job.model.sizes))
+    former = replace(job.model, sizes=former_sizes(job.base, job.model.sizes))
     # Some shipped scenarios lacked the comparison up to 0.7.0. Only a search for a goal reads it.
-    expect = msgspec.structs.replace(job.base.expect, beside=None)
-    uncompared = job.base if job.goal else msgspec.structs.replace(job.base, expect=expect)
+    expect = replace(job.base.expect, beside=None)
+    uncompared = job.base if job.goal else replace(job.base, expect=expect)
     candidates = (
-        msgspec.structs.replace(job, base=base, model=model, further=further)
+        replace(job, base=base, model=model, further=further)
         for base in (job.base, uncompared)
         for model in (job.model, former if any_sizes else job.model)
         for further in (job.further, () if any_checks else job.further)

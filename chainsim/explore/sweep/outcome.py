@@ -122,7 +122,8 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     deliveries: int = 0
     coverage: tuple[str, ...] = ()
     scenario: str = ""
-    """The scenario of a failure as TOML, if its seed alone doesn't determine it."""
+    """The scenario of a failure as TOML. Up to release 0.16.0, it is empty if the seed alone
+    determined it in that release."""
     undecided: bool = False
     """Whether the run reached its cap on messages with requests open and no liveness verdict."""
     unjudged: tuple[str, ...] = ()
@@ -151,6 +152,8 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     """How far those runs got."""
     events: int = 0
     """The simulated events of a single run, or the transactions of a ledger alone."""
+    recorded_by: str = ""
+    """The version that recorded this failure in a journal, unless it has been repeated since."""
 
     @property
     def effect_if_passed(self) -> Effect | None:

@@ -17,6 +17,7 @@ from concurrent.futures import (
     Future,
     wait,
 )
+from contextlib import suppress
 from hashlib import sha256
 from math import inf
 from typing import Any, Final
@@ -28,12 +29,22 @@ from chainsim.explore.sweep.failures import Findings
 from chainsim.explore.sweep.feedback import Feedback
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal
+from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.pools import OnDemand
 from chainsim.explore.sweep.reach import Reach
+from chainsim.explore.sweep.recorded_failures import repeated
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Interrupted
-from chainsim.support.stopping import POLL_S, is_interrupted, left_s, time_limit
+from chainsim.support.stopping import (
+    POLL_S,
+    Abandoned,
+    checkpoint,
+    grace,
+    is_interrupted,
+    left_s,
+    time_limit,
+)
 from consensus.protocol import is_external
 from scenarios.schema import Scenario
 
@@ -128,6 +139,16 @@ class Sweep:
             digest = self._single_runs.hexdigest()
         self._digests[index] = digest
 
+    def add_unreached(self, failure: Outcome) -> None:
+        """Add the journal's failure of a seed that the sweep ended without."""
+        self.runs += 1
+        self.resumed += 1
+        self.unrecorded += 1
+        self.failures += 1
+        self.findings.add((failure,))
+        if failure.seed in self.interrupted_seeds:
+            self.interrupted_seeds.remove(failure.seed)
+
     @property
     def digest(self) -> str:
         """A hash of all run digests in seed order, independent of how seeds were distributed."""
@@ -205,6 +226,8 @@ class _Dispatcher:
     ) -> None:
         self._job = job
         self._total = last - first
+        self._unreached = {it.seed: it for it in journal.failures(first, last)} if journal else {}
+        """The journal's failures whose seeds have no result in this sweep yet."""
         strategy = STRATEGIES[job.strategy]
         is_long = strategy.is_long or is_external(job.base.consensus.protocol)
         is_timed = left_s() < inf
@@ -237,6 +260,8 @@ class _Dispatcher:
             self._sweep.interrupted = True
             self._sweep.lost = str(error)
         self._wind_up()
+        if not self._stopped:
+            self._judge_unreached()
         if left_s() <= 0 and not (self._stopped or self._sweep.interrupted):
             self._sweep.seeds_left = self._total - self._sweep.runs
         self._sweep.wall_ns = wall_clock.now_ns() - self._start_ns
@@ -262,6 +287,16 @@ class _Dispatcher:
         while self._finished and not self._stopped:
             self._next = min(self._finished)
             self._merge(self._next, self._finished[self._next])
+
+    def _judge_unreached(self) -> None:
+        """Count the journal's failures that an early end has left out, unless they pass now."""
+        for recorded in self._unreached.values():
+            failure: Outcome | None = recorded
+            with suppress(Abandoned), grace():
+                checkpoint()
+                failure = repeated(self._job, recorded)
+            if failure is not None:
+                self._sweep.add_unreached(failure)
 
     def _goes_singly(self) -> bool:
         """Whether seeds may be long, so that progress wouldn't show and Ctrl-C would lose much."""
@@ -307,8 +342,12 @@ class _Dispatcher:
         return True
 
     def _submitted(self, first: int, count: int, proposed: tuple[Scenario, ...]) -> Future[Chunk]:
+        seeds = range(first, first + count)
+        recorded = tuple(self._unreached[seed] for seed in seeds if seed in self._unreached)
         try:
-            return self._executor.submit(run_chunk, self._job, first, count, proposed, left_s())
+            return self._executor.submit(
+                run_chunk, self._job, first, count, proposed, left_s(), recorded
+            )
         except (BrokenExecutor, OSError) as error:
             raise _ExecutorLost(_describe(error)) from None
 
@@ -339,6 +378,8 @@ class _Dispatcher:
             due = self._finished.pop(self._next)
             self._next += 1
             self._sweep.merge(due)
+            for seed in range(due.first, due.first + due.runs):
+                self._unreached.pop(seed, None)
             if self._search is not None:
                 for seed, seen in enumerate(due.feedback, due.first):
                     self._search.learn(seed, seen)

@@ -182,6 +182,12 @@ def _unbroken(text: str, style: str = "") -> Text:
 
 def caveats(one: SweepReport) -> Iterator[str]:
     """One line for each thing that the sweep didn't judge or test."""
+    for group in one.groups:
+        if group.recorded_by:
+            yield (
+                f"not repeated: the failure of seed {group.seed} stands as version "
+                f"{group.recorded_by} recorded it"
+            )
     if one.interrupted_seeds:
         advice = "" if one.seeds_left else "; continue with --resume"
         yield f"interrupted and not judged: {_seeds(one.interrupted_seeds)}{advice}"
