@@ -30,7 +30,8 @@ class QbftOptions(msgspec.Struct, frozen=True, kw_only=True):
     """The rules in which implementations of QBFT differ; ``consensus/qbft/README.md`` has them."""
 
     early_round_change: bool = True
-    """Join a later round as soon as f+1 validators ask for one. If false, it takes a quorum."""
+    """Join a later round as soon as f+1 validators ask for one. If false, it takes a quorum. True
+    models Besu's ``--Xqbft-enable-early-round-change``."""
     remember_round: bool = True
     """Keep the round and the votes across a restart. If false, a validator starts again in round
     0 and counts against f at that height, so restarts alone can fork the chain."""
@@ -42,26 +43,31 @@ class QbftOptions(msgspec.Struct, frozen=True, kw_only=True):
     flow_control: bool = True
     """Propose smaller blocks after slow blocks and round changes."""
     gossip: bool = False
-    """Relay the proposals, votes and round changes of other validators."""
+    """Relay the proposals, votes and round changes of other validators. That bypasses cut links.
+    With n validators, it multiplies the number of messages by n - 1."""
     resend: Annotated[bool, OPTIONAL] = True
     """Send proposals, votes and round changes again to a validator that lacks them. If false, each
-    is sent once, and a loss can cost the round. Left out: true."""
+    is sent once, and not again when a peer reconnects, so a loss can cost the round. Left out:
+    true."""
     empty_block_interval_us: int | None = None
-    """The time after a block at which an empty one follows; never less than ``block_interval``.
-    Left out: no empty blocks."""
+    """The time after a block at which an empty one follows; never less than ``block_interval``. The
+    rounds of empty blocks can time out too. Left out: no empty blocks."""
     max_round_timeout_us: int | None = None
-    """The cap on the doubling time-out of later rounds. Validators that are in different rounds
-    at the cap meet only through ``early_round_change``. Left out: ``max_view_timeout``."""
+    """The cap on the doubling time-out of later rounds; GoQuorum's ``maxrequesttimeoutseconds``.
+    Validators that are in different rounds at the cap meet only through ``early_round_change``.
+    Left out: ``max_view_timeout``, or else no limit."""
     execute_before_voting: Annotated[bool, OPTIONAL] = False
-    """Also execute a block when building it and before voting for it, so that both count against
-    the round's time-out. Left out: false."""
+    """Execute a block not only after the decision, but also when building it, before each PREPARE,
+    and twice for each ROUND-CHANGE that carries it. That counts against the round's time-out. Left
+    out: false."""
     max_build_percent: Positive | None = None
     """The execution time that a new block may hold, in percent of ``block_interval``; Besu's
     ``--poa-block-txs-selection-max-time``. A slower transaction is never proposed. Left out, or
     with an interval of 0: no limit."""
     max_clock_lead_us: int | None = None
     """Reject a block whose time is ahead of the local clock by more than this, or less than the
-    block interval after its parent's. Left out: a proposal that is ahead is postponed."""
+    block interval after its parent's. Round 0 then starts one block interval after the previous
+    block's timestamp. Left out: a proposal that is ahead is postponed."""
     late_commits: Annotated[bool, OPTIONAL] = True
     """Count the COMMITs for a prepared block after leaving its round. If false, a round that ends
     too early everywhere is lost. Left out: true."""

@@ -11,7 +11,7 @@ from typing import NamedTuple
 from chainsim.support.text.quantities import seconds
 from tests.docs.pages import ROOT, Session, blocks, listed
 
-PAGE = ROOT / "docs/reference/protocols.md"
+PAGE = ROOT / "docs/reference/measurements.md"
 WAITS = (
     "no faults",
     "v0 crashes",

@@ -231,6 +231,7 @@ GENERATED: dict[str, Callable[[], str]] = {
         [(f"`{n}`", it.label, it.unit, it.meaning) for n, it in METRICS.items()],
     ),
     "scenario-tables": settings.scenario_tables,
+    "besu-rules": settings.besu_rules,
     "file-options": data_file_reference.options,
     "log-columns": data_file_reference.log_columns,
     "api-functions": api_reference.functions,

@@ -1,4 +1,4 @@
-"""The README's figures, from the page on validation and from the saved measurements."""
+"""The README's figures, from the page of measurements and from the saved measurements."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from tests.docs import saved_figures
 from tests.docs.pages import ROOT
 from tools.acceptance import unseen
 
-VALIDATION = "docs/reference/validation.md"
+VALIDATION = "docs/reference/measurements.md"
 SENTENCES = """\
 - `chainsim explore` finds {found} planted bugs in three protocols that it is not tuned on
   (version {bugs_version}, [method](docs/internals/testing.md#the-default-search)).

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import json
+
 from scenarios.faults import Fault
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import struct_type
 from scenarios.tables.expect_spec import ExpectAdvisory
+from scenarios.tables.qbft_spec import BESU_RULES
 from scenarios.workload import Workload
 from tests.docs.fields import inner_tables, section
 
@@ -33,3 +36,9 @@ def scenario_tables() -> str:
 
     add_tables_of(Scenario, "")
     return "".join(sections.values())
+
+
+def besu_rules() -> str:
+    """The values that the preset ``besu`` gives to the fields of ``consensus.qbft``."""
+    lines = "".join(f"{name} = {json.dumps(value)}\n" for name, value in BESU_RULES.items())
+    return f"```toml\n[consensus.qbft]\n{lines}```\n"

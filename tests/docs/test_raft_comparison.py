@@ -1,4 +1,4 @@
-"""The comparisons with Raft in docs/guides/which-consensus.md and docs/reference/protocols.md."""
+"""The comparisons with Raft in guides/which-consensus.md and reference/measurements.md."""
 
 from __future__ import annotations
 

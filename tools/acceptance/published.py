@@ -1,4 +1,4 @@
-"""Prints the predictions of docs/reference/validation.md beside the published figures."""
+"""Prints the predictions of docs/reference/measurements.md beside the published figures."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Predicts the measurements of a running etcd and BFT-SMaRt in docs/reference/validation.md."""
+"""Predicts the measurements of a running etcd and BFT-SMaRt in docs/reference/measurements.md."""
 
 from __future__ import annotations
 

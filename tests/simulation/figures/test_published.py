@@ -1,4 +1,4 @@
-"""Predictions agree with the published figures of docs/reference/validation.md."""
+"""Predictions agree with the published figures of docs/reference/measurements.md."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from tools.acceptance.command import ROOT
 
 pytestmark = pytest.mark.slow
 
-PAGE = (ROOT / "docs/reference/validation.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs/reference/measurements.md").read_text(encoding="utf-8")
 
 
 def test_bft_smart_latencies_on_aws_are_predicted_within_three_percent() -> None:
