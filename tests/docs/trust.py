@@ -1,4 +1,4 @@
-"""The table of docs/concepts/trust.md, from the sequences of ``chainsim attack``."""
+"""The table of docs/trust.md, from the sequences of ``chainsim attack``."""
 
 from itertools import combinations
 
