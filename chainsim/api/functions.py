@@ -142,6 +142,10 @@ def attack(
     The result has ``answers``, ``findings``, ``verdict``, ``notes``, ``page`` and ``exit_code``.
     Its ``findings``, like those of ``--json``, have the ``remedy`` and the ``goals``, each with
     ``needs``, ``answer``, ``means`` and a ``demonstration``.
+
+    chainsim/studies/attack/values.py declares all these fields. A run that reaches an impossible
+    goal is a bug in chainsim, and always gives the exit code 70. On the command line, Ctrl-C keeps
+    the finished answers.
     """
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     members = [who] if isinstance(who, str) else list(map(str, who))
@@ -175,6 +179,9 @@ def stress(
     ``full=True`` and the result's ``check()`` together make the gate of ``--strict``.
 
     The result is that of ``vary``, with ``findings``, ``page`` and ``notes``.
+
+    The test ignores ``expect.sometimes``. ``resume`` continues an interrupted test, or starts again
+    in a new folder if the scenario or a data file has changed.
     """
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     varied = {path: _choices(path, choices) for path, choices in (vary or {}).items()}
