@@ -72,7 +72,7 @@ external: Final[Decorator] = click.option(
     metavar="COMMAND",
     expose_value=False,
     callback=lambda _context, _option, command: own_protocol.COMMAND.set(command),
-    help="Start this command as the consensus protocol (docs/guides/external-protocol.md).",
+    help="Start this command as the consensus protocol (docs/guides/any-language.md).",
 )
 
 

@@ -205,6 +205,16 @@ def example_log() -> bytes:
     return wal.new_file(id_) + wal.frame(id_.key, 1, encode(HaltedRecord("another state")))
 
 
+def paxos_listing() -> str:
+    """The shipped example without its docstring, as a block that the page's commands can import."""
+    _, code = (ROOT / "chainsim/examples/paxos.py").read_text("utf-8").split("\n\n", 1)
+    return f"```python\n# Save as paxos.py\n{code}```\n"
+
+
+def sequencer_listing() -> str:
+    return f"```js\n{(ROOT / 'docs/examples/sequencer.js').read_text('utf-8')}```\n"
+
+
 def first_sentence(module: str) -> str:
     """The first line of a module's docstring, without the ``name`` that it may begin with."""
     line = (sys.modules[module].__doc__ or "").strip().splitlines()[0]
@@ -255,6 +265,8 @@ GENERATED: dict[str, Callable[[], str]] = {
     "shipped-scenarios": shipped_scenarios,
     "unsteady": unsteady,
     "behaviours": behaviours,
+    "paxos": paxos_listing,
+    "sequencer": sequencer_listing,
     "disk-files": disk_files,
     "disk-example": disk_example,
     "unseen-bugs": unseen_bugs,

@@ -13,7 +13,7 @@ import pytest
 from chainsim.protocols.external import wire
 
 DOCS = Path(__file__).parents[2] / "docs"
-GUIDE = (DOCS / "guides/external-protocol.md").read_text(encoding="utf-8")
+GUIDE = (DOCS / "guides/any-language.md").read_text(encoding="utf-8")
 PAGE = (DOCS / "reference/pipe-protocol.md").read_text(encoding="utf-8")
 
 

@@ -1,4 +1,4 @@
-// An adapter that runs etcd's raft library under chainsim (docs/guides/external-protocol.md).
+// An adapter that runs etcd's raft library under chainsim (docs/guides/any-language.md).
 // This file has the line protocol; node.go drives raft, transport.go carries its messages, and
 // claims.go states its promises.
 package main

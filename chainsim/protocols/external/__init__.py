@@ -1,4 +1,4 @@
-"""Consensus protocols in other processes, driven by JSON lines (docs/guides/external-protocol.md).
+"""Consensus protocols in other processes, driven by JSON lines (docs/guides/any-language.md).
 
 ``wire`` defines the lines, ``child`` runs one process, ``commands`` decides which commands may run,
 ``session`` serves one run, and ``replica`` presents one node instance to its validator.
