@@ -1,4 +1,4 @@
-"""Sends transactions to a deployed network, and reads from it (docs/guides/transactions.md)."""
+"""Sends transactions to a deployed network, and reads from it (docs/guides/real-nodes.md)."""
 
 from __future__ import annotations
 

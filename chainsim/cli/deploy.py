@@ -76,7 +76,7 @@ def command(
     """Create a real network: a folder with new keys for each validator and party.
 
     Uses the scenario's validators, genesis and consensus settings, and ignores its workload,
-    faults, latencies and light observers. See docs/guides/deployment.md.
+    faults, latencies and light observers. See docs/guides/real-nodes.md.
     """
     from chainsim.cli import recovery
     from chainsim.processes.deployed.deploy import deploy

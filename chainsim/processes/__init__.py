@@ -1,4 +1,4 @@
-"""Runs nodes as real processes, with sockets, files and a clock (docs/guides/deployment.md).
+"""Runs nodes as real processes, with sockets, files and a clock (docs/guides/real-nodes.md).
 
 ``driver`` runs one node. It talks through an ``endpoint``, whose ``gate`` decides who may connect,
 keeps its disk in ``files``, and writes its trace with ``journal``. ``local`` runs a whole scenario

@@ -1,4 +1,8 @@
-"""The log for operators: one line for each event, with a level and named fields."""
+"""The log for operators: one line for each event, with a level and named fields.
+
+Each kind of warning or error is limited to ten lines in ten seconds, and ``not_logged`` counts the
+rest. Lines are also dropped if standard error is a full pipe.
+"""
 
 from __future__ import annotations
 

@@ -246,6 +246,7 @@ GENERATED: dict[str, Callable[[], str]] = {
     "log-columns": data_file_reference.log_columns,
     "api-functions": api_reference.functions,
     "api-tables": api_reference.tables,
+    "submit-json": output_reference.submit,
     "seats-json": output_reference.seats,
     "protocols": lambda: table(*consensus.compared()),
     "faults": fault_kinds,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from chainsim.processes.deployed.intents import Result
 from chainsim.results.figures.downtime import yearly
 from chainsim.results.figures.validators.coalitions import Threshold
 from tests.docs.fields import output_section
@@ -19,3 +20,7 @@ SEATS = {
 
 def seats() -> str:
     return "".join(output_section(f"### {path}", cls) for path, cls in SEATS.items())
+
+
+def submit() -> str:
+    return output_section("## The JSON of submit", Result)

@@ -1,4 +1,4 @@
-"""Runs the walkthrough of docs/guides/deployment.md in a real shell."""
+"""Runs the walkthrough of docs/guides/real-nodes.md in a real shell."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def test_the_deployment_walkthrough_finalises_three_payments_and_passes_collect(
     tmp_path: Path,
 ) -> None:
     walk, first = (
-        (ROOT / "docs/guides/deployment.md").read_text("utf-8").split("\n## ")[1],
+        (ROOT / "docs/guides/real-nodes.md").read_text("utf-8").split("\n## ")[1],
         free_ports(),
     )
     script = "\n".join(block.text for block in blocks(walk))

@@ -1,1 +1,1 @@
-"""A network that operators run, one folder for each node (docs/guides/deployment.md)."""
+"""A network that operators run, one folder for each node (docs/guides/real-nodes.md)."""

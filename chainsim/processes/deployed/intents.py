@@ -37,17 +37,23 @@ class Result(msgspec.Struct, GivesHints, kw_only=True, omit_defaults=True):
     code: str | None = None
     """The receipt code; None if unknown, in which case the request may still have an effect."""
     detail: str = ""
+    """The ledger's explanation of the code. Amounts in it are in minor units, such as cents."""
     height: int | None = None
+    """The height of the block that has the transaction."""
     index: int | None = None
+    """The transaction's position in that block."""
     latency_us: int | None = None
+    """The time from sending the request to its result."""
     chain: str = ""
     """The id of the chain that ``height`` refers to."""
     repeated: bool = False
     """Whether this is the result of an earlier call with the same reference."""
     reference: str = ""
+    """The transaction's reference (idempotency key); empty if it has none."""
     type: str = ""
+    """The transaction's type, such as TRANSFER."""
     body: dict[str, Any] = {}
-    """The transaction's fields, with the ledger's names and units."""
+    """The transaction's fields, with the ledger's names and units: amounts are in minor units."""
     first: Result | None = None
     """The earlier transaction and its result, if that one already used the same reference."""
 

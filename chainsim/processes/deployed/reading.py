@@ -1,4 +1,9 @@
-"""Queries a deployed network for balances, receipts and the steps that are due."""
+"""Queries a deployed network for balances, receipts and the steps that are due.
+
+A receipt can be asked for by a request's number instead of a reference, but a number is found only
+in recent blocks and in the party's folder. If validators don't answer, the result that the folder
+has stored is shown, with the reason in the field ``unanswered``.
+"""
 
 from __future__ import annotations
 

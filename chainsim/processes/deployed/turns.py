@@ -1,4 +1,12 @@
-"""Lets the threads of one process share a party's folder, which serves one call at a time."""
+"""Lets the threads of one process share a party's folder, which serves one call at a time.
+
+Calls use the folder in order of arrival. Other processes are refused meanwhile.
+
+If the party gets no answer for a whole ``timeout``, a waiting submission returns a result whose
+``code`` is None, and other calls raise ``TimeoutError``. While a request that timed out is pending,
+new ones are refused in every thread, until it is repeated with its reference. ``wait()`` also ends
+that state, but never returns another thread's results.
+"""
 
 from __future__ import annotations
 

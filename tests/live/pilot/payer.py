@@ -1,4 +1,4 @@
-"""A party that pays and reads as docs/guides/transactions.md describes."""
+"""A party that pays and reads as docs/guides/real-nodes.md describes."""
 
 from __future__ import annotations
 
