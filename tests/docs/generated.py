@@ -51,7 +51,7 @@ def fault_kinds() -> str:
         alone = per_module[kind.__module__] == 1
         description = first_sentence(kind.__module__) if alone else summary(kind)
         fields = ", ".join(f"`{field}`" for field in faults.own_fields(kind))
-        rows.append((f"[`{name}`](../fields/faults.md#{name})", description, fields))
+        rows.append((f"[`{name}`](../../docs/fields/faults.md#{name})", description, fields))
     return table(("fault", "description", "own fields"), rows)
 
 
