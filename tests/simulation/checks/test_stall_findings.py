@@ -27,6 +27,7 @@ workload = [{ kind = "requests", rate = "2/s", start = "1s", stop = "4s" }]
 """
 WITHIN = "expect.within=1s"
 QBFT, RAFT = "consensus.protocol=qbft", "consensus.protocol=raft"
+PAXOS = "consensus.protocol=chainsim.examples.paxos:Paxos"
 FAR = 'network.latency={kind="constant", value="200ms"}'
 HALVES = 'kind="partition", groups=[["v0", "v1"], ["v2", "v3"]], at="2s"'
 SHORT_ELECTIONS = (RAFT, "validators=3", "consensus.view_change_timeout=200ms")
@@ -96,10 +97,12 @@ CAUSES = [
     ),
     ("fault", "faults[0]", [fault('kind="mangle", type="commit", drop=true, at="2s"')]),
     ("loss", "network.loss", ["network.loss=0.97"]),
+    ("loss", "network.loss", [PAXOS, "network.loss=1"]),
+    # This run waits for the bound of several hours, which one validator and client keep cheap.
     (
         "loss",
         "network.loss",
-        ["consensus.protocol=chainsim.examples.paxos:Paxos", "network.loss=1"],
+        [PAXOS, "network.loss=0.9999", "validators=1", "workload[0].stop=1100ms"],
     ),
     ("block-interval", "consensus.block_interval", ["consensus.block_interval=1500ms", WITHIN]),
 ]
