@@ -14,6 +14,7 @@ from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.cli.list import _grouped
 from chainsim.cli.selftest.bench import runner
 from chainsim.cli.selftest.bench.measure import BenchRow
+from chainsim.protocols.external import wire
 from consensus.encoding import encode
 from consensus.pbft.evidence import KINDS
 from consensus.records import HaltedRecord
@@ -31,6 +32,7 @@ from tests.docs import (
     faults,
     headlines,
     output_reference,
+    pipe_reference,
     saved_figures,
     settings,
     transaction_reference,
@@ -266,6 +268,9 @@ GENERATED: dict[str, Callable[[], str]] = {
     "shipped-scenarios": shipped_scenarios,
     "unsteady": unsteady,
     "behaviours": behaviours,
+    "pipe-greeting": pipe_reference.greeting,
+    "pipe-events": partial(pipe_reference.lines, wire.AnyEvent),
+    "pipe-effects": partial(pipe_reference.lines, wire.Effect),
     "paxos": paxos_listing,
     "sequencer": sequencer_listing,
     "disk-files": disk_files,

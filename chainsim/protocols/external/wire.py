@@ -30,7 +30,7 @@ class Line(msgspec.Struct, frozen=True, tag_field="type", forbid_unknown_fields=
 
 
 class Hello(Line, frozen=True, tag="hello"):
-    """The first line that a child reads."""
+    """The first line; answer with the version and the traits of your protocol."""
 
     version: int
 
@@ -39,13 +39,27 @@ class Greeting(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The answer to hello."""
 
     version: int
+    """The version of the protocol: 1."""
     fault_model: Literal["crash", "byzantine"]
+    """``crash``: a majority is a quorum, and a client accepts the first reply. ``byzantine``: a
+    quorum is more than (n + f) / 2 of n validators, and sweeps also draw Byzantine validators."""
     links: Literal["ordered", "datagram"]
+    """``datagram``: messages may be lost, repeated and reordered. ``ordered``: each connection
+    keeps the order, like TCP, and loses messages only when it is reset."""
     features: tuple[Literal["leader", "reset", "mempool", "diskless"], ...] = ()
+    """``leader``: you report leaders with the ``leader`` effect. ``reset``: you handle the event
+    ``reset``, so runs can share one process. ``diskless``: sweeps leave crashed nodes down.
+    ``mempool``: your nodes forward tokens and keep them until they are decided."""
     progress_us: Micros = 0
+    """The longest time to decide a request once a quorum is connected, elections included. By
+    default it is derived from the scenario's time-outs."""
     signers: tuple[Name | Count, ...] = ("signer",)
+    """The keys, or list indexes, that hold signers anywhere in ``data``. The default is
+    ``["signer"]``; with ``[]``, no false certificates are built."""
     ranges: dict[Kind, tuple[int, int]] = {}
+    """``[minimum, maximum]`` for each name of a mutable integer."""
     resilience: str = ""
+    """The number of validators that tolerates f faults, such as ``"5f+1"``."""
 
     def __post_init__(self) -> None:
         FaultBound.parse(self.fault_model, self.resilience)
@@ -55,7 +69,7 @@ class Greeting(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Reset(Line, frozen=True, tag="reset"):
-    """A new run begins: forget all instances."""
+    """A new run begins: forget everything, and answer ``[]``."""
 
 
 class Event(Line, frozen=True):
@@ -66,7 +80,13 @@ class Event(Line, frozen=True):
 
 
 class Boot(Event, frozen=True, tag="boot"):
-    """A node's process starts as a new instance."""
+    """A new instance starts.
+
+    ``peers`` lists all validators, this one included, in the same order everywhere. ``seed`` has 32
+    bits. ``timeout_us`` is the scenario's ``consensus.view_change_timeout``: a suitable first
+    election time-out. Let later time-outs grow, since faults can lengthen round trips. ``decided``
+    is the last index in the node's ledger. ``disk`` lists the surviving records, oldest first.
+    """
 
     id: str
     peers: tuple[str, ...]
@@ -77,7 +97,7 @@ class Boot(Event, frozen=True, tag="boot"):
 
 
 class Receive(Event, frozen=True, tag="receive"):
-    """A message arrives from an authenticated sender."""
+    """A message arrives. Its sender is authenticated, and the network has not altered it."""
 
     sender: str = msgspec.field(name="from")
     data: Raw
@@ -90,30 +110,37 @@ class Timer(Event, frozen=True, tag="timer"):
 
 
 class Submit(Event, frozen=True, tag="submit"):
-    """A token is offered for ordering."""
+    """A token is offered for ordering: propose it, forward it or drop it."""
 
     token: str
 
 
 class Synced(Event, frozen=True, tag="synced"):
-    """The writes before a sync are durable."""
+    """The writes before that ``sync`` are durable; syncs finish in order."""
 
     id: int
 
 
 class Link(Event, frozen=True, tag="link"):
-    """The connection to a peer was established or reset."""
+    """On ordered links: the connection was reset (``false``) or established (``true``)."""
 
     peer: str
     up: bool
 
 
 class Stop(Event, frozen=True, tag="stop"):
-    """The instance crashed and gets no further event."""
+    """The instance crashed: free it, and answer ``[]``."""
 
 
 class Send(Line, frozen=True, tag="send"):
-    """Send a message at once, without waiting for any write."""
+    """Send any JSON value to a peer or to yourself.
+
+    ``kind`` names the message's type, in up to 40 letters, digits and ``_./+-``. A fault's ``type``
+    selects one kind as ``packet:KIND``, or all as ``packet``. ``term`` and ``index`` let faults
+    target a round; reports call these labels ``view`` and ``sequence``. List the message's
+    ``tokens`` to add their requests to its simulated size. ``mutable`` names the fields that a
+    Byzantine sender may alter, each with its path in ``data`` (a list of keys and indexes).
+    """
 
     to: Name
     data: Raw
@@ -125,7 +152,7 @@ class Send(Line, frozen=True, tag="send"):
 
 
 class SetTimer(Line, frozen=True, tag="timer"):
-    """Start or restart a timer."""
+    """Start a timer that fires once; it replaces one of the same name."""
 
     name: Name
     after_us: Micros
@@ -138,25 +165,29 @@ class Cancel(Line, frozen=True, tag="cancel"):
 
 
 class Write(Line, frozen=True, tag="write"):
-    """Append a record to the disk."""
+    """Append any JSON value to the disk as one record."""
 
     data: Raw
 
 
 class Replace(Line, frozen=True, tag="replace"):
-    """Replace all records of the disk atomically."""
+    """Replace all records atomically."""
 
     records: tuple[Raw, ...]
 
 
 class Sync(Line, frozen=True, tag="sync"):
-    """Make all earlier writes durable."""
+    """Make all earlier writes durable; ``synced`` follows after the disk's delay."""
 
     id: Count = 0
 
 
 class Decide(Line, frozen=True, tag="decide"):
-    """A log position is final; a null token is a no-op. The digests are the protocol's own."""
+    """This log position is final; without a token it is a no-op.
+
+    ``digest`` is any string of up to 256 characters that identifies your block or entry, such as
+    its hash or term. ``parent`` is the digest of the block that it builds on.
+    """
 
     index: Index
     token: Name | None = None
@@ -165,20 +196,25 @@ class Decide(Line, frozen=True, tag="decide"):
 
 
 class Snapshot(Line, frozen=True, tag="snapshot"):
-    """The node adopted a snapshot that covers all positions up to index."""
+    """The node has adopted a snapshot of all positions up to ``index``; chainsim copies these
+    decisions from the nodes that made them.
+    """
 
     index: Count
 
 
 class Leader(Line, frozen=True, tag="leader"):
-    """The node's leader in a term; a null id if it knows none."""
+    """Report whom the node considers leader in this term; omit ``id`` if unknown."""
 
     term: Count
     id: Name | None = None
 
 
 class Note(Line, frozen=True, tag="note"):
-    """Write a text into the trace."""
+    """Write up to 1,000 characters into the trace and the timeline.
+
+    Notes don't affect the run's digest.
+    """
 
     text: Annotated[str, Meta(max_length=MAX_NOTE)]
 
@@ -194,7 +230,7 @@ class Claim(Line, frozen=True, tag="claim"):
 
 
 class Panic(Line, frozen=True, tag="panic"):
-    """An assertion of the protocol failed."""
+    """An assertion failed: fail the run."""
 
     text: str
 
