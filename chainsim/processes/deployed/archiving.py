@@ -1,4 +1,7 @@
-"""The driver of a deployed validator, which archives each block before its store prunes it."""
+"""The driver of a deployed validator, which archives each block before its store prunes it.
+
+Each block is synced to ``archive/blocks`` before it is deleted from ``data/``.
+"""
 
 from __future__ import annotations
 

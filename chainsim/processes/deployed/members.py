@@ -2,6 +2,9 @@
 
 Such a validator announces its address in every handshake, and peers pass that on (``gate``). It
 dials all nodes of ``peers.toml`` itself, so only parties and other later validators dial it.
+
+The announcement is signed, and the other members store it in ``members.toml`` when they next
+connect.
 """
 
 from __future__ import annotations

@@ -2,6 +2,12 @@
 
 The operating system schedules the processes, so a run can't be replayed. Its digest only names the
 run folder.
+
+Node files are kept in a temporary folder (under ``TMPDIR``) that is deleted after the run. All
+processes end with the command, even if it is killed. If a process dies unexpectedly or fills its
+disk, the run reports the cause and exits with 70.
+
+
 """
 
 from __future__ import annotations
