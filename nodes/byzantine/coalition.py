@@ -9,6 +9,10 @@ honest validators are no quorum by themselves, that request is never decided. If
 view change is a race between an honest leader's proposal and the members' next call.
 
 Up to f members can do neither. They delay a request until the member that leads is replaced.
+
+Members neither send nor sign the removal of a member. If the fault selects them only during the
+run, as ``primary`` does, they sign it, and then try to keep it out of blocks. Under all other
+behaviours, validators sign what the scenario asks them to.
 """
 
 from __future__ import annotations

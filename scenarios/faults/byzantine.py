@@ -50,7 +50,8 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     attacked by another behaviour. Left out: the first client that sends one, none, all."""
     transactions: tuple[str, ...] = ()
     """Transaction types that are affected for every party, in addition to all of ``clients``. For
-    veto, spend-twice and fake-payment, a transaction must match both lists instead."""
+    veto, spend-twice and fake-payment, a transaction must match both lists instead. Left out: veto
+    attacks all types, and the other two TRANSFER and PAYMENT_QUEUE."""
     delay: Duration | None = None
     """The delay of proposals (delay-proposals; left out: three quarters of the request time-out),
     the offset of their timestamps (bad-block-time), or the time between repetitions (stall-view;

@@ -3,6 +3,9 @@
 A workload declares that need with ``NEEDS_DAYS``, and a transaction type with the trait "dated".
 Four rules need a day for some transactions only: a trade's settlement date, a claim's expiry, a
 series' limit on transfers within a window of days, and its holding period.
+
+No days are added to a file that opens any itself or that chainsim saved. Nor are they if it expects
+``E_DATE``, unless it has an ``issue``.
 """
 
 from __future__ import annotations

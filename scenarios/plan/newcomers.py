@@ -2,6 +2,10 @@
 
 Nothing that shapes the start of a run may depend on them. A verb that is typed into a running
 network then leaves the past unchanged, and the saved file gives the same digest.
+
+A former validator restarts with a new key. A new firm's client is called ``NAME.desk``, because the
+firm may later get a node. In a ``partition``, a new node and its client join the unlisted
+validators. The selector ``random:`` never picks a newcomer.
 """
 
 from __future__ import annotations

@@ -135,14 +135,20 @@ class Expect(Table, frozen=True, kw_only=True):
     """Events and fault kinds, such as ``"view-change"``, that must occur at least once, to rule out
     a vacuous pass."""
     halt_alone_never: tuple[Group, ...] = ()
-    """Roles whose validators can't halt the network by themselves; ``city`` stands for every
-    city, and ``owner`` for every owner. It counts validators only: the absence of the central
+    """Roles, such as ``exchange``, whose validators can't halt the network by themselves; ``city``
+    stands for every city, and ``owner`` for every owner. With n validators and a quorum of Q, it
+    fails if one group ever has more than n - Q, enough to halt the chain by silence. It passes with
+    a warning if a group may hold the lead. It counts validators only: the absence of the central
     bank's client also stops the service, because no day opens."""
     fork_alone_never: tuple[Group, ...] | None = None
-    """Roles whose validators can't fork the network by themselves; ``city`` stands for every
-    city, and ``owner`` for every owner."""
+    """Roles whose validators can't fork the network by themselves; ``city`` stands for every city,
+    and ``owner`` for every owner. It fails if one group has at least 2Q - n validators. If the
+    protocol tolerates only crashes, as Raft does, one validator is enough."""
     max_downtime_per_year: Duration | None = None
-    """The most expected downtime, as ``chainsim seats`` computes it from ``[reliability]``."""
+    """The most expected downtime, as ``chainsim seats`` computes it from ``[reliability]``. It
+    fails if the yearly downtime of the initial ``validators``, or the top of its confidence
+    interval, exceeds the limit. It also fails if no validator has failure times, or if only a lower
+    bound is known."""
     beside: Literal["undisturbed"] | None = None
     """``undisturbed`` runs the scenario a second time, with the same seed and without its faults.
     The summary shows both and lists what the faults changed, and the ``beside_`` figures come from

@@ -1,4 +1,8 @@
-"""A coalition takes the lead, and forks the ledger between two payments of one payer."""
+"""A coalition takes the lead, and forks the ledger between two payments of one payer.
+
+It keeps the payer's next payment out until a second one arrives. Some honest validators then get
+the second in place of the first. The coalition attacks only this one pair.
+"""
 
 from __future__ import annotations
 

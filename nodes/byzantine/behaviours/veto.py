@@ -1,4 +1,7 @@
-"""A coalition takes the lead and keeps certain requests out, while other business goes on."""
+"""A coalition takes the lead and keeps certain requests out, while other business goes on.
+
+The sender's other transactions still execute, until the sender reaches its limit of open requests.
+"""
 
 from __future__ import annotations
 

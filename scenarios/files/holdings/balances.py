@@ -1,4 +1,8 @@
-"""Reads opening balances: a register of holdings, or the balances that chainsim exported."""
+"""Reads opening balances: a register of holdings, or the balances that chainsim exported.
+
+If trades had reserved some of the exported balances, the file needs the option ``names = { reserved
+= "free" }``.
+"""
 
 from __future__ import annotations
 

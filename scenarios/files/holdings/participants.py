@@ -6,6 +6,9 @@ has its own unit, number format and check of totals.
 Rows with different codes in the column ``id`` are different parties, even if their names are equal;
 other files must then use the id. If two columns are mapped to ``id``, such as a national code and a
 BIC, the first gives the party's id.
+
+A row with only a name is a heading, unless the option ``lines`` marks it as a "record". The option
+``names = { "N/A" = "nil" }`` reads N/A as zero.
 """
 
 from __future__ import annotations

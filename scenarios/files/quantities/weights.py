@@ -4,6 +4,9 @@ The ledger counts 0.001 fine ounce. A unit comes from the row (its cell or a uni
 from the column (the option ``units`` or the header). Two units at the same level must agree.
 
 A commodity that states another unit is read in the same way. "Ounces" then means that unit.
+
+A log with both securities and metal needs both units: ``units = { quantity = "million, kg", price =
+"clean per 100, per g" }``.
 """
 
 from __future__ import annotations
