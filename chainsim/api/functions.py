@@ -143,9 +143,8 @@ def attack(
     Its ``findings``, like those of ``--json``, have the ``remedy`` and the ``goals``, each with
     ``needs``, ``answer``, ``means`` and a ``demonstration``.
 
-    chainsim/studies/attack/values.py declares all these fields. A run that reaches an impossible
-    goal is a bug in chainsim, and always gives the exit code 70. On the command line, Ctrl-C keeps
-    the finished answers.
+    chainsim/studies/attack/values.py declares all these fields.
+    On the command line, Ctrl-C keeps the finished answers.
     """
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     members = [who] if isinstance(who, str) else list(map(str, who))

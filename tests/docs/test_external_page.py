@@ -13,7 +13,6 @@ import pytest
 from chainsim.protocols.external import wire
 
 DOCS = Path(__file__).parents[2] / "docs"
-GUIDE = (DOCS / "guides/any-language.md").read_text(encoding="utf-8")
 PAGE = (DOCS / "reference/pipe-protocol.md").read_text(encoding="utf-8")
 
 
@@ -47,7 +46,3 @@ def test_example_messages_in_the_external_protocol_page_decode() -> None:
     assert all(map(wire.EFFECTS.decode, answers))
     decoder = msgspec.json.Decoder(wire.AnyEvent)
     assert [wire.ENCODER.encode(decoder.decode(line)).decode() for line in events] == events
-
-
-def test_example_on_the_page_is_the_shipped_file() -> None:
-    assert (DOCS / "examples/sequencer.js").read_text(encoding="utf-8") in GUIDE

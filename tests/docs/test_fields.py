@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import re
 import tomllib
+from enum import StrEnum
 
 import msgspec
 import pytest
 
 from scenarios import loader
 from scenarios.writing.json_schema import json_schema
-from tests.docs.fields import section
+from tests.docs.fields import members, section
 from tests.docs.pages import ROOT, rows
 
 SCENARIO = "docs/fields/scenario.md"
@@ -29,6 +30,19 @@ def test_a_field_without_a_description_cannot_be_listed() -> None:
     with pytest.raises(AssertionError, match=r"PartlyDescribed\.view"):
         section("## example", PartlyDescribed)
     assert "`height`" in section("## example", PartlyDescribed, inherited=["view"])
+
+
+class Phase(StrEnum):
+    """An enum of which one member lacks a description."""
+
+    OPEN = "open"
+    """Bids are accepted."""
+    CLOSED = "closed"
+
+
+def test_a_member_of_an_enum_without_a_description_cannot_be_listed() -> None:
+    with pytest.raises(AssertionError, match=r"Phase\.CLOSED"):
+        members("phase", Phase)
 
 
 @pytest.mark.parametrize("name", SETTINGS)

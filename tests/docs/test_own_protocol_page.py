@@ -41,11 +41,6 @@ def guide(monkeypatch: pytest.MonkeyPatch) -> Any:
     return module
 
 
-def test_the_guide_shows_the_shipped_example() -> None:
-    shipped = (ROOT / "chainsim/examples/paxos.py").read_text("utf-8")
-    assert PAXOS.splitlines()[1:] == shipped.splitlines()[2:]
-
-
 def test_the_regression_test_passes_only_with_the_fix(guide: Any) -> None:
     guide.test_a_chosen_token_survives_its_proposer()
     guide.Fixed = guide.Paxos

@@ -5,8 +5,6 @@ the obligations that it settles, with any tax going to the tax authority. A refu
 reserved cash that is released. Only transfers, seizures, minting and burning move cash without an
 obligation. Under rules versions 1 and 2, a difference is a note and no violation
 (nodes/ledger/README.md, "Obligations").
-
-Under versions 1 and 2 of the ledger's rules, a finding is only a note.
 """
 
 from __future__ import annotations

@@ -236,3 +236,13 @@ def test_a_stress_test_can_take_down_newcomers() -> None:
 def test_an_attack_refuses_a_member_that_joins_later() -> None:
     with pytest.raises(Refused, match='"east" joins during the run'):
         Members(market('steps = [{ admit = "east" }]'), ["d", "east"])
+
+
+def test_a_random_target_is_never_a_newcomer() -> None:
+    slow = '{ kind = "slow", node = "random:3", factor = 2.0, at = "4s" }'
+    network = started(
+        'steps = [{ at = "1s", admit = "east" }]', f"faults = [{', '.join([slow] * 6)}]"
+    )
+    network.run_for("4s")
+    assert boots_us(network, "east")[0] < 4_000_000
+    assert {node for fault in network.result().faults for node in fault.nodes} == set("abcd")

@@ -273,3 +273,16 @@ def test_submit_exits_with_the_payment_status_if_its_output_is_full(
         exit_code, output = chainsim("submit", "net/mof", "REGULATIONS_COMMENCE")
     assert exit_code == expected
     assert "Can't write the result: No space left on device" in output
+
+
+def test_a_repeated_warning_is_limited_and_its_next_line_counts_the_rest() -> None:
+    limit = log._RateLimit()
+
+    def warning(at_s: float) -> logging.LogRecord:
+        fields = {"msg": "clock-set", "levelno": logging.WARNING, "created": at_s, "fields": {}}
+        return logging.makeLogRecord(fields)
+
+    assert [limit.filter(warning(0)) for _ in range(13)] == [True] * 10 + [False] * 3
+    later = warning(10)
+    assert limit.filter(later)
+    assert later.fields == {"not_logged": 3}

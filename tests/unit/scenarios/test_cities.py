@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
-from scenarios.places.cities import client_cities
+from scenarios.places.cities import client_cities, default_city
 from scenarios.plan.selectors import selected
 from tests.unit.scenarios.registers import MARKET
 from tests.unit.scenarios.small_scenarios import BARE, SHORT, SMALL
@@ -54,6 +54,15 @@ def test_capitalised_cities_of_a_matrix_match_the_default_city(tmp_path: Path) -
     (tmp_path / "t.csv").write_text("from,to,RTT (ms)\nIslamabad,Karachi,24", encoding="utf-8")
     scenario = load_text(MARKET, overrides=["network.latency=t.csv"], folder=tmp_path)
     assert 'from = "islamabad"' in resolved_toml(scenario)
+
+
+@pytest.mark.parametrize(("other", "city"), [("Karachi", "karachi"), ("Quito", "lima")])
+def test_a_party_without_a_city_runs_in_karachi_if_the_latencies_have_it(
+    tmp_path: Path, other: str, city: str
+) -> None:
+    (tmp_path / "rtt.csv").write_text(f"from,to,rtt ms\nLima,{other},9\n", encoding="utf-8")
+    scenario = load_text(BARE + MATRIX + 'cities = ["Lima"]\n', folder=tmp_path)
+    assert default_city(scenario).lower() == city
 
 
 MATRIX = 'network.latency = "rtt.csv"\n'
