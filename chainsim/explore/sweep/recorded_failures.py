@@ -27,14 +27,17 @@ from scenarios.schema import Scenario
 
 def rejudged(job: Job, recorded: Outcome, drawn: Outcome) -> Outcome:
     """The outcome of a seed that has failed before. ``drawn`` is that of its present draw."""
-    if drawn.kinds == recorded.kinds and drawn.fails_like(recorded.worst):
+    fails_alike = drawn.fails_like(recorded.worst)
+    is_same_draw = recorded.recorded_by == __version__
+    if is_same_draw and fails_alike:
         return drawn
-    # A seed whose two executions differed has no scenario. Its own version draws it in the same
-    # way, and executes it twice again.
-    if job.digests and not recorded.scenario and recorded.recorded_by == __version__:
+    # A seed whose two executions differed has no scenario, and is executed twice again.
+    if is_same_draw and job.digests and not recorded.scenario:
         return drawn
     failure = repeated(job, recorded)
     if failure is None:
+        return drawn
+    if failure.recorded_by and fails_alike:  # a run that shows the violation is of more use
         return drawn
     # An outcome has one scenario, so the recorded failure must not hide a worse one.
     if drawn.found and SEVERITY[drawn.worst.kind] > SEVERITY[failure.worst.kind]:

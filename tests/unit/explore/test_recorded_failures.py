@@ -155,6 +155,12 @@ def test_a_standing_stall_does_not_hide_a_new_fork_of_its_seed():
     assert (judged.found, judged.scenario) == ((FORK, STALL), "its own")
 
 
+def test_a_standing_failure_gives_way_to_a_new_run_with_the_same_violation():
+    recorded = Outcome(seed=0, found=(FORK,), recorded_by="0.15.0")
+    drawn = Outcome(seed=0, found=(FORK,), scenario="its own")
+    assert recorded_failures.rejudged(a_job(), recorded, drawn) == drawn
+
+
 @pytest.mark.parametrize(("version", "found"), [(__version__, ()), ("0.16.0", ("determinism",))])
 def test_a_mismatch_of_two_executions_is_judged_again_only_by_its_own_version(version, found):
     recorded = Outcome(seed=0, found=(Found("determinism", "error", ""),), recorded_by=version)
