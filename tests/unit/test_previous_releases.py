@@ -6,7 +6,7 @@ from scenarios.syntax.toml_writer import to_toml
 from tests.properties.custody_markets import custody_market
 from tests.sources import ROOT
 from tests.stored.releases import RELEASES
-from tools.acceptance import previous
+from tools.acceptance import previous, previous_journals
 from tools.acceptance.command import Scale
 from tools.acceptance.previous_corrections import CORRECTIONS
 from tools.acceptance.previous_probe import results_of
@@ -75,11 +75,33 @@ def test_a_comparison_of_nothing_fails():
     refused = {release: {"1": (previous.REFUSED, "")} for release in previous.RELEASES}
     for step in previous.steps(scale):
         journal.add(step.name, refused if step.name.startswith("markets") else {})
-    assert [row.ok for row in previous.verdicts(journal, scale) if row.wanted] == [False] * 6
+    assert [row.ok for row in previous.verdicts(journal, scale) if row.wanted] == [False] * (
+        2 * len(previous.RELEASES) + len(previous_journals.COMMITS)
+    )
 
 
-def test_the_last_three_releases_are_compared():
-    assert tuple(previous.RELEASES.values()) == RELEASES[-3:]
+def test_every_release_since_0_13_0_is_compared():
+    assert tuple(previous.RELEASES.values()) == RELEASES[RELEASES.index("696ca9d") :]
+
+
+@pytest.mark.parametrize(
+    ("group", "situation", "judgement"),
+    [
+        (None, "edited", previous_journals.LOST),
+        ({"check": "liveness"}, "edited", previous_journals.LOST),
+        ({"check": "agreement"}, "edited", previous_journals.REPEATED),
+        ({"check": "agreement", "recorded_by": "0.15.0"}, "edited", previous_journals.STANDS),
+        ({"check": "agreement", "faults": ["link"]}, "edited", previous_journals.OTHER_FAULTS),
+        (None, "repaired", previous_journals.PASSES),
+        ({"check": "agreement"}, "repaired", previous_journals.FALSE_ALARM),
+        ({"check": "agreement", "recorded_by": "0.8.0"}, "repaired", previous_journals.STANDS),
+    ],
+)
+def test_a_resumed_find_must_remain_unless_its_protocol_is_repaired(group, situation, judgement):
+    find = {"check": "agreement", "also": [], "faults": ["restart"]}
+    groups = [find | group] if group else []
+    situation = previous_journals.SITUATIONS[situation]
+    assert previous_journals.judge(find, groups, situation) == judgement
 
 
 @pytest.mark.parametrize("correction", CORRECTIONS, ids=lambda correction: correction.name)

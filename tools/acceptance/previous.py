@@ -1,9 +1,10 @@
-"""Compares today's code with the last three releases, on inputs that none of them has seen.
+"""Compares today's code with earlier releases, on inputs that none of them has seen.
 
 - **Markets.** Both sides run generated markets without faults. Exit codes, each step's outcome and
   final balances must be equal, unless ``previous_corrections.py`` explains the difference.
 - **Finds.** The release explores a flawed PBFT and QBFT, and saves what it finds. Today, each find
   must fail the same checks with the flawed protocol, and none with the shipped one.
+- **Journals.** Today's code resumes a sweep of each release; see ``previous_journals.py``.
 
 The releases come from the clone's history. The seeds follow from the source, so that each change
 meets new inputs. ``python -m tools.acceptance.previous SEED`` prints a market as a file, and
@@ -13,29 +14,34 @@ meets new inputs. ``python -m tools.acceptance.previous SEED`` prints a market a
 from __future__ import annotations
 
 import json
-import os
 import shutil
-import subprocess
 import sys
 import tempfile
 from collections import Counter
-from functools import cache, partial
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
 from scenarios.syntax.toml_writer import to_toml
 from tests.properties.custody_markets import custody_market
+from tools.acceptance import previous_journals
 from tools.acceptance.command import ROOT, Scale, Verdict
+from tools.acceptance.previous_code import code_of, compared_code, first_seed, run_python
 from tools.acceptance.previous_corrections import (
     CORRECTIONS,
     changed_accounts,
     differences,
     newly_unpaid,
 )
-from tools.commit import sources_of
-from tools.journal import Journal, Result, Step, source_digest
+from tools.journal import Journal, Result, Step
 
-RELEASES: Final = {"0.13.0": "696ca9d", "0.14.0": "a97a702", "0.15.0": "0bd4a0e"}
+RELEASES: Final = {
+    "0.13.0": "696ca9d",
+    "0.14.0": "a97a702",
+    "0.15.0": "0bd4a0e",
+    "0.16.0": "26b127c",
+}
+"""The releases whose markets and finds are compared."""
 MARKETS: Final = 200
 MARKETS_PER_STEP: Final = 20
 SWEEPS: Final = 4
@@ -51,40 +57,9 @@ REFUSED: Final = "refused by the release"
 UNEXPLAINED: Final = "unexplained"
 
 
-def _code_of(commit: str) -> Path:
-    return sources_of(commit, ROOT / "build/releases")
-
-
-@cache
-def _compared_code() -> Path:
-    commit = os.environ.get("CHAINSIM_COMPARED")
-    return _code_of(commit) if commit else ROOT
-
-
-@cache
-def _first_seed() -> int:
-    return int(source_digest(_compared_code(), suffixes=(".py", ".toml", ".csv"))[:7], 16)
-
-
-def _python(code: Path, folder: Path, *arguments: str, stdin: str = "") -> Any:
-    """Run a program in ``folder`` with the packages in ``code``, and return its JSON."""
-    done = subprocess.run(
-        [sys.executable, "-P", *arguments],
-        cwd=folder,
-        env={**os.environ, "PYTHONPATH": f"{code}{os.pathsep}{folder}"},
-        input=stdin,
-        capture_output=True,
-        text=True,
-        check=False,  # A sweep with a find exits with 3.
-    )
-    if not done.stdout:
-        raise RuntimeError(f"the code in {code} gave no result:\n{done.stderr}")
-    return json.loads(done.stdout)
-
-
 def _run(code: Path, folder: Path, files: list[str], **settings: str) -> list[Result]:
     runs = json.dumps([(file, settings) for file in files])
-    return list(_python(code, folder, str(PROBE), stdin=runs))
+    return list(run_python(code, folder, str(PROBE), stdin=runs))
 
 
 def judge_market(
@@ -119,11 +94,13 @@ def compare_markets(seeds: range) -> Result:
         def by_file(code: Path, files: list[str], **settings: str) -> dict[str, Result]:
             return dict(zip(files, _run(code, folder, files, **settings), strict=True))
 
-        today = by_file(_compared_code(), list(markets))
+        today = by_file(compared_code(), list(markets))
         for release, commit in RELEASES.items():
-            earlier = by_file(_code_of(commit), list(markets))
+            earlier = by_file(code_of(commit), list(markets))
             changed = [file for file in markets if differences(earlier[file], today[file])]
-            uncorrected = today | by_file(_compared_code(), changed, as_release=release)
+            uncorrected = today
+            if changed and any(correction.release == release for correction in CORRECTIONS):
+                uncorrected = today | by_file(compared_code(), changed, as_release=release)
             for file, market in markets.items():
                 results = earlier[file], today[file], uncorrected[file]
                 judged[release][str(market["seed"])] = judge_market(market, release, *results)
@@ -132,11 +109,11 @@ def compare_markets(seeds: range) -> Result:
 
 def repeat_finds(release: str, protocol: str, first: int) -> Result:
     """Let a release save the first find from seed ``first`` on, and run that again today."""
-    code = _code_of(RELEASES[release])
+    code = code_of(RELEASES[release])
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         shutil.copy(FLAWED, folder)
-        _python(
+        run_python(
             code, folder, "-m", "chainsim", "explore", "explore-base", "--json", "--no-shrink",
             "--set", f"consensus.protocol={FLAWED.stem}:{protocol.title()}",
             "--seeds", f"{first}:{first + SEEDS_PER_SWEEP}", "--kinds", FAULT_KINDS,
@@ -144,8 +121,8 @@ def repeat_finds(release: str, protocol: str, first: int) -> Result:
         )  # fmt: skip
         files = [str(path) for path in sorted(folder.glob("runs/**/scenario.toml"))]
         saved = _run(code, folder, files)
-        flawed = _run(_compared_code(), folder, files)
-        repaired = _run(_compared_code(), folder, files, **{"consensus.protocol": protocol})
+        flawed = _run(compared_code(), folder, files)
+        repaired = _run(compared_code(), folder, files, **{"consensus.protocol": protocol})
     finds = {}
     for file, earlier, today, sound in zip(files, saved, flawed, repaired, strict=True):
         # New checks may fail too.
@@ -158,7 +135,7 @@ def repeat_finds(release: str, protocol: str, first: int) -> Result:
 
 
 def _market_steps(scale: Scale) -> list[Step]:
-    seeds = range(_first_seed(), _first_seed() + scale.of(MARKETS))
+    seeds = range(first_seed(), first_seed() + scale.of(MARKETS))
     parts = (seeds[n : n + MARKETS_PER_STEP] for n in range(0, len(seeds), MARKETS_PER_STEP))
     return [Step(f"markets/{part.start}", partial(compare_markets, part)) for part in parts]
 
@@ -167,18 +144,18 @@ def _find_steps(scale: Scale, release: str) -> list[Step]:
     planned = []
     for protocol in ("pbft", "qbft"):
         for number in range(scale.of(SWEEPS)):
-            first = _first_seed() + number * SEEDS_PER_SWEEP
+            first = first_seed() + number * SEEDS_PER_SWEEP
             repeat = partial(repeat_finds, release, protocol, first)
             planned.append(Step(f"finds/{release}/{protocol}/{first}", repeat))
     return planned
 
 
 def steps(scale: Scale) -> list[Step]:
-    """The markets, and then the finds of each release."""
+    """The markets, the finds of each release, and the journals."""
     planned = _market_steps(scale)
     for release in RELEASES:
         planned += _find_steps(scale, release)
-    return planned
+    return planned + previous_journals.steps()
 
 
 def _market_verdicts(journal: Journal, scale: Scale, release: str) -> list[Verdict]:
@@ -217,7 +194,7 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     for release in RELEASES:
         rows += _market_verdicts(journal, scale, release)
         rows += _find_verdicts(journal, scale, release)
-    return rows
+    return rows + previous_journals.verdicts(journal)
 
 
 if __name__ == "__main__":
