@@ -18,8 +18,12 @@ from scenarios.values.client_ids import client_id
 
 
 def _clients_meant(world: Cluster, fault: Fault) -> dict[str, NodeId]:
-    """The names that mean a party's client in a fault, because it is over before the party gets its
-    node. In any other fault such a name means the node, even before that has started."""
+    """The names that mean a party's client, in a fault that is over before the party's planned
+    ``admit``.
+
+    In any other fault such a name means the new node, and a fault that began earlier hits that node
+    when it starts. A typed ``admit`` leaves the faults that are already active on the client.
+    """
     return {
         party: client_id(party, (party,))
         for party, at_us in world.admissions.items()
