@@ -13,9 +13,9 @@ from chainsim.protocols.external.node import Node
 from chainsim.support.advisories import warn_of_scenario
 from chainsim.testing.errors import WrongUse, as_wrong_use, explains_unknown_arguments
 from chainsim.testing.untested import warn_untested
+from chainsim.testing.unused_hooks import HOOKS, unused_hooks
 from consensus.protocol import ConsensusProtocol, Environment
 from consensus.types import Quorum
-from scenarios.errors import typing_hint
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
 from scenarios.tables.qbft_spec import usual_spelling
@@ -23,7 +23,6 @@ from scenarios.tables.qbft_spec import usual_spelling
 ProtocolFactory = Callable[[Environment], ConsensusProtocol] | type[Node]
 
 MOST_VALIDATORS: Final = 1000
-HOOKS: Final = ("before_signing", "before_replying", "counts_vote", "accepts_certificate")
 
 BASE: Final = """
 schema = 1
@@ -91,11 +90,10 @@ def make_scenario(
 
 
 def _warn_of_unused_members(variant: type) -> None:
-    """Warn of a misspelt hook or a lone ``quorum``, with which the replica stays unchanged."""
+    """Warn of an unused hook or a lone ``quorum``, with which the replica stays unchanged."""
     inherited = [hook for hook in HOOKS if hasattr(variant, hook) and hook not in vars(variant)]
-    for name in vars(variant):
-        if hint := typing_hint(name, inherited):
-            warn_untested(f"{variant.__name__}.{name} overrides no hook{hint}")
+    for warning in unused_hooks(variant):
+        warn_untested(warning)
     has_methods = any(callable(value) for name, value in vars(variant).items() if name != "quorum")
     is_of_shipped = bool(inherited) and not hasattr(variant.__base__, "quorum")
     if "quorum" in vars(variant) and is_of_shipped and not has_methods:

@@ -85,8 +85,16 @@ _NAMING_SERIES: Final = ("series", "issue", "amount", "quantity")
 class Notation:
     """Rewrites the values of one document, whose overrides and data files are already applied."""
 
-    def __init__(self, document: Raw, series_places: Decimals, imported: Collection[str]) -> None:
-        """``imported`` are the paths of the arrays that were read from data files."""
+    def __init__(
+        self,
+        document: Raw,
+        series_places: Decimals,
+        imported: Collection[str],
+        typed_balances: int = 0,
+    ) -> None:
+        """``imported`` are the paths of the arrays that were read from data files. The balances of
+        a list of participants follow the ``typed_balances`` of ``genesis.balances``."""
+        self._typed_balances: Final = typed_balances
         self.doubts: Final[dict[str, str]] = {}
         """Path -> why the amount that was typed there misleads."""
         self._imported: Final = tuple(f"{it}[" for it in imported)
@@ -132,7 +140,7 @@ class Notation:
             return quantity.minor
         if unit == "money" and isinstance(value, str):
             typed = value
-            if not path.startswith(self._imported):
+            if not self._is_imported(path):
                 value = self._plain_amount(typed, path)
             if (face := parse_face(value, self._tokens)) is not None:
                 amount, currency = face
@@ -194,6 +202,15 @@ class Notation:
                 table = table.get(key)
         last_words = (name.rpartition(" ")[2] for name in names)
         return next(filter(self._amounts.is_commodity, last_words), "")
+
+    def _is_imported(self, path: str) -> bool:
+        """Whether a data file's reader wrote the value at ``path``, and not the user."""
+        if path.startswith(self._imported):
+            return True
+        balance = re.match(r"genesis\.balances\[(\d+)\]", path)
+        if balance is None or "genesis.parties[" not in self._imported:
+            return False
+        return int(balance[1]) >= self._typed_balances
 
     def _plain_amount(self, typed: str, path: str) -> str:
         if self._amounts.lacks_commodity(typed) and not path.startswith(self._literal_bodies):

@@ -35,7 +35,7 @@ from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.field_remedies import Homes, homes_of
 from scenarios.syntax.minor_units import from_minor, minor_codes
 from scenarios.syntax.overrides import undecodable
-from scenarios.syntax.raw import Raw, table_at
+from scenarios.syntax.raw import Raw, array_at, table_at
 from scenarios.tables.meanings import Meanings
 from scenarios.tables.qbft_spec import expand_preset
 from scenarios.values.money import Decimals
@@ -92,6 +92,8 @@ class Expanded(msgspec.Struct, frozen=True, kw_only=True):
     written_texts: dict[str, str]
     is_day_stated: bool
     data_files: DataFiles
+    typed_balances: int
+    """The number of entries in ``genesis.balances`` before data files add theirs."""
     located_in_files: Located
     refused_paths: tuple[str, ...]
     """The paths of the data files and limits that could not be read."""
@@ -132,6 +134,7 @@ def expand(
     errors += from_minor(document, minor_codes(document.get("genesis")), _series_places(read))
 
     data_files = DataFiles()
+    typed_balances = len(array_at(document, "genesis", "balances"))
     wrong_files, located_in_files = files.expand(document, request.folder, data_files.add, earlier)
     refused = [*wrong_files, *wrong_limits]
     errors += refused
@@ -151,6 +154,7 @@ def expand(
         written_texts=texts,
         is_day_stated=is_day_stated,
         data_files=data_files,
+        typed_balances=typed_balances,
         located_in_files=located_in_files,
         refused_paths=tuple(error.path for error in refused),
         errors=tuple(errors),
@@ -161,7 +165,9 @@ def convert(expanded: Expanded) -> Converted:
     """Convert each field, and add the accounts, terms and auctions that need converted values."""
     read, short, programmes = expanded.read, expanded.short, expanded.programmes
     # Data files can add scripts that define series, so their places are looked up again.
-    notation = Notation(read.document, _series_places(read), expanded.data_files.fields)
+    notation = Notation(
+        read.document, _series_places(read), expanded.data_files.fields, expanded.typed_balances
+    )
     errors = [*expanded.errors, *notation.rewrite_bodies(), *notation.rewrite_verbs()]
     notation.add_default_times()
 

@@ -279,6 +279,8 @@ def _mostly(cells: list[str], test: Callable[[str], bool]) -> bool:
 def _are_figures(cells: list[str], options: Reading) -> bool:
     def is_figure(cell: str) -> bool:
         number = written(plain_sign(cell))
+        if cell.rpartition(" ")[2] in options.directory.series and " " in cell:
+            return cell[0].isdigit()  # scenario notation, like "100.00 USD BOND"
         if number is None:
             return cell in NIL
         return not number.unit or is_unit(number.unit) or is_sign(number.unit, options.codes)

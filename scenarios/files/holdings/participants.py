@@ -33,11 +33,11 @@ from scenarios.files.holdings.participant_columns import (
     without_series,
 )
 from scenarios.files.options import OPEN, SECOND_ID, OptionNeeded, Reading
-from scenarios.files.quantities.amounts import money
+from scenarios.files.quantities.amounts import in_notation, money
 from scenarios.files.quantities.money_words import is_unit, unit_of
 from scenarios.files.quantities.shared_signs import doubt_column_sign
 from scenarios.files.records import SECTION, Record, Table
-from scenarios.files.remedies import converted
+from scenarios.files.remedies import converted, skipping
 from scenarios.files.sheets import FileError, Remedy, Sheet
 from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.market.genesis_spec import PARTY_ROLES
@@ -168,7 +168,13 @@ def _balances(
     kind = "bonds" if asset in options.directory.series else "cash"
 
     def balance(record: Record) -> Raw:
-        amount = money(holdings, record, options, "amount", asset)
+        cell = record.cells["amount"]
+        named = cell.text.rpartition(" ")[2]
+        is_notation = named in options.directory.series and in_notation(cell, options)
+        if is_notation and named != asset:
+            text = f"the amount is in {named}, but its column holds {asset}"
+            raise FileError(text, cell.line, cell.column)
+        amount = money(holdings, record, options, "amount", "" if is_notation else asset)
         return {"account": account_id(owners[record.line], kind), "amount": amount}
 
     filled = [row for row in holdings.records if row.line in owners and "amount" in row.cells]
@@ -185,6 +191,8 @@ def _declare(listing: Table, options: Reading) -> dict[int, str]:
     """Add the parties with their places and accounts; return the party of each line."""
     directory = options.directory
     _question_roles(listing, options)
+    if nameless := [record.line for record in listing.records if "owner" not in record.cells]:
+        raise skipping(FileError("the name is missing", nameless[0]), nameless)
     earlier = set(directory.parties)
     lines: dict[str, int] = {}
     repeats: dict[int, str] = {}
@@ -198,6 +206,7 @@ def _declare(listing: Table, options: Reading) -> dict[int, str]:
         coded = {record.line for record in listing.records if "id" in record.cells}
         raise _repeated(repeats, has_ids=coded >= repeats.keys())
     created = [party for party in lines if party not in earlier]
+    _question_custodians(dict(zip(lines, listing.records, strict=True)), listing, options)
     for party, record in zip(lines, listing.records, strict=True):
         _open_accounts(party, record, created, options)
     place_holders(list(lines), listing, options)
@@ -244,11 +253,27 @@ def _question_roles(listing: Table, options: Reading) -> None:
         raise question
 
 
+def _question_custodians(records: dict[str, Record], listing: Table, options: Reading) -> None:
+    """Raises ``OptionNeeded`` with the lines of all the investors that have no custodian."""
+    directory = options.directory
+    lines = []
+    for party, record in records.items():
+        declared = directory.parties.get(party, {})
+        if declared.get("role") == "investor" and "custodian" not in (*declared, *record.cells):
+            lines.append(record.line)
+    if not lines:
+        return
+    text = f"an investor needs a custodian (line {listed(lines)}); "
+    text += "fill in these cells" if "custodian" in listing.headers else 'add a column "Custodian"'
+    firms = directory.with_role("dealer") or directory.with_role("vasp")
+    firm = firms[0] if firms else "custodian"
+    text += f" or, to make them clients of {firm if firms else 'a new dealer'}"
+    raise OptionNeeded(text, lines[0], defaults={"custodian": firm})
+
+
 def _party(record: Record, options: Reading) -> str:
     """The id of a row's party, which is added unless the scenario has it."""
     directory, cells = options.directory, record.cells
-    if "owner" not in cells:
-        raise FileError("the name is missing", record.line)
     name = names.renamed(cells["owner"], options)
     code = names.renamed(cells["id"], options) if "id" in cells else ""
     role = role_key(names.renamed(cells["role"], options)) if "role" in cells else ""

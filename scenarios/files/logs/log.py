@@ -201,7 +201,7 @@ class _Reader:
                 _check_positive(paid, cells["amount"], options)
             return {"amount": paid}
         if not series:
-            first = next(iter(self._directory.series), "SERIES")
+            first = self._weights.likely_series(record)
             text = f"no column `asset` names the security of this quantity; if it is {first}"
             raise OptionNeeded(text, record.line, defaults={"asset": first})
         if series in options.metals:

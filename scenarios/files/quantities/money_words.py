@@ -23,6 +23,7 @@ from scenarios.files.locales.cldr import (
     signs_of,
 )
 from scenarios.files.sheets import SheetRow, words
+from scenarios.values.commodity_units import unit_named
 from scenarios.values.money import CURRENCIES
 
 MINOR: Final = 0
@@ -350,6 +351,8 @@ def header_scale(header: str, codes: Codes) -> str:
     of kronor. It is "?" if the header names none, or if its word has several meanings."""
     bracketed = " ".join(re.findall(r"[(\[](.*?)[)\]]", header))
     unit = words(bracketed).replace(" ", "")
+    if unit_named(unit):  # "t" may be tonnes, thousands or trillions
+        return "?"
     signs = {words(sign) for code in codes for sign in (code, *signs_of(code))}
     bare = {unit, *map(unit.removesuffix, signs), *map(unit.removeprefix, signs)}
     local = compact_scales(codes)

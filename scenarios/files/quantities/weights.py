@@ -179,6 +179,28 @@ class Weights:
         options.summary.note(f"prices of {series} are per {basis}, and paid in {currency}")
         return self._counted(Amount(minor, currency))
 
+    def likely_series(self, record: Record) -> str:
+        """The series to suggest for a row that names none: a commodity that the units of its
+        quantity and price fit, or else a security."""
+        options = self._options
+        texts = [self._found.own_units.get(self._key, "")]
+        for key in (self._key, "price", "unit"):
+            texts += (self._found.headers.get(key, ""), options.units.get(key, ""))
+            if key in record.cells:
+                texts.append(record.cells[key].text)
+        _, named = as_ounces(" ".join(texts))
+
+        def rank(series: str) -> int:
+            if series not in options.metals:
+                return 2
+            counted = raw_commodity_unit(options.directory.series[series])
+            own = OUNCES if counted == PLAIN_UNITS else counted
+            if own in named:
+                return 0
+            return 1 if any(size_in(own, unit) for unit in named) else 3
+
+        return min(options.directory.series, key=rank, default="SERIES")
+
     def check_security(self, record: Record) -> None:
         """Refuse a unit like "million g" in a row of securities, whose scale it may mean."""
         rest, of_metal = self._stated(self._key)

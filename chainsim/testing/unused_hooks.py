@@ -1,0 +1,89 @@
+"""Finds the methods of a replica's variant that are meant as hooks, but are never called."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Iterator
+from types import CodeType, FunctionType
+from typing import Final
+
+from scenarios.errors import typing_hint
+
+HOOKS: Final = ("before_signing", "before_replying", "counts_vote", "accepts_certificate")
+
+
+def unused_hooks(variant: type) -> Iterator[str]:
+    """Yield a warning for each hook that is misspelt, or that a shipped replica's method hides."""
+    inherited = [hook for hook in HOOKS if hasattr(variant, hook) and hook not in vars(variant)]
+    for name in vars(variant):
+        if hint := typing_hint(name, inherited):
+            yield f"{variant.__name__}.{name} overrides no hook{hint}"
+
+    # If the user's classes do override a hook, a similar method of a mixin is likely its helper.
+    unchanged = {}
+    for hook in inherited:
+        owner = next((base for base in variant.__mro__ if hook in vars(base)), None)
+        if owner is not None and _is_shipped(owner):
+            unchanged[hook] = owner
+    for base in variant.__mro__[1:]:
+        if _is_shipped(base) or getattr(base, "_is_protocol", False):  # an interface has only stubs
+            continue
+        for name, method in vars(base).items():
+            if name.startswith("_") or not isinstance(method, FunctionType):
+                continue
+            remedy = _remedy(base, name, method, unchanged)
+            if remedy and not _may_be_called(name, variant):
+                yield f"{base.__name__}.{name} overrides no hook{remedy}"
+
+
+def _is_shipped(base: type) -> bool:
+    return base.__module__.partition(".")[0] in ("consensus", "chainsim")
+
+
+def _remedy(base: type, name: str, method: FunctionType, unchanged: dict[str, type]) -> str:
+    """How to make a mixin's method one of the ``unchanged`` hooks; empty if it resembles none."""
+    if getattr(method, "__isabstractmethod__", False):
+        return ""
+    if name in unchanged:
+        return f"; list {base.__name__} before {unchanged[name].__name__} in the base classes"
+    for hook, owner in unchanged.items():
+        hint = typing_hint(name, [hook])
+        if hint and _takes_arguments_of(method, vars(owner)[hook]):
+            return hint
+    return ""
+
+
+def _takes_arguments_of(method: FunctionType, hook: FunctionType) -> bool:
+    try:
+        inspect.signature(method).bind(*inspect.signature(hook).parameters)
+    except TypeError:
+        return False
+    return True
+
+
+def _may_be_called(name: str, variant: type) -> bool:
+    """Whether other code of the user names a method."""
+    for base in variant.__mro__:
+        if _is_shipped(base):
+            continue
+        # A method of the same name only passes the call on to ``super()``.
+        members = [member for key, member in vars(base).items() if key != name]
+        if any(vars(base).get(name, base) is member for member in members):
+            return True  # it has a second name
+        module = inspect.getmodule(base)
+        if module is not None and name not in HOOKS:  # a test may call a helper itself
+            members += vars(module).values()
+        for member in members:
+            function = member.fget if isinstance(member, property) else member
+            if isinstance(function, FunctionType | staticmethod | classmethod):
+                code = getattr(inspect.unwrap(function), "__code__", None)  # type: ignore[arg-type]
+                if code is not None and _mentions(code, name):
+                    return True
+    return False
+
+
+def _mentions(code: CodeType, name: str) -> bool:
+    """Whether a function, or one inside it, uses an attribute directly or through ``getattr``."""
+    if name in code.co_names or ("getattr" in code.co_names and name in code.co_consts):
+        return True
+    return any(_mentions(inner, name) for inner in code.co_consts if isinstance(inner, CodeType))

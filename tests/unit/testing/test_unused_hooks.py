@@ -1,0 +1,73 @@
+"""A mixin's hook that is never called warns, and a mixin that works does not."""
+
+import warnings
+
+import pytest
+
+from chainsim.testing import Untested, cluster
+from consensus.pbft.replica import Replica
+
+
+class Typo:
+    def count_vote(self, vote):
+        return False
+
+
+class Switches:
+    def counts_vote(self, vote):
+        return super().counts_vote(vote) and False
+
+
+class Helpers:
+    def __getattr__(self, name):
+        raise AttributeError(name)
+
+    def _counts_vote(self, vote):
+        return True
+
+    def counts_votes(self):
+        return 0
+
+
+class Misspelt(Typo, Replica):
+    pass
+
+
+class Hidden(Replica, Switches):
+    pass
+
+
+class Reordered(Switches, Replica):
+    pass
+
+
+class Helped(Helpers, Replica):
+    pass
+
+
+class Delegating(Replica, Switches):
+    def counts_vote(self, vote):
+        return Switches.counts_vote(self, vote)
+
+
+class Calling(Typo, Replica):
+    def handle(self, event):
+        self.count_vote(event)
+        return super().handle(event)
+
+
+@pytest.mark.parametrize(
+    ("variant", "advice"),
+    [(Misspelt, 'did you mean "counts_vote"'), (Hidden, "list Switches before Replica")],
+)
+def test_a_hook_of_a_mixin_that_is_never_called_warns(variant, advice):
+    with pytest.warns(Untested, match=advice):
+        cluster(protocol=variant)
+
+
+@pytest.mark.parametrize("variant", [Reordered, Helped, Delegating, Calling])
+def test_a_mixin_that_works_does_not_warn(variant):
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        cluster(protocol=variant)
+    assert not caught
