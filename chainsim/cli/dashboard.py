@@ -98,11 +98,11 @@ def _watch(app: App) -> None:
 
 def print_events(simulation: Simulation) -> None:
     """Subscribes to the simulation and prints each dashboard event to standard error."""
-    from chainsim.dashboard.model.facts import run_info
+    from chainsim.dashboard.model.facts import run_info, stamp
     from chainsim.dashboard.model.notices import Business
     from chainsim.dashboard.model.view_model import ViewModel
     from chainsim.dashboard.panels.deals import refusal_of
-    from chainsim.dashboard.sentences.wording import describe, sentence, stamp
+    from chainsim.dashboard.sentences.wording import describe, sentence
     from chainsim.trace.records import Record
 
     info = run_info(simulation, len(simulation.scenario.faults))

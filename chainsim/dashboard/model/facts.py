@@ -187,3 +187,10 @@ def _targets(fault: Fault) -> str:
     if isinstance(fault, ByzantineFault):
         targets += f": {fault.behaviour}"
     return targets
+
+
+def stamp(clock: Clock, at_us: int, digits: int = 3) -> str:
+    """A time for a column, truncated to ``digits`` decimals: ``12.345`` or ``10:15:04.345``."""
+    seconds, fraction_us = divmod(at_us, 1_000_000)
+    exact = clock.time(at_us, exact=True) if clock.is_real else f"{seconds}.{fraction_us:06d}"
+    return exact[: digits - 6 or None]

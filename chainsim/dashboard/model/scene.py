@@ -12,7 +12,7 @@ import msgspec
 from chainsim.checks.base import NotApplicable
 from chainsim.dashboard.actions.prompt import Prompt
 from chainsim.dashboard.model.ballots import Ballot, Bar
-from chainsim.dashboard.model.facts import RunInfo, Tab
+from chainsim.dashboard.model.facts import RunInfo, Tab, stamp
 from chainsim.dashboard.model.lanes import LaneLog
 from chainsim.dashboard.model.margin import Margin
 from chainsim.dashboard.model.market.reader import Market
@@ -22,7 +22,6 @@ from chainsim.dashboard.model.programme import Register
 from chainsim.dashboard.model.readings import Reading
 from chainsim.dashboard.model.view_model import ViewModel
 from chainsim.dashboard.playback.live_run import LiveRun
-from chainsim.dashboard.sentences.wording import stamp
 from chainsim.report.wording import verdict
 from chainsim.report.wording.fork import ForkAccount, account_of
 from chainsim.results.figures.run_result import RunResult

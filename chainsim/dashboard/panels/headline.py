@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from typing import Final
 
 from chainsim.dashboard.drawing.rows import Row, cells, row, span, wrapped
+from chainsim.dashboard.model.facts import stamp
 from chainsim.dashboard.model.market import wording as market_wording
 from chainsim.dashboard.model.readings import SERVICE
 from chainsim.dashboard.model.scene import Scene, Statement
 from chainsim.dashboard.sentences import situation
-from chainsim.dashboard.sentences.wording import stamp
 from chainsim.report.wording import credit as credit_wording
 from chainsim.report.wording import money as wording
 from chainsim.report.wording.fork import guilt

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
+from chainsim.dashboard.model.facts import stamp
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.sentences.wording import stamp
 from scenarios.values.units import HOUR_US, MINUTE_US, SECOND_US
 
 SCALES: Final = (

@@ -10,7 +10,6 @@ from chainsim.dashboard.model.facts import RunInfo
 from chainsim.dashboard.model.notices import Notice
 from chainsim.simulation.scheduler import CLIENT, DISK, FAULT, LINK, MESSAGE, TIMER, Entry
 from chainsim.support.text.amounts import OUNCES, Units
-from chainsim.support.text.moments import Clock
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.scales import scale_of
@@ -132,13 +131,6 @@ def step_words(event: Entry) -> str:
 def with_names(text: str) -> str:
     """Replaces the node ids in a node's message with their display names."""
     return re.sub(r"[\w-]+\.\w+", lambda found: shown_node(found[0]), text)
-
-
-def stamp(clock: Clock, at_us: int, digits: int = 3) -> str:
-    """A time for a column, truncated to ``digits`` decimals: ``12.345`` or ``10:15:04.345``."""
-    seconds, fraction_us = divmod(at_us, 1_000_000)
-    exact = clock.time(at_us, exact=True) if clock.is_real else f"{seconds}.{fraction_us:06d}"
-    return exact[: digits - 6 or None]
 
 
 def short_unit(asset: str, units: Units) -> str:

@@ -10,10 +10,11 @@ import pytest
 
 from chainsim.dashboard.actions.live_faults import LIVE_BEHAVIOURS, LIVE_FAULTS
 from chainsim.dashboard.app import KEYS, App
+from chainsim.dashboard.model.facts import stamp
 from chainsim.dashboard.panels.footer import LEGEND
 from chainsim.dashboard.playback.breakpoints import EVENTS, BadBreakpoint, parse
 from chainsim.dashboard.sentences.view_causes import why
-from chainsim.dashboard.sentences.wording import bar, stamp
+from chainsim.dashboard.sentences.wording import bar
 from chainsim.support.text.moments import Clock
 from chainsim.trace.records import Executed, FaultChanged, Reached
 from scenarios.loader import load
