@@ -61,7 +61,7 @@ def possible(*, as_json: bool) -> bool:
 def player(speed: int | None, *, is_lengthened: bool = False) -> Player:
     """Returns a ``Player`` that runs a scenario in the dashboard."""
     from chainsim.dashboard.app import App
-    from chainsim.dashboard.playback.live_run import LiveRun
+    from chainsim.dashboard.model.live_run import LiveRun
     from chainsim.runs.recorded import Played
     from chainsim.simulation.scheduler import gc_disabled
     from chainsim.trace.recorder import Recorder
@@ -132,7 +132,7 @@ def replay_live(
 ) -> tuple[int, str]:
     """Replays a run in the dashboard; returns the exit code and a text on whether it matched."""
     from chainsim.dashboard.app import App
-    from chainsim.dashboard.playback.live_run import LiveRun
+    from chainsim.dashboard.model.live_run import LiveRun
     from chainsim.dashboard.playback.replay_check import ReplayCheck
     from chainsim.simulation.scheduler import gc_disabled
 

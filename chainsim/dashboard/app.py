@@ -13,14 +13,14 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from chainsim.dashboard.actions import command_help, command_syntax, commands
-from chainsim.dashboard.actions.controls import Controls
 from chainsim.dashboard.actions.live_faults import CRASH, ISOLATE
-from chainsim.dashboard.actions.prompt import PASTE, Prompt
+from chainsim.dashboard.controls import Controls
 from chainsim.dashboard.drawing.display import MIN_ZOOM_US
+from chainsim.dashboard.model.live_run import LiveRun
+from chainsim.dashboard.model.prompt import PASTE, Prompt
 from chainsim.dashboard.model.scene import Statement
 from chainsim.dashboard.panels.footer import MARKET_LACKS, REAL_LACKS
 from chainsim.dashboard.playback import breakpoints
-from chainsim.dashboard.playback.live_run import LiveRun
 
 IMMEDIATE_KEYS: Final = ("q", "space", "escape")
 """Keys that are handled during a seek instead of being queued."""

@@ -14,7 +14,6 @@ from typing import Final
 import trio
 
 from chainsim.dashboard.app import App
-from chainsim.dashboard.drawing.rows import Painter
 from chainsim.dashboard.drawing.screen import Screen
 from chainsim.dashboard.drawing.terminal import (
     KeyReader,
@@ -23,6 +22,7 @@ from chainsim.dashboard.drawing.terminal import (
     opened,
     shows_unicode,
 )
+from chainsim.dashboard.panels.rows import Painter
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.support import event_loop, wall_clock
 from chainsim.support.system.signals import (

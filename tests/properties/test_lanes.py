@@ -20,9 +20,9 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.dashboard.app import App
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.panels.lanes import picture
 from chainsim.dashboard.panels.time_axis import time_axis
-from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.testing.generator import generate
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Hindered

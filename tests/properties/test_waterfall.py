@@ -13,8 +13,8 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.dashboard.app import App
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.panels.waterfall import waterfall
-from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.testing.generator import generate
 from chainsim.trace.recorder import Recorder
 from consensus.protocol import declaration_of

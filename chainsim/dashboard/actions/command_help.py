@@ -7,7 +7,7 @@ from typing import Final
 import msgspec
 
 from chainsim.dashboard.actions.command_syntax import COMMANDS, command_named, split_commands
-from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.runs.setup import Setup
 from nodes.byzantine import BEHAVIOURS
 from scenarios.errors import MAX_LISTED, by_group

@@ -13,7 +13,7 @@ from chainsim.dashboard.actions.command_syntax import (
 )
 from chainsim.dashboard.actions.live_faults import FaultSwitch, kind_of
 from chainsim.dashboard.model.facts import BlockRow
-from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.results.figures.highlights.fault_lines import revived_crashes
 from chainsim.runs.live_verbs import SentVerb
 from chainsim.runs.recording import ended

@@ -12,7 +12,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.report.wording.names import city_name
 from chainsim.results.figures.highlights.fault_lines import revived_crashes
 from chainsim.support.exit_codes import Refused

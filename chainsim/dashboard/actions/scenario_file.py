@@ -7,7 +7,7 @@ from functools import partial
 from pathlib import Path
 
 from chainsim.dashboard.model.facts import planned
-from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.support.output_files import write_new
 from scenarios.loader import resolved_toml
 from scenarios.reading.by_hand import changed_by_hand

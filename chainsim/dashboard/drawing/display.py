@@ -10,20 +10,20 @@ from msgspec.structs import replace
 from chainsim.dashboard import panels
 from chainsim.dashboard.actions import commands
 from chainsim.dashboard.actions.live_faults import LiveFault
-from chainsim.dashboard.actions.prompt import Prompt
 from chainsim.dashboard.drawing import layout
-from chainsim.dashboard.drawing.rows import Row, cells, row, span
 from chainsim.dashboard.drawing.screen import Cell, FrameHistory
 from chainsim.dashboard.model.collector import Collector
 from chainsim.dashboard.model.facts import BlockRow
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.margin import cut_off
 from chainsim.dashboard.model.probe import take_probe
 from chainsim.dashboard.model.programme import RegisterReader
+from chainsim.dashboard.model.prompt import Prompt
 from chainsim.dashboard.model.scene import Scene, Statement, properties, statements
 from chainsim.dashboard.panels.detail import detail
 from chainsim.dashboard.panels.footer import footer, help_rows, menu_rows
 from chainsim.dashboard.panels.headline import header, status
-from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.dashboard.panels.rows import Row, cells, row, span
 from chainsim.dashboard.playback.pacing import show_speed
 from chainsim.dashboard.playback.player import Player
 from chainsim.results.values.spans import NEVER_US

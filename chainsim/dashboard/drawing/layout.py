@@ -13,11 +13,11 @@ from typing import Final
 
 import msgspec
 
-from chainsim.dashboard.drawing.rows import Row
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.lanes import FRAME_ROWS, picture
 from chainsim.dashboard.panels.market import overdue_height
 from chainsim.dashboard.panels.programme import licences, limits
+from chainsim.dashboard.panels.rows import Row
 from chainsim.dashboard.panels.votes import table_rows, votes
 
 SMALLEST: Final = (40, 10)

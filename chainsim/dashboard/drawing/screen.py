@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from chainsim.dashboard.drawing.rows import Painter, Row
+from chainsim.dashboard.panels.rows import Painter, Row
 
 BEGIN: Final = "\x1b[?2026h"
 END: Final = "\x1b[?2026l"

@@ -13,8 +13,8 @@ from prompt_toolkit.input.vt100_parser import Vt100Parser
 from prompt_toolkit.key_binding.key_processor import KeyPress
 from prompt_toolkit.keys import Keys
 
-from chainsim.dashboard.actions.prompt import PASTE
 from chainsim.dashboard.drawing.screen import ENTER, LEAVE
+from chainsim.dashboard.model.prompt import PASTE
 from chainsim.support.system import IS_WINDOWS
 from chainsim.support.system.terminal import RawTerminal, is_terminal
 

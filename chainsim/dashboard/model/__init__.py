@@ -1,1 +1,1 @@
-"""Collects what the dashboard knows about a run into the ``Scene`` of a frame."""
+"""The dashboard's state: the watched run, the prompt, and the ``Scene`` that a frame shows."""

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import msgspec
 
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.margin import Margin, margin
 from chainsim.dashboard.model.market.reader import MarketReader
 from chainsim.dashboard.model.money import LedgerStatus, ledger_status
 from chainsim.dashboard.model.probe import Probe
 from chainsim.dashboard.model.readings import Reading
-from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.results.values.fork import Fork
 
 

@@ -7,7 +7,7 @@ from typing import Final
 
 from chainsim.chain.browse.programme import Token, class_of, programme_of
 from chainsim.chain.state import LedgerState
-from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.results.values.fork import Fork
 from nodes.ledger.execution import Ledger
 from nodes.ledger.store import kinds

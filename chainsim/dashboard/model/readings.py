@@ -7,7 +7,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.results.figures.formulas import measure
 from chainsim.results.figures.money.totals import condense
 from chainsim.results.tables.run_tables import Tables

@@ -10,18 +10,18 @@ from typing import Final, NamedTuple
 import msgspec
 
 from chainsim.checks.base import NotApplicable
-from chainsim.dashboard.actions.prompt import Prompt
 from chainsim.dashboard.model.ballots import Ballot, Bar
 from chainsim.dashboard.model.facts import RunInfo, Tab, stamp
 from chainsim.dashboard.model.lanes import LaneLog
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.margin import Margin
 from chainsim.dashboard.model.market.reader import Market
 from chainsim.dashboard.model.money import LedgerStatus
 from chainsim.dashboard.model.probe import NodeProbe, Probe
 from chainsim.dashboard.model.programme import Register
+from chainsim.dashboard.model.prompt import Prompt
 from chainsim.dashboard.model.readings import Reading
 from chainsim.dashboard.model.view_model import ViewModel
-from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.report.wording import verdict
 from chainsim.report.wording.fork import ForkAccount, account_of
 from chainsim.results.figures.run_result import RunResult

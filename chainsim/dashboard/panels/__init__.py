@@ -7,7 +7,6 @@ from typing import Final
 
 import msgspec
 
-from chainsim.dashboard.drawing.rows import Row, heading
 from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels import (
@@ -21,6 +20,7 @@ from chainsim.dashboard.panels import (
     network,
     programme,
 )
+from chainsim.dashboard.panels.rows import Row, heading
 
 Draw = Callable[[Scene, int, int], list[Row]]
 Key = Callable[[Scene], object]

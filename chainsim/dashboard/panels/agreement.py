@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from chainsim.dashboard.drawing.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.panels.rows import Row, cells, row, span, wrapped
 from chainsim.support.text.columns import column_widths
 
 

@@ -6,10 +6,10 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len
 
-from chainsim.dashboard.drawing.rows import Row, cells, row, span
 from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.footer import item_rows, paged
+from chainsim.dashboard.panels.rows import Row, cells, row, span
 from chainsim.support.text.foreign import one_line
 from chainsim.support.text.subjects import Subjects
 from chainsim.support.text.transactions import refusal_line, system_line, transaction_line

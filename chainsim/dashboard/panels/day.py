@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.dashboard.drawing.rows import Row, row, span, wrapped
 from chainsim.dashboard.model.market.day import INTERVALS
 from chainsim.dashboard.model.market.wording import sales, totals
 from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.panels.rows import Row, row, span, wrapped
 from chainsim.dashboard.sentences.wording import bar
 from chainsim.report.wording import credit as credit_wording
 from chainsim.results.wording.settlements import rounded

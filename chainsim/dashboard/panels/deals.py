@@ -9,11 +9,11 @@ from typing import Final, Literal, NamedTuple
 from msgspec.structs import asdict
 from rich.cells import cell_len
 
-from chainsim.dashboard.drawing.rows import Row, row, span
 from chainsim.dashboard.model.facts import RunInfo
 from chainsim.dashboard.model.notices import Business
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.market import short_time
+from chainsim.dashboard.panels.rows import Row, row, span
 from chainsim.dashboard.sentences.wording import short_amount
 from chainsim.support.text.deals import deal_line, price_of
 from chainsim.support.text.receipts import explained

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from chainsim.dashboard.drawing.rows import Row, cells, heading, row, span
 from chainsim.dashboard.model.facts import RunInfo
+from chainsim.dashboard.panels.rows import Row, cells, heading, row, span
 from chainsim.dashboard.sentences.wording import with_names
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.world import World

@@ -6,11 +6,11 @@ import re
 from collections.abc import Iterator
 from itertools import islice
 
-from chainsim.dashboard.drawing.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.model.facts import stamp
 from chainsim.dashboard.model.notices import Business
 from chainsim.dashboard.model.scene import Property, Scene
 from chainsim.dashboard.panels.deals import lines_of
+from chainsim.dashboard.panels.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.sentences.wording import describe, topic
 from chainsim.support.text.names import shown_node
 from chainsim.trace.records import Record

@@ -8,9 +8,9 @@ from typing import Final
 
 from rich.cells import cell_len
 
-from chainsim.dashboard.drawing.rows import Row, cells, row, span
 from chainsim.dashboard.model.facts import PlannedFault
 from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.panels.rows import Row, cells, row, span
 from chainsim.dashboard.panels.time_axis import TimeAxis
 from chainsim.report.story.faults import EVENTS
 from chainsim.results.figures.highlights.fault_lines import until_restarts

@@ -8,11 +8,11 @@ from rich.cells import cell_len
 
 from chainsim.dashboard.actions.command_syntax import COMMAND_LIST
 from chainsim.dashboard.actions.live_faults import LiveFault
-from chainsim.dashboard.actions.prompt import Prompt
-from chainsim.dashboard.drawing.rows import Row, heading, row, span, wrapped
+from chainsim.dashboard.model.prompt import Prompt
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels import waterfall
 from chainsim.dashboard.panels.lanes import legend
+from chainsim.dashboard.panels.rows import Row, heading, row, span, wrapped
 from consensus.declaration import Declaration
 from scenarios.errors import printable
 

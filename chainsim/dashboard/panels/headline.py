@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from chainsim.dashboard.drawing.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.model.facts import stamp
 from chainsim.dashboard.model.market import wording as market_wording
 from chainsim.dashboard.model.readings import SERVICE
 from chainsim.dashboard.model.scene import Scene, Statement
+from chainsim.dashboard.panels.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.sentences import situation
 from chainsim.report.wording import credit as credit_wording
 from chainsim.report.wording import money as wording

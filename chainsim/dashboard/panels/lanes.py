@@ -9,10 +9,10 @@ from typing import Final
 
 from rich.cells import cell_len
 
-from chainsim.dashboard.drawing.rows import Row, Span, cells, heading, row, span
 from chainsim.dashboard.model.lanes import LaneState, Mark, Stretch
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.fault_labels import fault_rows, period_words
+from chainsim.dashboard.panels.rows import Row, Span, cells, heading, row, span
 from chainsim.dashboard.panels.time_axis import TimeAxis, ticks, time_axis
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.spans import NEVER_US

@@ -9,11 +9,11 @@ from typing import Final
 
 from rich.cells import cell_len
 
-from chainsim.dashboard.drawing.rows import Row, Span, cells, row, span
 from chainsim.dashboard.model.market import wording
 from chainsim.dashboard.model.market.items import Item
 from chainsim.dashboard.model.market.standing import waiting_state
 from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.panels.rows import Row, Span, cells, row, span
 from chainsim.dashboard.sentences.wording import short_amount
 from chainsim.report.wording import money as amounts
 from chainsim.results.wording.settlements import rounded

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from chainsim.dashboard.drawing.rows import Row, cells, row, span
 from chainsim.dashboard.model.market import wording as market_wording
 from chainsim.dashboard.model.market.reader import Market
 from chainsim.dashboard.model.money import LedgerStatus, Money, SeriesStatus
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.programme import cap_gauge, licences
+from chainsim.dashboard.panels.rows import Row, cells, row, span
 from chainsim.report.wording import obligations as wording
 from chainsim.results.values.money.obligations import BREACHES, FAILURES
 from chainsim.support.text.parties import labelled

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.dashboard.drawing.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.panels.rows import Row, cells, row, span, wrapped
 
 MAX_MATRIX_NODES: Final = 24
 STYLES: Final = {"·": "dim", "✗": "alarm", "~": "warn", " ": ""}

@@ -11,9 +11,9 @@ from rich.cells import cell_len
 from chainsim.chain.browse.programme import Token, class_of, percent
 from chainsim.chain.browse.programme_screen import abroad, share
 from chainsim.chain.browse.values import Amount
-from chainsim.dashboard.drawing.rows import Row, cells, heading, row, span, wrapped
 from chainsim.dashboard.model.programme import MAX_SERIES
 from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.panels.rows import Row, cells, heading, row, span, wrapped
 from chainsim.dashboard.sentences.wording import bar, short_amount, short_number, short_unit
 from chainsim.support.text.columns import column_widths
 from chainsim.support.text.holder_limits import LABELS, usage

@@ -8,9 +8,9 @@ from itertools import count
 from string import ascii_uppercase
 from typing import Final, NamedTuple
 
-from chainsim.dashboard.drawing.rows import Row, row, span
 from chainsim.dashboard.model.ballots import ACCEPTED, Ballot
 from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.panels.rows import Row, row, span
 from chainsim.support.text.names import fit_names
 from consensus.types import Digest, NodeId
 

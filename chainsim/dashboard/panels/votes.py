@@ -7,9 +7,9 @@ from typing import Final
 
 from rich.cells import cell_len
 
-from chainsim.dashboard.drawing.rows import Row, cells, heading, row, span, wrapped
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels import vote_table
+from chainsim.dashboard.panels.rows import Row, cells, heading, row, span, wrapped
 from chainsim.dashboard.panels.vote_table import Column, group_name
 from chainsim.dashboard.panels.waterfall import waterfall
 from chainsim.dashboard.sentences.conditions import state_of

@@ -6,11 +6,11 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len
 
-from chainsim.dashboard.drawing.rows import Row, cells, heading, row, span
 from chainsim.dashboard.model.ballots import ACCEPTED, COMMITTED, PREPARED, Ballot, Bar
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels import vote_table
 from chainsim.dashboard.panels.lanes import named_style
+from chainsim.dashboard.panels.rows import Row, cells, heading, row, span
 from chainsim.dashboard.sentences.conditions import state_of
 from chainsim.support.text.quantities import seconds
 from consensus.types import NodeId

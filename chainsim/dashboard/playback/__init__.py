@@ -1,1 +1,1 @@
-"""Executes a watched run, and controls its speed, its pauses and its rewinds."""
+"""Controls the speed, the pauses and the rewinds of a watched run."""

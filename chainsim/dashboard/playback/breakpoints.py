@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 from difflib import get_close_matches
 from typing import Final
 
-from chainsim.dashboard.playback.live_run import Condition
+from chainsim.dashboard.model.live_run import Condition
 from chainsim.trace import records
 from chainsim.trace.records import Accused, Executed, FaultChanged, NodeChanged, Reached, Record
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
+from chainsim.dashboard.model.live_run import Condition, Goal, LiveRun
 from chainsim.dashboard.model.scene import properties
 from chainsim.dashboard.playback import breakpoints
 from chainsim.dashboard.playback.auto_pace import AutoPace
 from chainsim.dashboard.playback.breakpoints import BadBreakpoint
-from chainsim.dashboard.playback.live_run import Condition, Goal, LiveRun
 from chainsim.dashboard.playback.pacing import AUTOMATIC, NORMAL, Pace, show_speed
 from chainsim.dashboard.sentences.wording import sentence, step_words
 from chainsim.support import wall_clock

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final, Protocol
 
-from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import Simulation
 from chainsim.support.exit_codes import Refused

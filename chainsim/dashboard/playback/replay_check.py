@@ -5,8 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final
 
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.scene import Statement
-from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.runs.replay import Comparison, comparison_with, legacy_of, recorded_of
 from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder

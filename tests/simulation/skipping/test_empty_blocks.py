@@ -7,7 +7,7 @@ from functools import cache
 import pytest
 from msgspec.structs import replace
 
-from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.runs.build import build
 from chainsim.runs.legacy import RELEASES
 from chainsim.simulation import empty_sample

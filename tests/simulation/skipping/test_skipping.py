@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.runs.build import build
 from chainsim.runs.replay import replay
 from chainsim.simulation.swaps import swapped

@@ -6,9 +6,9 @@ import re
 from functools import cache
 
 from chainsim.dashboard.app import App
-from chainsim.dashboard.drawing.rows import cells
 from chainsim.dashboard.model.facts import Tab
-from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.dashboard.model.live_run import LiveRun
+from chainsim.dashboard.panels.rows import cells
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.support import wall_clock

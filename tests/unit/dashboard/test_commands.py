@@ -11,10 +11,10 @@ from msgspec.structs import replace
 from chainsim import load as loaded
 from chainsim.dashboard.actions.command_syntax import COMMANDS
 from chainsim.dashboard.actions.live_faults import CRASH, FaultSwitch
-from chainsim.dashboard.actions.prompt import PASTE
 from chainsim.dashboard.app import App
+from chainsim.dashboard.model.live_run import LiveRun
+from chainsim.dashboard.model.prompt import PASTE
 from chainsim.dashboard.model.scene import Statement
-from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load, load_text
 from tests.simulation.steps.offer_market import market as offers_market

@@ -9,7 +9,7 @@ import pytest
 
 from chainsim.dashboard.actions.live_faults import LIVE_FAULTS, behaviours_for
 from chainsim.dashboard.app import KEYS, App
-from chainsim.dashboard.playback.live_run import LiveRun
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.trace.recorder import Recorder
 from consensus.protocol import PROTOCOLS
 from scenarios.loader import load_text

@@ -7,8 +7,8 @@ import re
 import pytest
 
 from chainsim.dashboard.app import App
-from chainsim.dashboard.drawing.rows import PLAIN
 from chainsim.dashboard.panels.lanes import legend
+from chainsim.dashboard.panels.rows import PLAIN
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import (
     EVENING,

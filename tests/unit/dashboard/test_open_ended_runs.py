@@ -12,8 +12,8 @@ import pytest
 from chainsim.cli import dashboard
 from chainsim.dashboard.actions import scenario_file
 from chainsim.dashboard.app import App
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.scene import statements
-from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.dashboard.playback.replay_check import ReplayCheck
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build

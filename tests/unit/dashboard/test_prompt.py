@@ -8,9 +8,9 @@ import pytest
 
 from chainsim.dashboard.actions.command_help import examples, words_after
 from chainsim.dashboard.actions.command_syntax import COMMANDS, read_verb
-from chainsim.dashboard.actions.prompt import Prompt
 from chainsim.dashboard.app import App
 from chainsim.dashboard.drawing.terminal import KeyReader
+from chainsim.dashboard.model.prompt import Prompt
 from scenarios.loader import load
 from scenarios.reading.fault_line import stated_table
 from scenarios.syntax.typed_line import split_line

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.dashboard.drawing.rows import PLAIN, Painter, cells, row, span, wrapped
 from chainsim.dashboard.drawing.screen import BEGIN, END, Screen
 from chainsim.dashboard.drawing.terminal import KeyReader
+from chainsim.dashboard.panels.rows import PLAIN, Painter, cells, row, span, wrapped
 from chainsim.dashboard.playback.pacing import BadSpeed, Pace, parse_speed, show_speed
 
 SECOND_NS = 10**9

@@ -19,7 +19,7 @@ NEVER_NS: Final = 1 << 62
 def frames(hour: int) -> Work:
     """Times the frames of one hour of ``national-day`` at 200 by 60, without the simulation."""
     from chainsim.dashboard.app import App
-    from chainsim.dashboard.playback.live_run import LiveRun
+    from chainsim.dashboard.model.live_run import LiveRun
 
     run = LiveRun(load("national-day"), Recorder)
     app, cpu_ns, wall_ns = App(run, None), [], 0

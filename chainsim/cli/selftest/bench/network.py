@@ -143,7 +143,7 @@ def one_run(load: Callable[[], Scenario]) -> Work:
 def watched(blocks: int) -> Work:
     """Times decisions of seven validators while the dashboard renders off screen."""
     from chainsim.dashboard.app import App
-    from chainsim.dashboard.playback.live_run import LiveRun
+    from chainsim.dashboard.model.live_run import LiveRun
 
     scenario = steady(7, blocks)
     with tempfile.TemporaryDirectory(prefix="chainsim-") as folder:

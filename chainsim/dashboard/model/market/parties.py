@@ -7,8 +7,8 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from chainsim.checks.money.books import Books
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.market.items import Item
-from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.money.totals import Sum
 from consensus.types import NodeId

@@ -9,11 +9,11 @@ from typing import Final
 import msgspec
 
 from chainsim.checks.money.books import Books
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.market.day import Day, Days
 from chainsim.dashboard.model.market.items import Item, of_rows, of_steps
 from chainsim.dashboard.model.market.parties import Party, read_parties
 from chainsim.dashboard.model.market.standing import Standing, standing_of
-from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.results.figures.money.running import RunningTable, Update
 from chainsim.results.figures.money.value_date import value_date
 from chainsim.results.history.request_log import RequestRow

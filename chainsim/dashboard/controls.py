@@ -9,8 +9,8 @@ from typing import Final
 from chainsim.dashboard.actions import live_faults, scenario_file
 from chainsim.dashboard.actions.live_faults import LIVE_FAULTS, FaultSwitch, LiveFault
 from chainsim.dashboard.drawing.display import Display
+from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.scene import Statement
-from chainsim.dashboard.playback.live_run import LiveRun
 from chainsim.support.exit_codes import Refused
 
 
