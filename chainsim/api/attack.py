@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from chainsim import __version__
 from chainsim.explore.sweep.executors import OnFallback, workers
-from chainsim.report.templates import environment
+from chainsim.report.drawing.templates import environment
 from chainsim.runs.idle_cost import long_test_warning
 from chainsim.studies.attack.demonstration import Conditions, demonstrate
 from chainsim.studies.attack.findings import findings_of

@@ -124,7 +124,7 @@ def _run(
 def open_run(run: str | os.PathLike[str] = run_folder.LAST) -> Run:
     """Opens a stored run without running anything: its folder, or in ``runs/`` a prefix of its
     name or ``@last``."""
-    from chainsim.report.observed import read_summary
+    from chainsim.report.replay.observed import read_summary
 
     folder = run_folder.find(run if isinstance(run, str) else run_folder.as_argument(Path(run)))
     summary = msgspec.structs.replace(read_summary(folder), run_dir=folder.as_posix())

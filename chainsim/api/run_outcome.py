@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Final
 from chainsim.api.ledger_tables import Ledger, not_recorded
 from chainsim.api.table import Table, as_html, without_math
 from chainsim.chain.schema import NO_LEDGER
-from chainsim.report.wording import money as wording
-from chainsim.report.wording.complaints import complaints
 from chainsim.report.wording.names import names_of
-from chainsim.report.wording.verdict import counted, full_verdict
+from chainsim.report.wording.outcome.complaints import complaints
+from chainsim.report.wording.outcome.verdict import counted, full_verdict
+from chainsim.report.wording.settlements import money as wording
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.storage import run_folder
@@ -251,8 +251,8 @@ class Run(Outcome):
         return UNICODE.of(outcome_of(self.summary).tone)
 
     def _lead(self) -> str:
-        from chainsim.report.story.facts import fork_account
         from chainsim.report.terminal.fork import fork_text
+        from chainsim.report.wording.story.facts import fork_account
 
         account = self.fork and fork_account(self.summary, names_of(self.summary, self.scenario))
         return fork_text(account) if account else ""

@@ -12,8 +12,8 @@ from chainsim.cli import entry, options, output, own_protocol
 from chainsim.cli.run_output import next_steps, show
 from chainsim.cli.run_request import Request
 from chainsim.report.terminal.layout import ASCII, COLOURS, UNICODE
-from chainsim.report.wording.complaints import complaints
-from chainsim.report.wording.verdict import notes, verdict
+from chainsim.report.wording.outcome.complaints import complaints
+from chainsim.report.wording.outcome.verdict import notes, verdict
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.storage.run_folder import as_argument
 from chainsim.results.values.summary import RunSummary
@@ -112,8 +112,8 @@ def _print(name: str, summary: RunSummary, scenario: Scenario, *, shows_load: bo
     if options.is_verbose():
         show(summary, scenario, as_json=False)
         return
-    from chainsim.report.summary.rows import load_rows
     from chainsim.report.terminal.tables import row_grid
+    from chainsim.report.wording.summary.rows import load_rows
 
     console = output.console()
     marks = ASCII if console.options.ascii_only else UNICODE

@@ -19,7 +19,7 @@ from chainsim.support.text.columns import aligned, column_widths
 if TYPE_CHECKING:
     from rich.console import RenderableType
 
-    from chainsim.report.differences import ComparedRow, Comparison
+    from chainsim.report.comparison.differences import ComparedRow, Comparison
 
 NAME_WIDTH: Final = 30
 """Maximum width of the name column, per 80 terminal columns."""
@@ -75,7 +75,7 @@ def command(
         options.refuse_other_format(target, ".html")
         needs_extra("HTML")
         needs_extra("HTML", "Matplotlib")
-    from chainsim.report.differences import compare
+    from chainsim.report.comparison.differences import compare
     from consensus.protocol import without_users_code
 
     last = [run_folder.find(run) for run in runs if run_folder.means_last(run)]
@@ -96,10 +96,10 @@ def command(
 
 
 def _write(compared: Comparison, folders: list[Path], target: Path) -> None:
-    from chainsim.report.figure_files import svg
-    from chainsim.report.observed import NoSummary
-    from chainsim.report.page import comparison
-    from chainsim.report.slides import charts, read_run
+    from chainsim.report.drawing.figure_files import svg
+    from chainsim.report.exports.slides import charts, read_run
+    from chainsim.report.pages.page import comparison
+    from chainsim.report.replay.observed import NoSummary
 
     options.refuse_unwritable(target)
     drawn, missing = [], ""
@@ -113,7 +113,7 @@ def _write(compared: Comparison, folders: list[Path], target: Path) -> None:
 
 
 def _fields(compared: Comparison) -> dict[str, object]:
-    from chainsim.report.differences import MONEY, NOT_LATE
+    from chainsim.report.comparison.differences import MONEY, NOT_LATE
 
     fields = ("section", "name", "values", "change", "equal")
     rows = [{name: getattr(row, name) for name in fields} for row in compared.rows]
@@ -169,8 +169,8 @@ def _sections(
 def _show(compared: Comparison, *, everything: bool) -> None:
     from rich.text import Text
 
-    from chainsim.report.compared_settings import ABSENT
-    from chainsim.report.differences import MONEY, verdict
+    from chainsim.report.comparison.compared_settings import ABSENT
+    from chainsim.report.comparison.differences import MONEY, verdict
     from scenarios.tables.metrics import LOAD_THROUGHPUT, METRICS, WHOLE_RUN_RATES
 
     console = output.console()

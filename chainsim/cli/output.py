@@ -125,7 +125,7 @@ def note(text: str) -> None:
 
 def drawing() -> AbstractContextManager[None]:
     """Context for drawing charts: notes once which characters no installed font has."""
-    from chainsim.report.chart_fonts import reporting_missing
+    from chainsim.report.drawing.chart_fonts import reporting_missing
 
     return reporting_missing(note)
 

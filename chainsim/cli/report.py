@@ -18,7 +18,7 @@ from chainsim.support.output_files import write_or_refuse
 from scenarios.support import shell
 
 if TYPE_CHECKING:
-    from chainsim.report.observed import Observed
+    from chainsim.report.replay.observed import Observed
     from scenarios.schema import Scenario
 
 SLIDES = {"pdf": "charts.pdf", "png": "charts.png", "svg": "charts.svg"}
@@ -104,8 +104,8 @@ def _is_protocol_alone(folder: Path) -> bool:
 
 def _account(folder: Path, target: Path) -> None:
     """Write the page of a run of the protocol alone, from its recorded account."""
-    from chainsim.report.account_page import account_page
-    from chainsim.report.observed import read_summary
+    from chainsim.report.pages.account_page import account_page
+    from chainsim.report.replay.observed import read_summary
 
     summary = read_summary(folder)
     assert summary.schedule
@@ -115,7 +115,7 @@ def _account(folder: Path, target: Path) -> None:
 
 def _slides(folder: Path, target: Path) -> None:
     from chainsim.chain.schema import NO_LEDGER
-    from chainsim.report.slides import read_run, write
+    from chainsim.report.exports.slides import read_run, write
 
     with output.writing(target), output.drawing():
         run = read_run(folder, folder.name)
@@ -127,7 +127,7 @@ def _slides(folder: Path, target: Path) -> None:
 
 def _observed(scenario: Scenario, folder: Path, lost_code: str, *, slices: bool) -> Observed:
     from chainsim.cli.progress import watching
-    from chainsim.report.observed import Diverged, Stopped, observe
+    from chainsim.report.replay.observed import Diverged, Stopped, observe
 
     try:
         with watching(scenario) as progress:
@@ -142,9 +142,9 @@ def _observed(scenario: Scenario, folder: Path, lost_code: str, *, slices: bool)
 
 def _render(observed: Observed, format_: str) -> str:
     if format_ == "perfetto":
-        from chainsim.report.perfetto import trace
+        from chainsim.report.exports.perfetto import trace
 
         return trace(observed)
-    from chainsim.report.page import page
+    from chainsim.report.pages.page import page
 
     return page(observed)

@@ -27,7 +27,7 @@ def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool
         output.write_json(fork_first(summary))
         return
     from chainsim.report.terminal.summary import print_summary
-    from chainsim.report.wording.quorum import has_only_short_certificates
+    from chainsim.report.wording.network.quorum import has_only_short_certificates
     from chainsim.trace.unsafe_quorum import FORKING_RUN
 
     brief = options.is_brief()

@@ -17,7 +17,7 @@ from chainsim.protocols.external import ChildFailure
 from chainsim.protocols.timeline import selection, stored, view
 from chainsim.protocols.timeline.collector import Collector
 from chainsim.protocols.timeline.steps import Timeline, TimelineStep
-from chainsim.report.observed import read_summary
+from chainsim.report.replay.observed import read_summary
 from chainsim.report.terminal.account import account_lines
 from chainsim.results.storage import run_folder
 from chainsim.results.values.spans import NEVER_US

@@ -21,7 +21,7 @@ from chainsim.cli.variation_table import (
     verdict_of,
 )
 from chainsim.report.terminal import layout
-from chainsim.report.wording.steady_load import limit_of, outage_note
+from chainsim.report.wording.network.steady_load import limit_of, outage_note
 from chainsim.studies.planning.medians import by_point
 from chainsim.studies.planning.money import PHRASES
 from chainsim.studies.planning.variation import Point, RunRow

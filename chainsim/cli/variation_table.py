@@ -14,7 +14,7 @@ from typing import Final, Literal, get_args
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.report.wording.steady_load import KEEPS_UP, load_outcome, rate
+from chainsim.report.wording.network.steady_load import KEEPS_UP, load_outcome, rate
 from chainsim.studies.planning.capacity import Trial
 from chainsim.studies.planning.medians import (
     by_point,

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 from msgspec.structs import replace
 
 from chainsim.checks.base import moment
-from chainsim.report.wording.complaints import complaints
+from chainsim.report.wording.outcome.complaints import complaints
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.request_log import Ticket
 from chainsim.results.judging.named import (

@@ -14,8 +14,8 @@ from typing import Final, NamedTuple
 from PIL import Image
 
 from chainsim import stress
-from chainsim.report.observed import observe
-from chainsim.report.page import page
+from chainsim.report.pages.page import page
+from chainsim.report.replay.observed import observe
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load
 from tests.browser.visit import INSIDE, Visit, chromium

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from chainsim.api.browsing import chain_of_run
-from chainsim.report.observed import observe
+from chainsim.report.replay.observed import observe
 from tests.browser.visit import CHROMIUM, Visit, chromium
 from tests.unit.report.conftest import recorded
 from tests.unit.report.explorer import MARKUP, with_refusal
@@ -34,7 +34,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def tab(folder: Path) -> Iterator[Any]:
-    from chainsim.report.page import page
+    from chainsim.report.pages.page import page
 
     path = folder / "report.html"
     path.write_text(page(observe(with_refusal(), folder)), encoding="utf-8")

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.report.observed import observe
+from chainsim.report.replay.observed import observe
 from scenarios.loader import load, load_text
 from tests.browser.visit import CHROMIUM, INSIDE, NAMED, Visit, chromium
 from tests.unit.report.conftest import HOLIDAY, recorded
@@ -33,7 +33,7 @@ pytestmark = [
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    from chainsim.report.page import page
+    from chainsim.report.pages.page import page
 
     folder = recorded(tmp_path_factory.mktemp("runs"))
     html = page(observe(load(str(folder / "scenario.toml")), folder))
@@ -204,7 +204,7 @@ def test_on_a_phone_the_outcome_precedes_the_list_of_sections(visit: Visit) -> N
 def test_axes_and_message_panel_show_calendar_times_that_skip_market_holidays(
     tab: Visit, tmp_path: Path
 ) -> None:
-    from chainsim.report.page import page
+    from chainsim.report.pages.page import page
 
     days = '[[workload]]\nkind = "days"\n'  # they open 500 ms after round virtual times
     scenario = load_text(HOLIDAY + days, overrides=["consensus.status_interval=10m"])

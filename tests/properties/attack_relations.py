@@ -11,7 +11,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from chainsim.report.summary.lanes import fault_lanes
+from chainsim.report.wording.summary.lanes import fault_lanes
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from consensus.effects import Broadcast, Send

@@ -20,9 +20,9 @@ import chainsim
 from chainsim.api.loading import load
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.market.standing import Standing
-from chainsim.report.observed import observe
-from chainsim.report.outages import days_with_outages
-from chainsim.report.story.recovery import interruptions, recovery_of
+from chainsim.report.pages.outages import days_with_outages
+from chainsim.report.replay.observed import observe
+from chainsim.report.wording.outcome.recovery import interruptions, recovery_of
 from chainsim.results.figures.formulas import measure
 from chainsim.results.figures.money.loss_attribution import portions
 from chainsim.results.judging.outcome import outcome_of

@@ -14,8 +14,8 @@ import chainsim
 from chainsim.api import junit
 from chainsim.chain.export.workbook import write_workbook
 from chainsim.dashboard.app import App
-from chainsim.report.differences import compare
-from chainsim.report.observed import observe
+from chainsim.report.comparison.differences import compare
+from chainsim.report.replay.observed import observe
 from tests.cases import sized
 from tests.properties import settlement_oracle as oracle
 from tests.properties.settlement_markets import market, nested_outages
@@ -43,7 +43,7 @@ def of_lines(lines):
 
 def first_screen(run):
     """The totals on the report's first screen, as (value, count) by (asset, column)."""
-    pages = pytest.importorskip("chainsim.report.page", reason="Bokeh draws the report")
+    pages = pytest.importorskip("chainsim.report.pages.page", reason="Bokeh draws the report")
     html = pages.page(observe(run.scenario, run.folder))
     cell = r'class="(\w+)"><span>(.*?)</span> <small>\((.*?)\)'
     return {

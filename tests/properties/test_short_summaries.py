@@ -5,9 +5,9 @@ import re
 import pytest
 
 import chainsim
-from chainsim.report.story.recovery import interruptions
-from chainsim.report.story.result_line import result_line
-from chainsim.report.wording import money as wording
+from chainsim.report.wording.outcome.recovery import interruptions
+from chainsim.report.wording.settlements import money as wording
+from chainsim.report.wording.story.result_line import result_line
 from chainsim.results.judging.outcome import untested_faults
 from chainsim.results.values.service.periods import LONG_OUTAGE_US
 from chainsim.support.text.quantities import long_duration

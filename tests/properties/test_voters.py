@@ -8,9 +8,9 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.dashboard.app import App
-from chainsim.report.observed import read_summary
-from chainsim.report.summary.overview import overview_of
-from chainsim.report.summary.table import Row
+from chainsim.report.replay.observed import read_summary
+from chainsim.report.wording.summary.overview import overview_of
+from chainsim.report.wording.summary.table import Row
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.runs.build import build
 from chainsim.trace.inability import Inability

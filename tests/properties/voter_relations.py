@@ -13,9 +13,9 @@ from tempfile import TemporaryDirectory
 
 from chainsim.dashboard.app import App
 from chainsim.dashboard.sentences.situation import quorum
-from chainsim.report.observed import Observed, observe
-from chainsim.report.story.recovery import interruptions
-from chainsim.report.summary.validator_rows import outage_rows
+from chainsim.report.replay.observed import Observed, observe
+from chainsim.report.wording.outcome.recovery import interruptions
+from chainsim.report.wording.summary.validator_rows import outage_rows
 from chainsim.results.storage import run_folder
 from chainsim.trace.inability import Inability
 from chainsim.trace.recorder import read_trace

@@ -163,7 +163,7 @@ def test_the_report_of_a_stored_run_shows_its_recorded_summary(
 def test_charts_use_the_recorded_trace_if_the_replay_of_a_stored_run_diverges(
     tmp_path: Path,
 ) -> None:
-    from chainsim.report.observed import observe
+    from chainsim.report.replay.observed import observe
     from scenarios.loader import load
 
     folder, summary = RUNS[COUPON], summary_of(COUPON)

@@ -28,7 +28,7 @@ PARSERS = {
     "studies/stress/page/heat_map.py:_label_starts": "a time in the notation of scenarios",
     "results/values/money/ending.py:stored_failure": "a settlement's reason in a summary",
     "results/values/service/reasons.py:recorded_reason": "the cause of a period in a stored run",
-    "report/story/steps.py:_short": "a step's place in the loader's notation: FILE, line N",
+    "report/wording/outcome/steps.py:_short": "a step's place in the loader's notation",
     "results/values/summary.py:_with_subject": "the name of an expectation in a stored run",
 }
 """The only functions that may read text, each with the fixed text that it parses."""

@@ -15,8 +15,8 @@ from functools import lru_cache, partial
 from itertools import pairwise
 from typing import Final
 
-from chainsim.report.story.faults import EVENTS
-from chainsim.report.summary.lanes import ABSENCES
+from chainsim.report.wording.network.faults import EVENTS
+from chainsim.report.wording.summary.lanes import ABSENCES
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.values.spans import NEVER_US
 from chainsim.runs.build import Simulation

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from chainsim.dashboard.model.facts import RunInfo
-from chainsim.report.story.permissions import licence_template, seats_clause
+from chainsim.report.wording.network.permissions import licence_template, seats_clause
 from chainsim.results.values.highlights import LicenceChange, Reconfiguration
 from chainsim.support.text.prose import listed
 from chainsim.trace.records import Record

@@ -22,8 +22,8 @@ from chainsim.dashboard.model.programme import Register
 from chainsim.dashboard.model.prompt import Prompt
 from chainsim.dashboard.model.readings import Reading
 from chainsim.dashboard.model.view_model import ViewModel
-from chainsim.report.wording import verdict
-from chainsim.report.wording.fork import ForkAccount, account_of
+from chainsim.report.wording.network.fork import ForkAccount, account_of
+from chainsim.report.wording.outcome import verdict
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.service.censors import KeptOut
 from chainsim.results.judging.outcome import outcome_of

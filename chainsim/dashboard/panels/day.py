@@ -9,7 +9,7 @@ from chainsim.dashboard.model.market.wording import sales, totals
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.rows import Row, row, span, wrapped
 from chainsim.dashboard.sentences.wording import bar
-from chainsim.report.wording import credit as credit_wording
+from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.results.wording.settlements import rounded
 
 MIN_CHART_ROWS: Final = 3

@@ -12,7 +12,7 @@ from chainsim.dashboard.model.facts import PlannedFault
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.rows import Row, cells, row, span
 from chainsim.dashboard.panels.time_axis import TimeAxis
-from chainsim.report.story.faults import EVENTS
+from chainsim.report.wording.network.faults import EVENTS
 from chainsim.results.figures.highlights.fault_lines import until_restarts
 from chainsim.results.values.nodes import FaultLine
 from chainsim.results.values.spans import NEVER_US

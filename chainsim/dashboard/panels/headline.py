@@ -11,9 +11,9 @@ from chainsim.dashboard.model.readings import SERVICE
 from chainsim.dashboard.model.scene import Scene, Statement
 from chainsim.dashboard.panels.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.sentences import situation
-from chainsim.report.wording import credit as credit_wording
-from chainsim.report.wording import money as wording
-from chainsim.report.wording.fork import guilt
+from chainsim.report.wording.network.fork import guilt
+from chainsim.report.wording.settlements import credit as credit_wording
+from chainsim.report.wording.settlements import money as wording
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.totals import Column
 from chainsim.results.values.service.periods import LABELS, OUTAGE_STATES

@@ -15,7 +15,7 @@ from chainsim.dashboard.model.market.standing import waiting_state
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.rows import Row, Span, cells, row, span
 from chainsim.dashboard.sentences.wording import short_amount
-from chainsim.report.wording import money as amounts
+from chainsim.report.wording.settlements import money as amounts
 from chainsim.results.wording.settlements import rounded
 from scenarios.schema import LONG_RUN_US
 

@@ -10,7 +10,7 @@ from chainsim.dashboard.model.money import LedgerStatus, Money, SeriesStatus
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.programme import cap_gauge, licences
 from chainsim.dashboard.panels.rows import Row, cells, row, span
-from chainsim.report.wording import obligations as wording
+from chainsim.report.wording.settlements import obligations as wording
 from chainsim.results.values.money.obligations import BREACHES, FAILURES
 from chainsim.support.text.parties import labelled
 from chainsim.support.text.quantities import plural

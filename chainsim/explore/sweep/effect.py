@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
-from chainsim.report.wording import money as wording
+from chainsim.report.wording.settlements import money as wording
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.values.money.figures import money_figure
 from scenarios.tables.metrics import METRICS, MONEY_FIGURES

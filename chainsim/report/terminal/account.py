@@ -5,7 +5,7 @@ from __future__ import annotations
 import textwrap
 from typing import Final
 
-from chainsim.report.wording import schedule as wording
+from chainsim.report.wording.network import schedule as wording
 from chainsim.results.values.schedule import ScheduleRun
 
 MAX_BRIEF_LINES: Final = 160

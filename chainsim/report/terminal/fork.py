@@ -10,7 +10,7 @@ from rich.padding import Padding
 from rich.text import Text
 
 from chainsim.report.terminal.layout import grid
-from chainsim.report.wording.fork import ForkAccount
+from chainsim.report.wording.network.fork import ForkAccount
 
 
 def branches_view(account: ForkAccount, console: Console) -> RenderableType:

@@ -10,8 +10,8 @@ from rich.cells import cell_len
 from rich.console import Console
 from rich.text import Text
 
-from chainsim.report.summary.lanes import Lane, Timeline
 from chainsim.report.terminal.layout import shown_rows
+from chainsim.report.wording.summary.lanes import Lane, Timeline
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.summary import RunSummary
 

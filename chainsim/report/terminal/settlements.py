@@ -10,7 +10,7 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.report.terminal.layout import grid
-from chainsim.report.wording import money as wording
+from chainsim.report.wording.settlements import money as wording
 from chainsim.results.values.money.totals import COLUMNS, Line, Settlements
 
 STYLES: Final = {"failed": "red", "late": "yellow"}

@@ -10,13 +10,13 @@ from rich.console import Console, Group, RenderableType
 from rich.padding import Padding
 from rich.text import Text
 
-from chainsim.report.summary.overview import Overview
-from chainsim.report.summary.table import Row
 from chainsim.report.terminal.fork import branches_view
 from chainsim.report.terminal.lanes import timeline_lines
 from chainsim.report.terminal.layout import ASCII, UNICODE, shown_rows, verdict_line
 from chainsim.report.terminal.stall import observations
 from chainsim.report.terminal.tables import row_grid
+from chainsim.report.wording.summary.overview import Overview
+from chainsim.report.wording.summary.table import Row
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.quantities import plural
 

@@ -10,11 +10,6 @@ from rich.console import Console, Group, RenderableType
 from rich.rule import Rule
 from rich.text import Text
 
-from chainsim.report.summary import money_tables, network_tables
-from chainsim.report.summary.check_tables import check_table, expectation_table
-from chainsim.report.summary.log_delays import delay_lines
-from chainsim.report.summary.overview import Overview, overview_of
-from chainsim.report.summary.table import Row, Table
 from chainsim.report.terminal.account import account_lines, is_brief
 from chainsim.report.terminal.auction import auction_sections
 from chainsim.report.terminal.layout import ASCII, COLOURS, UNICODE, Marks, section, verdict_line
@@ -23,8 +18,13 @@ from chainsim.report.terminal.short_summary import ShortSummary
 from chainsim.report.terminal.tables import row_grid, table_section
 from chainsim.report.terminal.traffic import traffic_table
 from chainsim.report.wording.names import Ids, names_of
-from chainsim.report.wording.schedule import ending
-from chainsim.report.wording.verdict import counted, notes, verdict
+from chainsim.report.wording.network.schedule import ending
+from chainsim.report.wording.outcome.verdict import counted, notes, verdict
+from chainsim.report.wording.summary import money_tables, network_tables
+from chainsim.report.wording.summary.check_tables import check_table, expectation_table
+from chainsim.report.wording.summary.log_delays import delay_lines
+from chainsim.report.wording.summary.overview import Overview, overview_of
+from chainsim.report.wording.summary.table import Row, Table
 from chainsim.results.values.schedule import ScheduleRun
 from chainsim.results.values.summary import (
     RunSummary,

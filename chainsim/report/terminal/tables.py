@@ -9,8 +9,8 @@ from rich.console import Console, Group, RenderableType
 from rich.padding import Padding
 from rich.text import Text
 
-from chainsim.report.summary.table import Cell, Row, Style, Table
 from chainsim.report.terminal.layout import ASCII, UNICODE, grid, section
+from chainsim.report.wording.summary.table import Cell, Row, Style, Table
 
 STYLES: Final[dict[Style, str]] = {
     "": "",

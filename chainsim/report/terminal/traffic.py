@@ -9,13 +9,13 @@ from rich.columns import Columns
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.report.summary.queues import queue_rows
-from chainsim.report.summary.rows import figure_rows
 from chainsim.report.terminal.layout import (
     Marks,
     grid,
 )
-from chainsim.report.wording.verdict import RESOURCES
+from chainsim.report.wording.outcome.verdict import RESOURCES
+from chainsim.report.wording.summary.queues import queue_rows
+from chainsim.report.wording.summary.rows import figure_rows
 from chainsim.results.figures.measures import REASONS
 from chainsim.results.values.summary import (
     RunSummary,

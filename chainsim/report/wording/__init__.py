@@ -1,1 +1,1 @@
-"""Words and sentences that the terminal, the pages, the dashboard and studies share."""
+"""What is said of a run, in words that the terminal, pages, dashboard and studies share."""

@@ -7,8 +7,8 @@ from typing import Final, Literal
 
 import msgspec
 
-from chainsim.report.wording import money as wording
-from chainsim.report.wording import verdict
+from chainsim.report.wording.outcome import verdict
+from chainsim.report.wording.settlements import money as wording
 from chainsim.results.figures.harm.overrun import Overrun, overruns
 from chainsim.results.figures.harm.queued import Queued, queued
 from chainsim.results.figures.run_result import RunResult

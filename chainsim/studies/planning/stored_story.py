@@ -7,12 +7,12 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.report.story.parties import PartyTable, party_tables
-from chainsim.report.story.recovery import Recovery, interruptions
-from chainsim.report.summary.overview import overview_of
-from chainsim.report.summary.validator_rows import cut_off_by
-from chainsim.report.wording.fork import ForkAccount
 from chainsim.report.wording.names import names_of
+from chainsim.report.wording.network.fork import ForkAccount
+from chainsim.report.wording.outcome.recovery import Recovery, interruptions
+from chainsim.report.wording.settlements.parties import PartyTable, party_tables
+from chainsim.report.wording.summary.overview import overview_of
+from chainsim.report.wording.summary.validator_rows import cut_off_by
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.changes import Cause
 from chainsim.results.values.highlights import HeldBack, OrderFate, VerbBusiness

@@ -7,7 +7,7 @@ from copy import copy
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from chainsim.report.wording.settings import Settings
+from chainsim.report.wording.variants.settings import Settings
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.outages.planned import PlannedOutage, Target, read_outage
 from chainsim.studies.stress.outages.untried import Gap

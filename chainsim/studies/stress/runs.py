@@ -12,7 +12,7 @@ from typing import Final, TypeVar
 from msgspec.structs import replace
 
 from chainsim.explore.sweep.executors import LOCAL, OnFallback, workers
-from chainsim.report.wording.settings import Settings
+from chainsim.report.wording.variants.settings import Settings
 from chainsim.runs.baseline import SHARED
 from chainsim.studies.planning.variation import Point, RunRow, measure, require_small_grid
 from chainsim.studies.stress.journal import Journal

@@ -3,8 +3,8 @@
 import pytest
 
 from chainsim.dashboard.app import App
-from chainsim.report.summary.overview import overview_of
-from chainsim.report.wording.verdict import full_verdict
+from chainsim.report.wording.outcome.verdict import full_verdict
+from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.runs.build import build
 from tests.simulation.faults.two_sites import SECOND, run, scenario

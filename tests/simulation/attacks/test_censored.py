@@ -2,7 +2,7 @@
 
 import pytest
 
-from chainsim.report.wording.nodes import censorship
+from chainsim.report.wording.network.nodes import censorship
 from chainsim.results.values.nodes import Censored
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise

@@ -9,7 +9,7 @@ from chainsim.api.findings import Observer
 from chainsim.api.sweep_plan import Plan
 from chainsim.explore.sweep.strategies import STRATEGIES, Strategy
 from chainsim.explore.sweep.terminal import caveats, headline
-from chainsim.report.wording.verdict import full_verdict
+from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.runs import build, message_cap
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text

@@ -9,7 +9,7 @@ import msgspec
 import pytest
 
 import chainsim
-from chainsim.report.summary.network_tables import watcher_table
+from chainsim.report.wording.summary.network_tables import watcher_table
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs import recorded
 from chainsim.runs.build import Simulation, build

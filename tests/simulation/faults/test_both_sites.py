@@ -4,7 +4,7 @@ import pytest
 
 import chainsim
 from chainsim.dashboard.app import App
-from chainsim.report.summary.overview import overview_of
+from chainsim.report.wording.summary.overview import overview_of
 from chainsim.runs.build import build
 from chainsim.studies.stress.findings.verdicts import verdict_on
 from chainsim.studies.stress.outages.targets import selectors_of

@@ -9,7 +9,7 @@ import pytest
 import chainsim
 from chainsim.api.loading import load
 from chainsim.dashboard.app import App
-from chainsim.report.wording.verdict import headline
+from chainsim.report.wording.outcome.verdict import headline
 from chainsim.runs.build import build
 from nodes.ledger.values.records import Balance
 from tests.mutants.recovery import MUTANTS

@@ -2,9 +2,9 @@
 
 import pytest
 
-from chainsim.report.observed import observe
-from chainsim.report.story.alarms import alarms
-from chainsim.report.wording.fork import account_of
+from chainsim.report.replay.observed import observe
+from chainsim.report.wording.network.fork import account_of
+from chainsim.report.wording.outcome.alarms import alarms
 from chainsim.results.judging.outcome import outcome_of
 from scenarios.loader import load_text
 from tests.properties.voter_relations import PBFT, QBFT, RAFT, text_of

@@ -7,8 +7,8 @@ import datetime
 import pytest
 
 import chainsim
-from chainsim.report.wording.obligations import delays
-from chainsim.report.wording.verdict import full_verdict, verdict
+from chainsim.report.wording.outcome.verdict import full_verdict, verdict
+from chainsim.report.wording.settlements.obligations import delays
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise

@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from chainsim.report.wording.verdict import verdict
+from chainsim.report.wording.outcome.verdict import verdict
 from chainsim.results.values.service.periods import Period, Service, overlay
 from chainsim.results.values.service.reasons import Reason
 from chainsim.results.values.service.triggers import Trigger

@@ -6,7 +6,7 @@ import pytest
 
 import chainsim
 from chainsim.dashboard.app import App
-from chainsim.report.summary.overview import overview_of
+from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.service.periods import Absence
 from chainsim.results.values.service.triggers import Trigger

@@ -5,7 +5,7 @@ from rich.console import Console
 
 import chainsim as api
 from chainsim.explore.sweep.worst import worst_lines
-from chainsim.report.wording.verdict import verdict
+from chainsim.report.wording.outcome.verdict import verdict
 from chainsim.results.judging import remedy
 from chainsim.studies.stress.findings.notes import notes
 from chainsim.studies.stress.ranking import Ranking

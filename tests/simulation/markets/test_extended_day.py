@@ -7,7 +7,7 @@ from datetime import date
 import msgspec
 import pytest
 
-from chainsim.report.wording.extension import describe
+from chainsim.report.wording.settlements.extension import describe
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.money.totals import Settlements
 from chainsim.runs.build import build

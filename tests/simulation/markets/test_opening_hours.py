@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from chainsim.chain.export.tables import write_tables
 from chainsim.dashboard.app import App
-from chainsim.report.wording.verdict import verdict
+from chainsim.report.wording.outcome.verdict import verdict
 from chainsim.results.values.summary import RunSummary
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime

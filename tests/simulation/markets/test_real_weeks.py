@@ -8,9 +8,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import chainsim
-from chainsim.report.outages import days_with_outages
-from chainsim.report.wording import obligations as wording
-from chainsim.report.wording.verdict import full_verdict
+from chainsim.report.pages.outages import days_with_outages
+from chainsim.report.wording.outcome.verdict import full_verdict
+from chainsim.report.wording.settlements import obligations as wording
 from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.calendar.timetable import timetable_of

@@ -6,7 +6,7 @@ import pytest
 
 import chainsim
 from chainsim.cli import main
-from chainsim.report.wording import money as wording
+from chainsim.report.wording.settlements import money as wording
 from chainsim.results.values.money.figures import money_figure
 from chainsim.support.exit_codes import Refused
 from tests.unit.cli.stress_market import MARKET

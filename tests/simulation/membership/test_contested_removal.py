@@ -3,8 +3,8 @@
 import pytest
 
 import chainsim
-from chainsim.report.summary.network_tables import fault_table
-from chainsim.report.wording.nodes import what_each_did
+from chainsim.report.wording.network.nodes import what_each_did
+from chainsim.report.wording.summary.network_tables import fault_table
 from scenarios.plan.submissions import plan_of
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import told

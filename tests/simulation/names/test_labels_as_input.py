@@ -7,7 +7,7 @@ import pytest
 
 import chainsim as api
 from chainsim.dashboard.app import App
-from chainsim.report.summary.rows import GAP, figure_rows
+from chainsim.report.wording.summary.rows import GAP, figure_rows
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import CheckFailed, NoVerdict, WrongUse, cluster
 from scenarios.converting.limits import read_limit

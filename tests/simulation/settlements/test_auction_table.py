@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.report.wording.verdict import full_verdict
+from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.results.values.money.market import Auction
 from chainsim.runs.recorded import run_recorded
 from tests.simulation.stories.money_stories import auction, bid, story

@@ -13,7 +13,7 @@ import pytest
 
 import chainsim
 from chainsim.cli import main
-from chainsim.report.wording import credit as credit_wording
+from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.results.judging import remedy
 from chainsim.results.values.money.credit import CreditDay, credit_totals
 from chainsim.results.values.money.figures import money_figure

@@ -9,8 +9,8 @@ import pytest
 
 import chainsim
 from chainsim.dashboard.app import App
-from chainsim.report.wording import remedy as remedy_wording
-from chainsim.report.wording import verdict as closing
+from chainsim.report.wording.outcome import verdict as closing
+from chainsim.report.wording.variants import remedy as remedy_wording
 from chainsim.results.judging import remedy
 from chainsim.results.values.money.totals import TotalHarm
 from scenarios.loader import load

@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 import chainsim
-from chainsim.report.curve import curve_figure
+from chainsim.report.drawing.curve import curve_figure
 from chainsim.results.values.money.totals import Settlements
 from chainsim.runs.baseline import BESIDE
 from tests.unit.cli.stress_market import MARKET, RATE

@@ -3,7 +3,7 @@
 import pytest
 
 import chainsim
-from chainsim.report.wording.verdict import full_verdict
+from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.runs.baseline import BESIDE
 from tests.simulation.markets.euro_market import AUCTION, MARKET, OFFER, QUORUM, TRADE, pay, step
 

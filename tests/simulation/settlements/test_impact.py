@@ -5,8 +5,8 @@ from collections import Counter
 import pytest
 
 import chainsim
-from chainsim.report.wording import money as wording
-from chainsim.report.wording.verdict import full_verdict
+from chainsim.report.wording.outcome.verdict import full_verdict
+from chainsim.report.wording.settlements import money as wording
 from chainsim.runs.baseline import BESIDE
 from tests.cases import sized
 from tests.simulation.markets import euro_market

@@ -14,8 +14,8 @@ from chainsim.api.ledger_tables import Ledger
 from chainsim.chain.entries import read_chain
 from chainsim.chain.export.beancount import journal
 from chainsim.chain.export.tables import write_tables
-from chainsim.report.observed import observe
-from chainsim.report.page import page
+from chainsim.report.pages.page import page
+from chainsim.report.replay.observed import observe
 from chainsim.report.terminal.summary import print_summary
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import RunSummary, from_json, to_json

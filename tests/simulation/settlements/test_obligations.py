@@ -11,8 +11,8 @@ import pytest
 
 from chainsim.chain.export.tables import write_tables
 from chainsim.dashboard.app import App
-from chainsim.report.wording.money import failed
-from chainsim.report.wording.verdict import verdict
+from chainsim.report.wording.outcome.verdict import verdict
+from chainsim.report.wording.settlements.money import failed
 from chainsim.results.history.receipts import receipts_of
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import from_json, to_json

@@ -4,10 +4,10 @@ import pytest
 from rich.console import Console
 
 import chainsim
-from chainsim.report.tables import figure_names
+from chainsim.report.pages.tables import figure_names
 from chainsim.report.terminal.timeline import loads
 from chainsim.report.terminal.timeline_chart import timeline
-from chainsim.report.wording.obligations import result
+from chainsim.report.wording.settlements.obligations import result
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load_text
 from tests.unit.cli.printed import full

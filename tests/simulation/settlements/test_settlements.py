@@ -5,7 +5,7 @@ from datetime import date
 import pytest
 
 import chainsim
-from chainsim.report.wording.verdict import MAX_PHRASES, full_verdict, headline, verdict
+from chainsim.report.wording.outcome.verdict import MAX_PHRASES, full_verdict, headline, verdict
 from chainsim.results.tables.settlements.rows import requested
 from chainsim.results.wording import changes as wording
 from chainsim.runs.build import build

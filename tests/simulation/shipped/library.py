@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from chainsim.api.chains import verify_folder
-from chainsim.report.wording.money import defaulted
+from chainsim.report.wording.settlements.money import defaulted
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import RunSummary
 from scenarios import loader

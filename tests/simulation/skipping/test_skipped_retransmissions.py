@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks.liveness.diagnosis import Failure
-from chainsim.report.workload import Workload
+from chainsim.report.replay.workload import Workload
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MessageMoved, Repeated

@@ -9,8 +9,8 @@ import pytest
 from msgspec.structs import replace
 from rich.console import Console
 
-from chainsim.report.story.grounds import ledger_reason
 from chainsim.report.terminal.summary import print_summary
+from chainsim.report.wording.settlements.grounds import ledger_reason
 from chainsim.runs.build import build
 from chainsim.runs.live_verbs import LiveVerbs
 from chainsim.runs.recorded import summarise

@@ -7,7 +7,7 @@ import tomllib
 import pytest
 
 import chainsim
-from chainsim.report.observed import recorded_requests
+from chainsim.report.replay.observed import recorded_requests
 from chainsim.results.figures.money.running import RunningTable
 from chainsim.results.figures.money.totals import condense
 from chainsim.runs.build import build

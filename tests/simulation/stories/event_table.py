@@ -1,7 +1,7 @@
 """Reads the table of business events."""
 
-from chainsim.report.story.events import event_rows
 from chainsim.report.wording.names import Names, party_names
+from chainsim.report.wording.summary.events import event_rows
 
 
 def rows(summary, scenario=None):

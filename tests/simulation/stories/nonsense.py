@@ -92,8 +92,8 @@ def numbers(value: Any, path: str = "") -> Iterator[tuple[str, int]]:
 
 def facts_of(text: str) -> dict[str, Any]:
     """Run a scenario; return its closing line as ``words``, and all that words must not decide."""
-    from chainsim.report.tables import key_figures
-    from chainsim.report.wording.verdict import verdict
+    from chainsim.report.pages.tables import key_figures
+    from chainsim.report.wording.outcome.verdict import verdict
     from chainsim.runs.build import build
     from chainsim.runs.recorded import summarise
     from scenarios.loader import load_text

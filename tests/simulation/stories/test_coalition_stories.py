@@ -2,8 +2,8 @@
 
 import pytest
 
-from chainsim.report.wording.changes import headline
-from chainsim.report.wording.nodes import what_each_did
+from chainsim.report.wording.network.nodes import what_each_did
+from chainsim.report.wording.settlements.changes import headline
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text

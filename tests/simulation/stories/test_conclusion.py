@@ -5,12 +5,12 @@ import re
 import pytest
 
 import chainsim as api
-from chainsim.report.story.result_line import result_line
-from chainsim.report.story.steps import failed_steps
-from chainsim.report.summary.overview import overview_of
-from chainsim.report.wording import verdict as verdicts
 from chainsim.report.wording.names import Names
-from chainsim.report.wording.verdict import full_verdict, verdict
+from chainsim.report.wording.outcome import verdict as verdicts
+from chainsim.report.wording.outcome.steps import failed_steps
+from chainsim.report.wording.outcome.verdict import full_verdict, verdict
+from chainsim.report.wording.story.result_line import result_line
+from chainsim.report.wording.summary.overview import overview_of
 from scenarios.loader import load_text
 from tests.simulation.studies.estimated import estimate
 from tests.unit.cli.printed import brief_words, told

@@ -10,10 +10,10 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.dashboard.app import App
-from chainsim.report.summary.network_tables import fault_table
-from chainsim.report.summary.overview import overview_of
-from chainsim.report.summary.table import Row
-from chainsim.report.wording.nodes import what_each_did
+from chainsim.report.wording.network.nodes import what_each_did
+from chainsim.report.wording.summary.network_tables import fault_table
+from chainsim.report.wording.summary.overview import overview_of
+from chainsim.report.wording.summary.table import Row
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import RunSummary, from_json, to_json
 from chainsim.runs.build import build

@@ -9,8 +9,8 @@ from msgspec.structs import replace
 from rich.console import Console
 
 import chainsim
-from chainsim.report.story.events import MAX_ROWS
 from chainsim.report.terminal.summary import print_summary
+from chainsim.report.wording.summary.events import MAX_ROWS
 from chainsim.results.figures.highlights.acts import MAX_ALIKE
 from tests.simulation.stories.event_table import events, rows
 from tests.unit.chain.browse.market import market

@@ -3,8 +3,8 @@
 import pytest
 
 import chainsim as api
-from chainsim.report.compared_money import effect_of
-from chainsim.report.wording.verdict import verdict
+from chainsim.report.comparison.compared_money import effect_of
+from chainsim.report.wording.outcome.verdict import verdict
 from tests.unit.cli.printed import brief_words, told
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]

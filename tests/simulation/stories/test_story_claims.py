@@ -5,9 +5,9 @@ import re
 import pytest
 
 import chainsim
-from chainsim.report.story.result_line import result_line
-from chainsim.report.summary.overview import overview_of
-from chainsim.report.wording.verdict import full_verdict
+from chainsim.report.wording.outcome.verdict import full_verdict
+from chainsim.report.wording.story.result_line import result_line
+from chainsim.report.wording.summary.overview import overview_of
 from chainsim.runs.baseline import BESIDE
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import brief_words, told

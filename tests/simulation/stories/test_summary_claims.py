@@ -8,8 +8,8 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 import chainsim as api
-from chainsim.report.story.result_line import REASONS, result_line
-from chainsim.report.wording.verdict import full_verdict
+from chainsim.report.wording.outcome.verdict import full_verdict
+from chainsim.report.wording.story.result_line import REASONS, result_line
 from chainsim.results.values.outcome import Concern
 from scenarios.loader import load_text
 from tests.unit.cli.printed import brief_words, fits_one_screen, invoke

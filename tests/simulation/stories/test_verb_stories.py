@@ -6,8 +6,8 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim
-from chainsim.report.summary.money_tables import objective_table
-from chainsim.report.summary.overview import overview_of
+from chainsim.report.wording.summary.money_tables import objective_table
+from chainsim.report.wording.summary.overview import overview_of
 from chainsim.runs.baseline import BESIDE
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise

@@ -9,10 +9,10 @@ from rich.console import Console
 from chainsim.cli.variation_table import tables
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.scene import statements
-from chainsim.report.summary.queues import queue_rows
 from chainsim.report.terminal.summary import print_summary
-from chainsim.report.wording import money as wording
-from chainsim.report.wording.verdict import full_verdict, verdict
+from chainsim.report.wording.outcome.verdict import full_verdict, verdict
+from chainsim.report.wording.settlements import money as wording
+from chainsim.report.wording.summary.queues import queue_rows
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import from_json, to_json
 from chainsim.runs.build import build

@@ -8,8 +8,8 @@ from click.testing import CliRunner
 from rich.console import Console
 
 from chainsim.cli.group import cli
-from chainsim.report.summary.overview import overview_of
 from chainsim.report.terminal.summary import print_summary
+from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.values.summary import RunSummary
 from scenarios.schema import Scenario
 

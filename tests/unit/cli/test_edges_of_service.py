@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from chainsim import run
-from chainsim.report.tables import key_figures
+from chainsim.report.pages.tables import key_figures
 from scenarios.loader import load_text, resolved_toml
 
 pytestmark = pytest.mark.slow

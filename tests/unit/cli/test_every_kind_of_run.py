@@ -15,7 +15,7 @@ import pytest
 import chainsim as api
 from chainsim.cli.group import COMMANDS
 from chainsim.protocols.external import ChildFailure, commands
-from chainsim.report.observed import read_summary
+from chainsim.report.replay.observed import read_summary
 from chainsim.results.values.summary import Ending
 from chainsim.simulation.status import WorldKind
 from chainsim.testing import cluster
@@ -186,7 +186,9 @@ def _little_work() -> Iterator[None]:
     """Give up a stuck run early, and draw charts without rendering their files."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("chainsim.protocols.protocol_run.replay.HEALTHY_EVENTS", 100)
-        patch.setattr("chainsim.report.figure_files.write", lambda _figure, path: path.touch())
+        patch.setattr(
+            "chainsim.report.drawing.figure_files.write", lambda _figure, path: path.touch()
+        )
         yield
 
 

@@ -63,7 +63,7 @@ def test_untrusted_text_is_sanitised_in_terminal_html_and_csv(
 
 @pytest.mark.slow
 def test_chart_labels_have_no_control_characters() -> None:
-    from chainsim.report.figure_files import literal  # the quick tests have no Matplotlib
+    from chainsim.report.drawing.figure_files import literal  # the quick tests have no Matplotlib
 
     assert literal(TITLE) == SHOWN
     encoded = json.dumps([TITLE, "a\\b\\u001b\r\n"], ensure_ascii=False)

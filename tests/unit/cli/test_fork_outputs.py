@@ -15,8 +15,8 @@ from rich.console import Console
 from chainsim import run, testing
 from chainsim.api.results import Run
 from chainsim.examples.two_phase import TwoPhase
-from chainsim.report.summary.overview import overview_of
 from chainsim.report.terminal.summary import print_summary
+from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.values.summary import RunSummary, from_json
 from tests.simulation.attacks.forks import forgetting, forked
 from tests.unit.cli.conftest import Chainsim

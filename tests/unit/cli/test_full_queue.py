@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from chainsim.checks.money import queues as queue_check
-from chainsim.report.wording.verdict import verdict
+from chainsim.report.wording.outcome.verdict import verdict
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from nodes.ledger.queues import queue_rules

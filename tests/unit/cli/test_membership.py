@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
-from chainsim.report.differences import compare
+from chainsim.report.comparison.differences import compare
 from chainsim.report.terminal.summary import print_summary
-from chainsim.report.wording.nodes import came_and_went
+from chainsim.report.wording.network.nodes import came_and_went
 from chainsim.results.figures.validators.seats import terms
 from chainsim.results.values.summary import RunSummary, Term
 from chainsim.runs.recorded import run_recorded

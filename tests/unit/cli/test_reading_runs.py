@@ -36,7 +36,7 @@ CRASH_ONLY = {
 @pytest.fixture(autouse=True)
 def _no_rendering(monkeypatch):
     """Charts are drawn from the run, but not rendered, which reads nothing more of it."""
-    monkeypatch.setattr("chainsim.report.figure_files.svg", lambda _figure: "")
+    monkeypatch.setattr("chainsim.report.drawing.figure_files.svg", lambda _figure: "")
 
 
 @pytest.fixture

@@ -51,7 +51,7 @@ UNWANTED = {
     "run SCENARIO": (
         *OTHER_USES,
         *RARE_PARTS,
-        "chainsim.report.page",
+        "chainsim.report.pages.page",
         "chainsim.protocols.protocol_run",
     ),
     "show @last": (

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 import chainsim as api
 from chainsim.dashboard.model.money import LedgerStatus, ledger_status
 from chainsim.explore.shrink.listing import step_lines
-from chainsim.report.ledger import measures
+from chainsim.report.pages.ledger import measures
 from nodes.ledger.execution import Ledger
 from nodes.ledger.transactions import decode
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml

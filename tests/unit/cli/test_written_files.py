@@ -7,7 +7,7 @@ from pathlib import Path
 import matplotlib
 import pytest
 
-from chainsim.report import slides
+from chainsim.report.exports import slides
 from chainsim.runs import new_folder
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load_text

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from chainsim.report.observed import Observed, observe
+from chainsim.report.replay.observed import Observed, observe
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
@@ -125,7 +125,7 @@ def observed(folder: Path) -> Observed:
 def html(observed: Observed) -> str:
     """The HTML report of the shared run."""
     pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
-    from chainsim.report.page import page
+    from chainsim.report.pages.page import page
 
     return page(observed)
 
@@ -133,5 +133,5 @@ def html(observed: Observed) -> str:
 @pytest.fixture
 def no_figures(monkeypatch: pytest.MonkeyPatch) -> None:
     """For tests of a page's text: figures are made but not serialised, which takes longest."""
-    pages = pytest.importorskip("chainsim.report.page", reason="Bokeh draws the report")
+    pages = pytest.importorskip("chainsim.report.pages.page", reason="Bokeh draws the report")
     monkeypatch.setattr(pages, "_document", lambda _: ({}, {}))

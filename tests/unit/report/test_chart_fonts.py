@@ -7,8 +7,8 @@ import pytest
 from matplotlib import font_manager
 from matplotlib.figure import Figure
 
-from chainsim.report.chart_fonts import reporting_missing
-from chainsim.report.figure_files import svg
+from chainsim.report.drawing.chart_fonts import reporting_missing
+from chainsim.report.drawing.figure_files import svg
 
 pytestmark = pytest.mark.slow
 

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.report.observed import Observed, observe
-from chainsim.report.wording.nodes import came_and_went
+from chainsim.report.replay.observed import Observed, observe
+from chainsim.report.wording.network.nodes import came_and_went
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load
 
@@ -37,8 +37,8 @@ def test_the_diagram_highlights_the_lane_of_the_current_proposer_across_epochs(
     changing: Observed,
 ) -> None:
     pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
-    from chainsim.report.backdrop import lanes_of
-    from chainsim.report.spacetime import diagram
+    from chainsim.report.pages.backdrop import lanes_of
+    from chainsim.report.pages.spacetime import diagram
 
     lanes = lanes_of(changing)
     band = diagram(changing).model.select_one({"name": "primaries"}).data_source.data
@@ -57,7 +57,7 @@ def test_the_diagram_highlights_the_lane_of_the_current_proposer_across_epochs(
 @pytest.mark.usefixtures("no_figures")
 def test_the_page_shows_when_validators_joined_and_left(changing: Observed) -> None:
     pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
-    from chainsim.report.page import page
+    from chainsim.report.pages.page import page
 
     html = page(changing)
     _, left, _, _, joined = changing.summary.nodes

@@ -5,8 +5,8 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 import chainsim as api
-from chainsim.report.compared_halts import changed_halts, halt_sentences
-from chainsim.report.comparison_words import change_between, in_words
+from chainsim.report.comparison.compared_halts import changed_halts, halt_sentences
+from chainsim.report.comparison.comparison_words import change_between, in_words
 from chainsim.results.values.money.totals import Line, Sum
 from chainsim.results.values.service.periods import Outage, Period
 from chainsim.support.text.moments import Clock

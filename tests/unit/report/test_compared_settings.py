@@ -2,9 +2,9 @@
 
 import pytest
 
-from chainsim.report.compared_settings import ABSENT, aligned, describe, edits_of
-from chainsim.report.differences import _flat
-from chainsim.report.wording.settings import Settings
+from chainsim.report.comparison.compared_settings import ABSENT, aligned, describe, edits_of
+from chainsim.report.comparison.differences import _flat
+from chainsim.report.wording.variants.settings import Settings
 from chainsim.support.text.moments import clock_of
 from scenarios.loader import load_text
 from tests.unit.cli.stress_market import MARKET

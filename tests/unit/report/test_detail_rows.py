@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from chainsim.report.summary.overview import overview_of
+from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.values.highlights import Attack, Highlights
 from chainsim.results.values.summary import RunSummary
 from tests.unit.report.summaries import FORKED, PASSED, QUIET, check

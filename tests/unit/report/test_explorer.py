@@ -9,8 +9,8 @@ import msgspec
 import pytest
 
 from chainsim.api.browsing import chain_of_run
-from chainsim.report import explorer
-from chainsim.report.observed import Observed
+from chainsim.report.pages import explorer
+from chainsim.report.replay.observed import Observed
 from tests.stored.runs import BOND_FORK, GRIDLOCK, RUNS
 from tests.unit.report.conftest import recorded
 from tests.unit.report.explorer import explorer_agrees, explorer_in, with_refusal
@@ -45,7 +45,7 @@ def test_a_selection_keeps_the_refused_and_the_slowest_and_says_so(
 def test_a_report_of_a_damaged_chain_has_a_note_for_an_explorer(
     observed: Observed, tmp_path: Path
 ) -> None:
-    from chainsim.report.page import page
+    from chainsim.report.pages.page import page
 
     copy = shutil.copytree(observed.folder, tmp_path / "run")
     (copy / "chain.sqlite").write_bytes(b"damaged")

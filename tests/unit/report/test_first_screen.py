@@ -9,13 +9,13 @@ import pytest
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.report.money import money_table
-from chainsim.report.observed import Observed, observe
-from chainsim.report.summary.money_tables import change_tables
-from chainsim.report.summary.network_tables import service_table
-from chainsim.report.summary.overview import overview_of
-from chainsim.report.tables import figures, key_figures
+from chainsim.report.pages.money import money_table
+from chainsim.report.pages.tables import figures, key_figures
+from chainsim.report.replay.observed import Observed, observe
 from chainsim.report.wording.names import city_name
+from chainsim.report.wording.summary.money_tables import change_tables
+from chainsim.report.wording.summary.network_tables import service_table
+from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.values.changes import Cause, ChangedBalance, Changes, Cost
 from chainsim.results.values.money.totals import Line, Settlements, Sum, Usage
 from chainsim.results.values.service.periods import ClientDowntime, Period
@@ -348,7 +348,7 @@ def test_summary_gives_the_money_that_remained_open(tmp_path: Path) -> None:
 
 @pytest.mark.usefixtures("no_figures")
 def test_a_validator_that_was_stopped_cleanly_is_not_called_down(market: Observed) -> None:
-    from chainsim.report.page import page
+    from chainsim.report.pages.page import page
 
     nodes = tuple(replace(it, up=False, standing="stopped") for it in market.summary.nodes)
     html = page(replace(market, summary=replace(market.summary, nodes=nodes)))
@@ -367,7 +367,7 @@ def test_a_coupon_that_no_step_pays_is_not_blamed_on_the_outage(
 
 @pytest.mark.usefixtures("no_figures")
 def test_first_screen_shows_the_title_the_money_and_html_escaped_names(market: Observed) -> None:
-    from chainsim.report.page import page
+    from chainsim.report.pages.page import page
 
     html = page(market)
     opening = Reader(html).ids["answer"]
@@ -383,7 +383,7 @@ def test_first_screen_shows_the_title_the_money_and_html_escaped_names(market: O
 
 @pytest.mark.usefixtures("no_figures")
 def test_changes_caused_by_faults_are_listed_and_totalled_for_each_party(tmp_path: Path) -> None:
-    from chainsim.report.page import page
+    from chainsim.report.pages.page import page
 
     settings = ("duration=8s", "expect.beside=undisturbed", "expect.liveness=ignore")
     observed = run(tmp_path, MARKET.replace(', until = "6s"', ""), *settings)
@@ -398,7 +398,7 @@ def test_changes_caused_by_faults_are_listed_and_totalled_for_each_party(tmp_pat
 
 
 def test_the_chart_of_a_market_with_opening_hours_can_be_serialised(market: Observed) -> None:
-    pages = pytest.importorskip("chainsim.report.page", reason="Bokeh draws the report")
+    pages = pytest.importorskip("chainsim.report.pages.page", reason="Bokeh draws the report")
     numpy = pytest.importorskip("numpy")
     document, _ = pages._document({"waits": pages.charts.waits(market)})
     assert "market closed" in pages.embedded(document)
@@ -447,7 +447,7 @@ def test_the_summary_names_each_client_that_was_down(market: Observed) -> None:
 
 
 def test_the_chart_skips_the_night_unless_a_fault_begins_in_it(market: Observed) -> None:
-    charts = pytest.importorskip("chainsim.report.charts", reason="Bokeh draws the report")
+    charts = pytest.importorskip("chainsim.report.pages.charts", reason="Bokeh draws the report")
     assert 2.5 < charts.waits(market).x_range.start < 3, "the market opens at 3 s"
     early = replace(market.summary.faults[0], from_us=1_000_000)
     night = replace(market, summary=replace(market.summary, faults=(early,)))

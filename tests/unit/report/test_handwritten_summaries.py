@@ -7,9 +7,9 @@ import re
 import pytest
 from msgspec.structs import replace
 
-from chainsim.report.plain_words import ASSUMED, LASTING, SUDDEN, longest_wait
-from chainsim.report.story.alarms import BROKEN, STALLS, holdings
-from chainsim.report.summary.overview import overview_of
+from chainsim.report.wording.outcome.alarms import BROKEN, STALLS, holdings
+from chainsim.report.wording.outcome.plain_words import ASSUMED, LASTING, SUDDEN, longest_wait
+from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.values.summary import (
     CheckLine,
     ExpectationLine,

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.report import observed as observing
-from chainsim.report import recording
-from chainsim.report.observed import Diverged, Observed, observe
+from chainsim.report.replay import observed as observing
+from chainsim.report.replay import recording
+from chainsim.report.replay.observed import Diverged, Observed, observe
 from scenarios.loader import load
 from tests.unit.cli.printed import told
 
@@ -42,7 +42,7 @@ def test_large_run_has_all_its_timelines_but_only_its_first_messages(folder, obs
 
 @pytest.mark.usefixtures("no_figures")
 def test_page_of_a_large_run_says_what_it_lacks_and_claims_no_divergence(folder) -> None:
-    from chainsim.report.page import page
+    from chainsim.report.pages.page import page
 
     text = page(observed_again(folder))
     assert "its replay stops after 3 requests" in text

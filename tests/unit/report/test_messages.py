@@ -6,7 +6,7 @@ from collections import Counter
 
 import pytest
 
-from chainsim.report.messages import BEFORE_US, NEAR_US, MessageLog, shown
+from chainsim.report.replay.messages import BEFORE_US, NEAR_US, MessageLog, shown
 from chainsim.trace.records import MessageMoved
 from consensus.messages import Batch, Commit, CommitCertificate, Prepare, PrePrepare, Request
 

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from chainsim.report import ledger
-from chainsim.report.observed import Diverged, NoSummary, Observed, Stopped, observe
-from chainsim.report.workload import Workload
+from chainsim.report.pages import ledger
+from chainsim.report.replay.observed import Diverged, NoSummary, Observed, Stopped, observe
+from chainsim.report.replay.workload import Workload
 from chainsim.runs.recorded import run_recorded
 from chainsim.simulation.status import Progress
 from chainsim.support.exit_codes import Interrupted

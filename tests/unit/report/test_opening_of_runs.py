@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from chainsim.report.comparison_words import in_words
+from chainsim.report.comparison.comparison_words import in_words
 from chainsim.report.wording.names import Names
 from chainsim.results.values.money.market import Auction, AuctionRow, LateBid, Settlement
 from tests.unit.cli.printed import full, told

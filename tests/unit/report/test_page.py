@@ -13,9 +13,9 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.report.messages import BUDGET, MessageLog
-from chainsim.report.observed import Observed, observe
-from chainsim.report.summary.overview import overview_of
+from chainsim.report.replay.messages import BUDGET, MessageLog
+from chainsim.report.replay.observed import Observed, observe
+from chainsim.report.wording.summary.overview import overview_of
 from chainsim.trace.records import MessageMoved
 from consensus.messages import Commit
 from scenarios.loader import load_text, resolved_toml
@@ -67,7 +67,7 @@ def test_the_page_shows_each_declared_figure_under_its_labels(
 def test_a_new_figure_needs_only_its_declaration(
     observed: Observed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from chainsim.report.page import page
+    from chainsim.report.pages.page import page
 
     monkeypatch.setitem(METRICS, "nap", Metric("duration", "", label="nap"))
     summary = msgspec.structs.replace(observed.summary, figures={"nap": 10**6}, at_least=("nap",))
@@ -109,7 +109,9 @@ def test_the_page_opens_with_the_terminals_summary(reader: Reader, observed: Obs
 
 
 def test_the_diagram_opens_at_the_first_fault_and_not_at_a_view_change(observed: Observed) -> None:
-    spacetime = pytest.importorskip("chainsim.report.spacetime", reason="Bokeh draws the report")
+    spacetime = pytest.importorskip(
+        "chainsim.report.pages.spacetime", reason="Bokeh draws the report"
+    )
     start, end = spacetime.diagram(observed).window
     assert 0.45 < start < observed.summary.faults[0].from_us / 1e6 < end
 
@@ -158,7 +160,7 @@ def test_a_report_page_with_the_maximum_number_of_messages_stays_below_5_mb(
     observed: Observed,
 ) -> None:
     """Uses the maximum number of messages, all distinct and incompressible."""
-    from chainsim.report.page import page
+    from chainsim.report.pages.page import page
 
     log = MessageLog()
     for number in range(BUDGET):
@@ -176,7 +178,7 @@ def test_a_report_page_with_the_maximum_number_of_messages_stays_below_5_mb(
 def test_message_contents_over_the_size_limit_are_omitted_with_a_note(
     observed: Observed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from chainsim.report import page as pages
+    from chainsim.report.pages import page as pages
 
     monkeypatch.setattr(pages, "CONTENTS_BYTES", 20_000)
     html = pages.page(observed)
@@ -193,7 +195,7 @@ def test_message_contents_over_the_size_limit_are_omitted_with_a_note(
 
 @pytest.mark.usefixtures("no_figures")
 def test_a_qbft_page_uses_qbft_terms(tmp_path: Path) -> None:
-    pages = pytest.importorskip("chainsim.report.page", reason="Bokeh draws the report")
+    pages = pytest.importorskip("chainsim.report.pages.page", reason="Bokeh draws the report")
     settings = ("consensus.protocol=qbft", "title=Nobody leads for long", "expect.min_height=1")
     scenario = load_text(scenario_text(), overrides=settings)
     text = Reader(pages.page(observe(scenario, recorded(tmp_path, scenario)))).ids

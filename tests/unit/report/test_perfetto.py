@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from chainsim.report.observed import Observed
-from chainsim.report.perfetto import CPU, FAULTS, PROTOCOL, TRACKS, VIEW, trace
+from chainsim.report.exports.perfetto import CPU, FAULTS, PROTOCOL, TRACKS, VIEW, trace
+from chainsim.report.replay.observed import Observed
 
 pytestmark = pytest.mark.slow
 

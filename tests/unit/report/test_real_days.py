@@ -7,7 +7,7 @@ import re
 import pytest
 from msgspec.structs import replace
 
-from chainsim.report.observed import Observed, observe
+from chainsim.report.replay.observed import Observed, observe
 from scenarios.loader import load_text
 from tests.unit.report.conftest import HOLIDAY, recorded
 from tests.unit.report.reader import Reader
@@ -27,7 +27,7 @@ def outage(tmp_path_factory: pytest.TempPathFactory) -> Observed:
 
 @pytest.fixture(scope="module")
 def html(outage: Observed) -> str:
-    from chainsim.report.page import page
+    from chainsim.report.pages.page import page
 
     return page(outage)
 
@@ -58,7 +58,7 @@ def test_tables_give_clock_times_client_names_and_observers(html: str) -> None:
 
 
 def test_waits_chart_shows_the_longest_wait_and_marks_the_outage(outage: Observed) -> None:
-    from chainsim.report.charts import waits
+    from chainsim.report.pages.charts import waits
 
     chart = waits(outage)
     data = {it.label.value: it.renderers[0].data_source.data for it in chart.legend[0].items}
@@ -73,7 +73,7 @@ def test_the_diagram_keeps_all_blocks_of_a_long_idle_run(outage: Observed) -> No
 
 
 def test_slides_label_time_with_dates_past_the_weekend(outage: Observed) -> None:
-    from chainsim.report import slides
+    from chainsim.report.exports import slides
 
     axis = slides.charts([slides.read_run(outage.folder, "")])[0].figure.axes[0].xaxis
     labels = [label.get_text() for label in axis.get_ticklabels()]
@@ -83,7 +83,7 @@ def test_slides_label_time_with_dates_past_the_weekend(outage: Observed) -> None
 def test_slide_axis_labels_stay_round_times_when_days_open_half_a_second_late(
     outage: Observed,
 ) -> None:
-    from chainsim.report import slides
+    from chainsim.report.exports import slides
 
     run = slides.read_run(outage.folder, "")
     clock = replace(run.summary.clock, openings_us=(500_000,))

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from chainsim.report import slides
-from chainsim.report.slides import Run, read_run
+from chainsim.report.exports import slides
+from chainsim.report.exports.slides import Run, read_run
 from chainsim.results.values.summary import Finality
 from chainsim.support.text.quantities import seconds
 

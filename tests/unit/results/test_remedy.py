@@ -2,7 +2,7 @@
 
 import pytest
 
-from chainsim.report.wording.remedy import clauses, losses
+from chainsim.report.wording.variants.remedy import clauses, losses
 from chainsim.results.judging.remedy import average, judge
 from chainsim.results.values.money.totals import TotalHarm
 from chainsim.support.text.scales import spoken

@@ -2,8 +2,8 @@
 
 import pytest
 
-from chainsim.report.wording.setting_values import distinct_words
-from chainsim.report.wording.settings import Settings
+from chainsim.report.wording.variants.setting_values import distinct_words
+from chainsim.report.wording.variants.settings import Settings
 from chainsim.support.text.moments import clock_of
 from scenarios.loader import load_text
 from scenarios.syntax.overrides import parse_value

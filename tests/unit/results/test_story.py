@@ -5,12 +5,12 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 import chainsim
-from chainsim.report.money import money_table
-from chainsim.report.story.parties import party_tables
-from chainsim.report.summary.money_tables import objective_table
-from chainsim.report.summary.overview import overview_of
-from chainsim.report.wording import money as wording
+from chainsim.report.pages.money import money_table
 from chainsim.report.wording.names import Names
+from chainsim.report.wording.settlements import money as wording
+from chainsim.report.wording.settlements.parties import party_tables
+from chainsim.report.wording.summary.money_tables import objective_table
+from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.figures.money.totals import MAX_PARTIES
 from chainsim.results.values.money.totals import Line, Settlements, Sum, Usage
 from chainsim.results.values.service.periods import Period

@@ -6,8 +6,8 @@ import pytest
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.report.summary.overview import overview_of
-from chainsim.report.wording.verdict import full_verdict
+from chainsim.report.wording.outcome.verdict import full_verdict
+from chainsim.report.wording.summary.overview import overview_of
 from chainsim.runs.baseline import BESIDE
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise

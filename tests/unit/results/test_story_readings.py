@@ -5,7 +5,7 @@ import re
 import pytest
 from msgspec.structs import replace
 
-from chainsim.report.summary.overview import overview_of
+from chainsim.report.wording.summary.overview import overview_of
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load

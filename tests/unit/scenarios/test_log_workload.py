@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 import chainsim
 from chainsim.explore.shrink.passes import drop_workload
-from chainsim.report.summary.log_delays import delay_lines
+from chainsim.report.wording.summary.log_delays import delay_lines
 from chainsim.results.history import final_state
 from chainsim.results.tables.log_table import log_lines
 from chainsim.runs.build import build

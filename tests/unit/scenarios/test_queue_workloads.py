@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from chainsim.report.summary.queues import queue_rows
+from chainsim.report.wording.summary.queues import queue_rows
 from chainsim.results.figures.money.queues import QueueMeter
 from chainsim.results.values.money.market import Liquidity, QueueLine, Queues
 from nodes.ledger.succession import opening_balances

@@ -8,8 +8,8 @@ from typing import Final
 from chainsim.dashboard.model.market.items import Item, by_asset
 from chainsim.dashboard.model.market.reader import Market
 from chainsim.dashboard.model.market.standing import State
-from chainsim.report.wording import money as wording
-from chainsim.report.wording import obligations as row_wording
+from chainsim.report.wording.settlements import money as wording
+from chainsim.report.wording.settlements import obligations as row_wording
 from chainsim.results.figures.money.subjects import summarise
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.wording.settlements import LABELS as OUTCOME_LABELS

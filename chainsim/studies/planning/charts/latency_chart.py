@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from matplotlib.figure import Figure
 
-from chainsim.report.figure_files import literal
+from chainsim.report.drawing.figure_files import literal
 from chainsim.studies.planning.medians import by_point, is_behind, median_figure, median_served
 from chainsim.studies.planning.setting_labels import headings, labels
 from chainsim.studies.planning.variation import Point, RunRow

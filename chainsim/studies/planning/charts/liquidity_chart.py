@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from matplotlib.figure import Figure
 
-from chainsim.report.figure_files import literal
+from chainsim.report.drawing.figure_files import literal
 from chainsim.results.values.measured import Measured
 from chainsim.studies.planning.medians import by_point, median_figure
 from chainsim.studies.planning.setting_labels import headings, labels

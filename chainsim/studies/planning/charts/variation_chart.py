@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from matplotlib.figure import Figure
 
-from chainsim.report.figure_files import literal, own_settings, write
+from chainsim.report.drawing.figure_files import literal, own_settings, write
 from chainsim.studies.planning.charts.latency_chart import plot_latency, rate_label
 from chainsim.studies.planning.charts.liquidity_chart import plot_liquidity
 from chainsim.studies.planning.medians import (

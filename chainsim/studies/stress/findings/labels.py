@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from chainsim.report.wording.names import city_name
-from chainsim.report.wording.setting_values import distinct_words
-from chainsim.report.wording.settings import Settings, noun
+from chainsim.report.wording.variants.setting_values import distinct_words
+from chainsim.report.wording.variants.settings import Settings, noun
 from chainsim.studies.planning import setting_labels
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.outages.planned import DAY_PATH

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from chainsim.report.wording import money as wording
+from chainsim.report.wording.settlements import money as wording
 from chainsim.results.values.outcome import Tone
 from chainsim.studies.planning.money import Money
 from chainsim.studies.planning.variation import RunRow

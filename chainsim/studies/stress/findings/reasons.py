@@ -8,8 +8,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.report.story.business import NOUNS, counted
-from chainsim.report.story.grounds import ledger_reason
+from chainsim.report.wording.business import NOUNS, counted
+from chainsim.report.wording.settlements.grounds import ledger_reason
 from chainsim.results.values.money.obligations import Kind
 from chainsim.results.values.money.setbacks import Parties, Setback
 from chainsim.results.wording.changes import brief_cause, entry_failure

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.report.wording.settings import Value
+from chainsim.report.wording.variants.settings import Value
 from chainsim.results.judging import remedy
 from chainsim.results.judging.remedy import Harm, Judgement
 from chainsim.results.values.money.totals import TotalHarm

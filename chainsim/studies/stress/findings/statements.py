@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from chainsim.report.wording.money import waits
-from chainsim.report.wording.obligations import hours
+from chainsim.report.wording.settlements.money import waits
+from chainsim.report.wording.settlements.obligations import hours
 from chainsim.results.values.money.totals import HoldUp
 from chainsim.studies.stress.findings import reasons
 from chainsim.studies.stress.findings.remedies import HALT_US

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from chainsim.report.wording.settings import noun
+from chainsim.report.wording.variants.settings import noun
 from chainsim.studies.planning.money import HARM
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.labels import Axes, cases, labels, other_settings

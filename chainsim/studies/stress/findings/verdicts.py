@@ -7,7 +7,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.report.wording import remedy as remedy_wording
+from chainsim.report.wording.variants import remedy as remedy_wording
 from chainsim.results.judging import remedy
 from chainsim.results.judging.remedy import Harm, Judgement, Shift
 from chainsim.studies.planning.money import Money

@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from chainsim.report.wording.names import city_name, own_system
-from chainsim.report.wording.setting_values import standby_site
-from chainsim.report.wording.settings import Settings
+from chainsim.report.wording.variants.setting_values import standby_site
+from chainsim.report.wording.variants.settings import Settings
 from chainsim.studies.stress.findings.reasons import MAX_NAMES
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import long_duration, plural

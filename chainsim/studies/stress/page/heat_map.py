@@ -16,7 +16,7 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Rectangle
 from matplotlib.ticker import FuncFormatter, NullFormatter
 
-from chainsim.report.figure_files import literal, own_settings, write
+from chainsim.report.drawing.figure_files import literal, own_settings, write
 from chainsim.results.values.measured import FORMATS
 from chainsim.studies.planning.money import HARM
 from chainsim.studies.planning.variation import RunRow

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 from typing import Final
 
-from chainsim.report.plain_words import ASSUMED
 from chainsim.report.wording.names import city_name
+from chainsim.report.wording.outcome.plain_words import ASSUMED
 from chainsim.studies.planning.variation import Point
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.labels import Axes, cases, labels, other_settings

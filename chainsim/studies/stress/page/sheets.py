@@ -8,10 +8,10 @@ from typing import Final, NamedTuple
 from markupsafe import Markup
 
 from chainsim import __version__
-from chainsim.report.curve import curve_figure
-from chainsim.report.story.recovery import Recovery
-from chainsim.report.templates import environment
-from chainsim.report.wording import remedy as remedy_wording
+from chainsim.report.drawing.curve import curve_figure
+from chainsim.report.drawing.templates import environment
+from chainsim.report.wording.outcome.recovery import Recovery
+from chainsim.report.wording.variants import remedy as remedy_wording
 from chainsim.results.judging import remedy
 from chainsim.studies.planning.money import Money
 from chainsim.studies.planning.stored_story import StoredStory

@@ -4,7 +4,7 @@ import msgspec
 import pytest
 
 import chainsim
-from chainsim.report import ledger
+from chainsim.report.pages import ledger
 from tests.simulation.stories.event_table import events
 from tests.unit.chain.browse.market import market, sent
 from tests.unit.cli.printed import told

@@ -19,10 +19,10 @@ from chainsim.chain.database import opened
 from chainsim.chain.origin import read_origin
 from chainsim.chain.state import read_state
 from chainsim.dashboard.app import App
-from chainsim.report import ledger
-from chainsim.report.story.events import event_rows
-from chainsim.report.summary.overview import overview_of
+from chainsim.report.pages import ledger
 from chainsim.report.wording.names import names_of
+from chainsim.report.wording.summary.events import event_rows
+from chainsim.report.wording.summary.overview import overview_of
 from chainsim.support.text.holder_limits import excess
 from chainsim.testing import Cluster
 from nodes.ledger.store import kinds

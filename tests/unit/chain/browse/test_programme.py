@@ -12,7 +12,7 @@ import chainsim
 from chainsim.api.chains import block_source
 from chainsim.chain.walk import Walk
 from chainsim.cli.export import command as export
-from chainsim.report import ledger
+from chainsim.report.pages import ledger
 from chainsim.support.text.transactions import stored_transaction
 from chainsim.testing import Cluster
 from nodes.ledger.compliance.programme import reserve

@@ -19,7 +19,7 @@ from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.protocols.external import commands, setting
-from chainsim.report.messages import MessageLog, shown
+from chainsim.report.replay.messages import MessageLog, shown
 from chainsim.runs.build import build
 from chainsim.support import wall_clock
 from chainsim.support.stopping import Abandoned

@@ -10,7 +10,7 @@ import pytest
 from chainsim.checks import CheckResult
 from chainsim.dashboard.app import App
 from chainsim.protocols.external import commands
-from chainsim.report.timeline import Timeline
+from chainsim.report.replay.timeline import Timeline
 from chainsim.results.history.run_history import History
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder

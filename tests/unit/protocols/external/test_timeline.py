@@ -19,8 +19,8 @@ from chainsim.protocols.external.replica import ExternalReplica
 from chainsim.protocols.timeline import collector
 from chainsim.protocols.timeline.selection import Filter, select
 from chainsim.protocols.timeline.steps import Item, TimelineStep
-from chainsim.report.backdrop import lanes_of
-from chainsim.report.observed import observe
+from chainsim.report.pages.backdrop import lanes_of
+from chainsim.report.replay.observed import observe
 from chainsim.runs.build import build
 from chainsim.runs.recorded import run_recorded
 from chainsim.trace.recorder import Recorder

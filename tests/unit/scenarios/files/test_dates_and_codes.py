@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from chainsim.report.wording.settings import Settings
+from chainsim.report.wording.variants.settings import Settings
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.syntax.toml_writer import inline
 from scenarios.writing.scenario_toml import written

@@ -13,7 +13,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import chainsim
-from chainsim.report.wording.verdict import full_verdict
+from chainsim.report.wording.outcome.verdict import full_verdict
 from scenarios.loader import ScenarioErrors
 from tests.reach import must_reach, reached
 from tests.unit.scenarios.imported_tables import CLEAN, LOG, WORD, loaded, meaning

@@ -8,8 +8,8 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 import chainsim as api
-from chainsim.report.summary.overview import overview_of
-from chainsim.report.wording.settings import Settings
+from chainsim.report.wording.summary.overview import overview_of
+from chainsim.report.wording.variants.settings import Settings
 from chainsim.results.values.money.totals import Impact
 from chainsim.studies.planning.stored_story import stored_story
 from chainsim.studies.stress.findings.analysis import Analysis

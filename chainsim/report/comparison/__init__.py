@@ -1,0 +1,1 @@
+"""Compares recorded runs: their settings, their outcomes and their money."""

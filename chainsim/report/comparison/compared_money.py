@@ -1,0 +1,182 @@
+"""Says what failed or was late in each compared run, and whether a change helped."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+import msgspec
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.report.comparison.compared_halts import Halt, changed_halts
+from chainsim.report.wording.outcome.recovery import interruptions
+from chainsim.report.wording.settlements import credit as credit_wording
+from chainsim.report.wording.settlements import money as wording
+from chainsim.report.wording.variants import remedy as remedy_wording
+from chainsim.results.figures.legacy import recorded_harm
+from chainsim.results.judging import remedy
+from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.judging.remedy import Harm, Judgement
+from chainsim.results.values.money.totals import Column, Settlements
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.settlements import rounded
+from chainsim.support.text.prose import listed, sentences
+from nodes.ledger.values.codes import E_FROZEN
+from scenarios.tables.metrics import ESCAPED
+
+HARMS: Final[tuple[Column, ...]] = ("failed", "late", "open")
+
+
+class Effect(msgspec.Struct, frozen=True, kw_only=True):
+    """The effect of new settings. Each pair has the run before it, and the run after it."""
+
+    judgement: Judgement
+    harm: tuple[Harm, Harm]
+    without_faults: tuple[Harm, Harm]
+    halts: tuple[Halt, ...]
+
+
+def effect_of(before: RunSummary, after: RunSummary) -> Effect:
+    """Judges a run that repeats another with other settings."""
+    harm = (_total_harm(before), _total_harm(after))
+    runs = before, after
+    if all(harm):
+        old, new = like_harms([before.money, after.money])
+        harm = old or harm[0], new or harm[1]
+    may_hide_escape = any(run.faults and ESCAPED not in run.figures for run in runs)
+    if may_hide_escape and any(run.money.escapes for run in runs):
+        # The same value may have escaped in the run that was not compared with its baseline.
+        harm = ((), ())
+    halts: tuple[Halt, ...] = ()
+    if _knows_halts(before) and _knows_halts(after):
+        halts = changed_halts(interruptions(before), interruptions(after))
+    return Effect(
+        judgement=remedy.judge(*harm),
+        harm=harm,
+        without_faults=(_without_faults(before), _without_faults(after)),
+        halts=halts,
+    )
+
+
+def like_harms(runs: Sequence[Settlements]) -> list[Harm]:
+    """The runs' total harm by one rule. Releases up to 0.11.0 recorded none without the blocked
+    rows, so the same freeze would look like a gain in a later run."""
+    for money in runs:
+        # Before 0.11.0, only the code of a refusal shows an order.
+        has_orders = any(each.order or each.code == E_FROZEN for each in money.setbacks or ())
+        if has_orders and not any(harm.unblocked for harm in money.total_harm):
+            return [[replace(harm, unblocked=UNSET) for harm in run.total_harm] for run in runs]
+    return [money.total_harm for money in runs]
+
+
+def _is_sound(run: RunSummary) -> bool:
+    """Whether a run reached its end on a ledger that can be trusted. A halt for good violates
+    liveness, but that is the very harm which a remedy is to remove."""
+    return not run.is_cut_short and "safety" not in outcome_of(run).violated
+
+
+def _knows_halts(run: RunSummary) -> bool:
+    return _is_sound(run) and bool(run.service.periods) and not run.service.unknown_us
+
+
+def _total_harm(run: RunSummary) -> Harm:
+    if not (_is_sound(run) and run.money.totals):
+        return ()
+    return run.money.total_harm or recorded_harm(run.money)
+
+
+def _without_faults(run: RunSummary) -> Harm:
+    return run.money.baseline_harm if run.faults else _total_harm(run)
+
+
+def has_like_money(summaries: Sequence[RunSummary]) -> bool:
+    """Whether the runs' totals count the same kinds of settlement, so that they can be compared."""
+    return len({run.money.source for run in summaries if run.has_assets}) <= 1
+
+
+def money_result(
+    names: Sequence[str], summaries: Sequence[RunSummary], effect: Effect | None
+) -> str:
+    """The verdict on a change, or else each run's harm; empty if nothing was due."""
+    if not has_like_money(summaries):
+        limits = (wording.SOURCES[run.money.source] for run in summaries)
+        name, limit = next(pair for pair in zip(names, limits, strict=True) if pair[1])
+        return f"Money is not compared with {name}: {limit}."
+    if not any(run.money.totals for run in summaries):
+        return ""
+    breaches = list(map(_breaches, summaries))
+    clauses = []
+    if effect and all(effect.harm):
+        judgement = effect.judgement
+        if any(breaches) or judgement.improved or judgement.worsened or judgement.overnight:
+            show = _amounts(summaries)
+            clauses = [*remedy_wording.clauses(judgement, show), *_other_business(effect, show)]
+    has_debt = any("overnight" in outcome_of(run).concerns for run in summaries)
+    if not any(breaches) and (clauses or not has_debt):
+        clauses.append(f"nothing failed or was late in {'any' if names[2:] else 'either'} run")
+    elif all(own == breaches[0] for own in breaches) and len(set(map(_harm, summaries))) == 1:
+        clauses.append(f"in {'all' if names[2:] else 'both'} runs, {_harm(summaries[0])}")
+    elif clauses:
+        for name, run in zip(names, summaries, strict=True):
+            if blocked := wording.blocked(run.money):
+                clauses.append(f"in {name}, {blocked}")
+    if clauses:
+        return sentences(clauses)
+    return " ".join(f"{name}: {_harm(run)}." for name, run in zip(names, summaries, strict=True))
+
+
+def _breaches(run: RunSummary) -> dict[str, object]:
+    parts = {line.asset: list(map(line.part, HARMS)) for line in run.money.totals}
+    return {asset: own for asset, own in parts.items() if any(own)}
+
+
+def _harm(run: RunSummary) -> str:
+    parts = wording.failed, wording.late, wording.still_open, wording.blocked
+    phrases = (phrase(run.money) for phrase in parts)
+    harm = "; ".join(filter(None, phrases)) or "nothing failed or was late"
+    return "; ".join(
+        filter(None, (wording.escaped(run.money), harm, credit_wording.overnight(run.money)))
+    )
+
+
+def _amounts(summaries: Sequence[RunSummary]) -> remedy_wording.ShowAmount:
+    """Formats each asset by a run that has it, and so knows its unit."""
+    knowing = {line.asset: run for run in summaries for line in run.money.totals}
+    return lambda minor, asset: rounded(knowing.get(asset, summaries[0]).money, minor, asset)
+
+
+def _other_business(effect: Effect, show: remedy_wording.ShowAmount) -> Iterator[str]:
+    """Warns if another value was due, because leaving a payment out also reduces the harm."""
+    old, new = ({part.asset: part.value_due for part in harm} for harm in effect.harm)
+    for asset in effect.judgement.assets:
+        before = old.get(asset, 0)
+        after = new.get(asset, 0)
+        if abs(after - before) > remedy.TOLERANCE * min(before, after):
+            yield f"the value due also changed, from {show(before, asset)} to {show(after, asset)}"
+            return
+
+
+def losses_without_faults(
+    names: Sequence[str], summaries: Sequence[RunSummary], effect: Effect
+) -> str:
+    """Each setting's losses without faults; empty if the runs have no faults, or no harm at all."""
+    show = _amounts(summaries)
+    has_harm = any(
+        remedy_wording.losses(harm, show) for harm in (*effect.harm, *effect.without_faults)
+    )
+    if not (has_harm and any(run.faults for run in summaries)):
+        return ""
+    losses = {}
+    for name, harm in zip(names, effect.without_faults, strict=True):
+        if harm:
+            losses[name] = remedy_wording.losses(harm, show) or "nothing unsettled or late"
+    if all(effect.without_faults) and len(set(losses.values())) == 1:
+        return f"Without faults, both settings have {losses[names[0]]}."
+    clauses = [f"without faults, {name} has {loss}" for name, loss in losses.items()]
+    if unknown := [name for name in names if name not in losses]:
+        runs = listed(unknown) if losses else "both"
+        clauses.append(
+            f'to see the harm without faults, run {runs} again with expect.beside = "undisturbed"'
+        )
+    return sentences(clauses)

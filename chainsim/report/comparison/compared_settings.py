@@ -1,0 +1,174 @@
+"""Finds what was removed, added and changed between the scenarios of compared runs.
+
+Removing a fault shifts the later ones, so positions don't identify faults. Two faults are the same
+if they have the same kind and targets; workloads and validators go by their kind and id.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from contextlib import suppress
+from itertools import product
+from typing import Final, NamedTuple
+
+from chainsim.report.wording.variants.settings import Settings, targets_of
+from chainsim.support.text.prose import first_few, listed
+from scenarios.syntax.raw import Raw
+from scenarios.values.units import UnitError, parse_duration
+
+ABSENT: Final = "(none)"
+"""Placeholder for a value that a run lacks."""
+
+MAX_SETTINGS: Final = 2
+"""Number of differing settings that are named; the rest are counted."""
+
+CAPTIONS: Final = ("name", "title", "description")
+"""The settings that have no effect on a run."""
+
+MATCHED: Final = ("faults", "workload", "validators", "observers")
+"""The arrays whose entries are matched between runs."""
+
+_FIELD_OF_ENTRY: Final = re.compile(rf"((?:{'|'.join(MATCHED)})\[\d+\])\.(.*)")
+
+Setting = tuple[str, ...]
+"""A path, followed by its value in each run."""
+
+
+def aligned(documents: Sequence[Raw]) -> list[Raw]:
+    """Copies of scenario documents in which matching entries have the same position. The entries
+    of the first keep theirs, added ones follow, and None stands for a missing one."""
+    copies = [dict(document) for document in documents]
+    for array in MATCHED:
+        lists = [document.get(array, []) for document in documents]
+        if not all(map(_is_array_of_tables, lists)):
+            continue
+        known: list[Raw] = []
+        orders = [_place(entries, known, is_fault=array == "faults") for entries in lists]
+        shared = set(orders[0]).intersection(*orders)
+        # The order decides who leads first and what is drawn, so a new one must not be hidden.
+        is_reordered = len({tuple(filter(shared.__contains__, order)) for order in orders}) > 1
+        for copy, entries, order in zip(copies, lists, orders, strict=True):
+            by_place = dict(zip(order, entries, strict=True))
+            copy[array] = [by_place.get(place) for place in range(len(known))]
+            if is_reordered:
+                copy[f"order_of_{array}"] = ", ".join(str(place + 1) for place in order)
+    return [*copies]
+
+
+def _is_array_of_tables(value: object) -> bool:
+    return isinstance(value, list) and all(isinstance(entry, dict) for entry in value)
+
+
+def _place(entries: Sequence[Raw], known: list[Raw], *, is_fault: bool) -> list[int]:
+    """The position of each entry's match in ``known``. An entry without one is appended to it."""
+    candidates = []
+    identities = [
+        enumerate([_identity(entry, is_fault) for entry in side]) for side in (entries, known)
+    ]
+    for (index, identity), (place, other) in product(*identities):
+        if identity == other:
+            candidates.append((_distance(entries[index], known[place]), index, place))
+    # One target may fail several times. The closest pairs go first, so that an unchanged fault
+    # is never taken for another one that moved.
+    places: dict[int, int] = {}
+    for _, index, place in sorted(candidates):
+        if index not in places and place not in places.values():
+            places[index] = place
+    for index, entry in enumerate(entries):
+        if index not in places:
+            places[index] = len(known)
+            known.append(entry)
+    return [places[index] for index in range(len(entries))]
+
+
+def _identity(entry: Raw, is_fault: bool) -> object:
+    return entry.get("kind"), entry.get("id"), targets_of(entry) if is_fault else None
+
+
+def _distance(entry: Raw, other: Raw) -> tuple[int, int]:
+    """The time between the starts of two entries, and the number of fields that differ."""
+    apart_us = 0
+    with suppress(UnitError):
+        apart_us = parse_duration(entry.get("at", "0s")) - parse_duration(other.get("at", "0s"))
+    return abs(apart_us), sum(entry.get(name) != other.get(name) for name in {*entry, *other})
+
+
+class Edits(NamedTuple):
+    """The differences between aligned scenarios."""
+
+    entries: dict[str, tuple[bool, ...]]
+    """By the path of each entry that some run lacks, whether each run has it."""
+    settings: list[Setting]
+    """The other differences."""
+
+    @property
+    def parts(self) -> set[str]:
+        """The paths of what differs; an entry stands for all its fields."""
+        return {*self.entries, *(_split(path)[0] for path, *_ in self.settings)}
+
+
+def edits_of(settings: Sequence[Setting]) -> Edits:
+    """Sorts the differing settings into whole entries and single values."""
+    entries = {}
+    for path, *texts in settings:
+        entry, field = _split(path)
+        if field in ("kind", "id"):  # matched entries share these, so a run lacks this one
+            entries[entry] = tuple(text != ABSENT for text in texts)
+    rest = [setting for setting in settings if _split(setting[0])[0] not in (*entries, *CAPTIONS)]
+    return Edits(entries, rest)
+
+
+def _split(path: str) -> tuple[str, str]:
+    """The entry and the field of a path; outside the matched arrays, the field is empty."""
+    match = _FIELD_OF_ENTRY.fullmatch(path)
+    return (match[1], match[2]) if match else (path, "")
+
+
+def describe(
+    edits: Edits, names: Sequence[str], wordings: Sequence[Settings], *, is_change: bool
+) -> list[str]:
+    """Sentences without their full stops. ``is_change`` says that the second of two runs repeats
+    the first with other settings."""
+    groups: dict[str, list[str]] = {}
+    for path, is_in_run in edits.entries.items():
+        if is_change:
+            heading = "Removed:" if is_in_run[0] else "Added:"
+        else:
+            owners = [name for name, has_entry in zip(names, is_in_run, strict=True) if has_entry]
+            heading = f"Only in {listed(owners)}:"
+        groups.setdefault(heading, []).append(wordings[is_in_run.index(True)].entry(path))
+    lines = [f"{heading} {'; '.join(first_few(own))}" for heading, own in groups.items()]
+
+    settings = [setting for setting in edits.settings if not _is_same_moment(setting, wordings)]
+    if not (lines or settings):
+        settings = edits.settings
+    words = [_setting(own, wordings, is_change=is_change) for own in settings[: MAX_SETTINGS + 1]]
+    if len(settings) > len(words):
+        words[MAX_SETTINGS:] = [f"{len(settings) - MAX_SETTINGS:,} more settings"]
+    if words:
+        lines.append(f"{'Changed:' if is_change else 'The runs differ in'} {listed(words)}")
+    return lines
+
+
+def _is_same_moment(setting: Setting, wordings: Sequence[Settings]) -> bool:
+    """Whether a setting is the same clock time in all runs. ``15h`` and 15:00 are half a second
+    apart if the first day opens at 0.5 s, but the user has moved nothing."""
+    path, *texts = setting
+    if not all(own.is_clock_time(path) for own in wordings):
+        return False
+    return len({own.value(path, text) for own, text in zip(wordings, texts, strict=True)}) == 1
+
+
+def _setting(setting: Setting, wordings: Sequence[Settings], *, is_change: bool) -> str:
+    path, *texts = setting
+    runs = list(zip(wordings, texts, strict=True))
+    name, *others = {own.name(path) for own, text in runs if text != ABSENT}
+    if others:  # the runs have different entries in this place
+        name = Settings().name(path)
+    values = ["none" if text == ABSENT else own.value(path, text) for own, text in runs]
+    if len(set(values)) < len(set(texts)):
+        values = texts
+    return f"the {name} " + (
+        f"from {' to '.join(values)}" if is_change else f"({' / '.join(values)})"
+    )

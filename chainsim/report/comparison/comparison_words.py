@@ -1,0 +1,149 @@
+"""Describes in plain language how runs differ in outcome and in settings."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from chainsim.report.comparison.compared_halts import halt_sentences
+from chainsim.report.comparison.compared_money import (
+    Effect,
+    effect_of,
+    has_like_money,
+    losses_without_faults,
+    money_result,
+)
+from chainsim.report.comparison.compared_settings import (
+    MAX_SETTINGS,
+    Edits,
+    Setting,
+    describe,
+    edits_of,
+)
+from chainsim.report.wording.names import Names
+from chainsim.report.wording.outcome.alarms import holdings
+from chainsim.report.wording.outcome.plain_words import plain
+from chainsim.report.wording.outcome.verdict import verdict
+from chainsim.report.wording.summary.overview import overview_of
+from chainsim.report.wording.variants.settings import Settings
+from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.branches import headline, scope
+from chainsim.support.text.prose import MAX_NAMED, sentences
+from scenarios.syntax.overrides import parse_path
+from scenarios.tables.metrics import METRICS
+
+BESIDE_MONEY: Final = ("time_down", "longest_wait")
+"""The only figures that the opening mentions if money was due."""
+
+ALIKE_US: Final = 100_000
+"""Users don't notice smaller differences between durations."""
+
+YARDSTICKS: Final = frozenset({"duration", "currencies", "fx_fixes", "per_usd", "pkr_per_usd"})
+"""The settings that change how harm is measured. An earlier end or a lower rate is no remedy."""
+
+
+def change_between(summaries: Sequence[RunSummary], settings: Sequence[Setting]) -> Effect | None:
+    """The effect of the changed ``settings``; None unless there are two runs, of which the second
+    repeats the first with other settings."""
+    edits = edits_of(settings)
+    if len(summaries) != 2 or not edits.parts or not _is_related(summaries, edits):
+        return None
+    if len({(run.seed, run.version, run.world) for run in summaries}) > 1:
+        return None
+    if any(YARDSTICKS.intersection(parse_path(path) or ()) for path, *_ in edits.settings):
+        return None
+    return effect_of(*summaries)
+
+
+def _is_related(summaries: Sequence[RunSummary], edits: Edits) -> bool:
+    return len({run.scenario for run in summaries}) == 1 or len(edits.parts) <= MAX_SETTINGS + 1
+
+
+def in_words(
+    names: Sequence[str],
+    summaries: Sequence[RunSummary],
+    settings: Sequence[Setting],
+    wordings: Sequence[Settings] = (),
+    effect: Effect | None = None,
+) -> str:
+    """Tells the result in money, the differing settings, their effect and the openings, in a line
+    each."""
+    wordings = wordings or [Settings()] * len(names)
+    edits = edits_of(settings)
+    is_change = effect is not None
+    money = money_result(names, summaries, effect)
+    lines = [
+        f"{name}: {headline(run.fork)}, and its figures were measured {scope(run.fork)}."
+        for name, run in zip(names, summaries, strict=True)
+        if run.fork
+    ]
+    lines.append(money)
+    if _is_related(summaries, edits):
+        changes = describe(edits, names, wordings, is_change=is_change)
+        lines.append(sentences(changes or [_same_settings(summaries)]))
+        if effect:
+            lines.append(sentences(halt_sentences(effect.halts, summaries[0].clock)))
+            lines.append(losses_without_faults(names, summaries, effect))
+        lines += _openings(names, summaries, wordings, is_change=is_change)
+    else:
+        lines.append("These are runs of different scenarios.")
+    if contrasts := list(_contrasts(summaries)):
+        runs = zip(names, *contrasts, strict=True)
+        lines.append("; ".join(f"{name}: {', '.join(own)}" for name, *own in runs) + ".")
+    elif not money:
+        lines.append("Users were served alike.")
+    return "\n".join(filter(None, lines))
+
+
+def _openings(
+    names: Sequence[str],
+    summaries: Sequence[RunSummary],
+    wordings: Sequence[Settings],
+    *,
+    is_change: bool,
+) -> Iterator[str]:
+    """Yields the opening and the faults of the first run and, after a change, of the second."""
+    for place in range(2 if is_change else 1):
+        summary = summaries[place]
+        if summary.schedule:  # an opening is about faults, service and ledgers, which it lacks
+            yield f"{names[place]}: {sentences(['the protocol ran alone', verdict(summary)])}"
+            continue
+        if summary.effective_faults or is_change:
+            overview = overview_of(summary, names=Names(summary, wordings[place].parties))
+            faults = overview.timeline.fault_texts(MAX_NAMED) if overview.timeline else ()
+            listing = f" Faults: {'; '.join(faults)}." if faults else ""
+            yield f"{names[place]}: {overview.opening}{listing}"
+
+
+def _safety(summary: RunSummary) -> str:
+    return (
+        "safety was violated"
+        if "safety" in outcome_of(summary).violated
+        else "no check of safety failed"
+    )
+
+
+def _contrasts(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
+    """For each aspect in which the runs differ (holdings, or a figure that all recorded),
+    yields one phrase per run. A violation of safety is mentioned even if all runs have it."""
+    is_like = has_like_money(summaries) and not any(it.money.count("failed") for it in summaries)
+    states = [holdings(it) if it.has_assets else _safety(it) for it in summaries]
+    is_unsafe = any("safety" in outcome_of(it).violated for it in summaries)
+    if is_unsafe or (is_like and len(set(states)) > 1):
+        yield states
+    measured = [summary.measured for summary in summaries]
+    has_money = any(run.money.totals for run in summaries)
+    for name in BESIDE_MONEY if has_money else METRICS:
+        metric = METRICS[name]
+        if metric.plain and all(name in own for own in measured):
+            figures = [own[name] for own in measured]
+            spread = max(it.value for it in figures) - min(it.value for it in figures)
+            if len({*map(str, figures)}) > 1 and (metric.unit != "duration" or spread >= ALIKE_US):
+                yield [f"{run.measured[name]} {plain(run, name)}" for run in summaries]
+
+
+def _same_settings(summaries: Sequence[RunSummary]) -> str:
+    if len({summary.version for summary in summaries}) > 1:
+        return "Different versions of chainsim ran the same scenario"
+    return "The same scenario was run"

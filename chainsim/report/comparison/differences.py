@@ -1,0 +1,367 @@
+"""Compares two or more recorded runs.
+
+It reads the files of the runs (summary, scenario, trace) and executes nothing. Values that depend
+on the machine (wall time, folder) are ignored. Two runs of the same scenario are also compared
+milestone by milestone, up to the first difference.
+"""
+
+from __future__ import annotations
+
+import tomllib
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from itertools import product, zip_longest
+from pathlib import Path
+from typing import Any, Final
+
+import msgspec
+
+from chainsim.report.comparison import compared_amounts
+from chainsim.report.comparison.compared_money import Effect, has_like_money, like_harms
+from chainsim.report.comparison.compared_settings import ABSENT, aligned
+from chainsim.report.comparison.comparison_words import change_between, in_words
+from chainsim.report.replay.observed import read_summary
+from chainsim.report.wording.network.fork import side
+from chainsim.report.wording.network.nodes import came_and_went
+from chainsim.report.wording.settlements import credit as credit_wording
+from chainsim.report.wording.settlements import money as wording
+from chainsim.report.wording.variants.settings import Settings
+from chainsim.results.judging import remedy
+from chainsim.results.storage import run_folder
+from chainsim.results.values.measured import FORMATS
+from chainsim.results.values.money.totals import Line, TotalHarm
+from chainsim.results.values.summary import RunSummary
+from chainsim.runs.replay import Difference, milestones, record_text
+from chainsim.support.text.amounts import Units
+from chainsim.support.text.quantities import long_duration, seconds
+from scenarios.tables.metrics import METRICS
+
+ITEM_KEYS: Final = ("kind", "series", "reference", "debtor", "creditor", "bid")
+"""The fields that identify an obligation, auction, bid or log row in a list of the settlement."""
+NOT_LATE: Final = "settled, not late"
+"""Replaces "on time" in the name of a row, unless all its settlements had a deadline."""
+MONEY: Final = "money"
+"""The section with the totals of the table of settlements."""
+
+
+class ComparedRow(msgspec.Struct, frozen=True):
+    """One compared quantity, with its value in each run."""
+
+    section: str
+    name: str
+    values: tuple[str, ...]
+    change: str = ""
+    """The difference from the first run to the second, if exactly two numbers are compared."""
+    readable: tuple[str, ...] = ()
+    """The values with separators and units, if ``values`` are raw fields for ``--json``."""
+
+    @property
+    def shown(self) -> tuple[str, ...]:
+        """The values for people."""
+        return self.readable or self.values
+
+    @property
+    def equal(self) -> bool:
+        """Whether the value is the same in all runs."""
+        return len(frozenset(self.values)) == 1
+
+    @property
+    def itemises_money(self) -> bool:
+        """Whether the row is a detail of what the section ``MONEY`` sums up."""
+        is_detail = self.name.startswith(("obligations.", "value_date."))
+        return self.section == "settlement" and is_detail
+
+
+class Divergence(msgspec.Struct, frozen=True):
+    """The first trace event at which a run differs from the first compared run, if any."""
+
+    run: str
+    difference: Difference | None
+    compared: int
+    """Number of equal milestones before the difference."""
+
+
+class Comparison(msgspec.Struct, frozen=True):
+    """The result of comparing runs, including the rows that are equal."""
+
+    runs: tuple[str, ...]
+    rows: tuple[ComparedRow, ...]
+    partings: tuple[Divergence, ...]
+    words: str = ""
+    """Plain-language summary; empty for equal runs in which no money failed or was late."""
+    title: str = ""
+    effect: Effect | None = None
+    """Set if the second of two runs repeats the first with other settings."""
+
+    @property
+    def differing(self) -> tuple[ComparedRow, ...]:
+        """The rows whose values differ between runs."""
+        return tuple(row for row in self.rows if not row.equal)
+
+    @property
+    def equal(self) -> bool:
+        return not self.differing and all(p.difference is None for p in self.partings)
+
+
+def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
+    """Compares run folders in the given order, named by ``labels``. Raises ``NoSummary``."""
+    summaries = [read_summary(folder) for folder in folders]
+    names = tuple(labels) or names_of(folders)
+    documents = aligned([_scenario(folder) for folder in folders])
+    stated = [dict(_flat(it)) for it in documents]
+    wordings = list(map(Settings, documents, (run.clock for run in summaries)))
+    exact = map(compared_amounts.settings, (own.units for own in wordings), stated)
+    settings = _rows("scenario", stated, list(exact))
+    rows = [*_money(summaries), *_figures(summaries)]
+    for section, values_of in SECTIONS.items():
+        readable = [READABLE[section](it) for it in summaries] if section in READABLE else []
+        rows += _rows(section, [values_of(summary) for summary in summaries], readable)
+    if len({summary.version for summary in summaries}) > 1:
+        added = _added_checks(summaries)
+        rows = [row for row in rows if row.section != "checks" or row.name not in added]
+    partings = tuple(_divergences(folders, summaries, names))
+    title = " / ".join(dict.fromkeys(run.title or run.scenario for run in summaries))
+    compared = Comparison(names, (*settings, *rows), partings, title=title)
+    # Equal runs need no words, unless the reader must know what went wrong in both.
+    has_losses = any(it.money.count("failed") + it.money.count("late") for it in summaries)
+    if compared.equal and not has_losses and not any(it.fork for it in summaries):
+        return compared
+    changed = [(row.name, *row.values) for row in settings if not row.equal]
+    effect = change_between(summaries, changed)
+    words = in_words(names, summaries, changed, wordings, effect)
+    return msgspec.structs.replace(compared, words=words, effect=effect)
+
+
+def names_of(folders: Sequence[Path]) -> tuple[str, ...]:
+    """Display names for run folders: the folder name, or the path if names collide."""
+    names = [folder.resolve().name for folder in folders]
+    return tuple(
+        folder.as_posix() if names.count(name) > 1 else name
+        for name, folder in zip(names, folders, strict=True)
+    )
+
+
+def _change(values: Sequence[Any], show: Callable[[Any], str]) -> str:
+    if len(values) != 2 or values[0] == values[1]:
+        return ""
+    first, second = values
+    if type(first) is not int or type(second) is not int:
+        return ""
+    by = second - first
+    sign = "+" if by > 0 else "-"
+    text = f"{sign}{show(abs(by))}"
+    if first:
+        tenths = (abs(by) * 2000 // abs(first) + 1) // 2
+        text += f" ({sign}{tenths // 10}.{tenths % 10} %)"
+    return text
+
+
+def _rows(
+    section: str, found: Sequence[dict[str, str]], readable: Sequence[dict[str, str]]
+) -> list[ComparedRow]:
+    """Builds a comparison row for each quantity that any run has."""
+
+    def values(runs: Sequence[dict[str, str]], name: str) -> tuple[str, ...]:
+        return tuple(it.get(name, ABSENT) for it in runs)
+
+    return [
+        ComparedRow(section, it, values(found, it), "", values(readable, it)) for it in _keys(found)
+    ]
+
+
+def _identity(summary: RunSummary) -> dict[str, str]:
+    names = ("scenario", "seed", "version", "digest", "state_root", "ended", "exit_code", "world")
+    return {name.replace("_", " "): str(getattr(summary, name)) for name in names}
+
+
+def _added_checks(summaries: Sequence[RunSummary]) -> set[str]:
+    """The checks that some version lacks, and that fail in no run."""
+    lines = [line for summary in summaries for line in summary.checks]
+    runs, failed = Counter(line.name for line in lines), {it.name for it in lines if not it.ok}
+    return {name for name, count in runs.items() if count < len(summaries)} - failed
+
+
+def _money(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
+    """A row for each asset and outcome that any run has, and for each mean delay."""
+    found = [summary.money for summary in summaries] if has_like_money(summaries) else []
+    lines = [{line.asset: line for line in it.totals} for it in found]
+    for asset, (column, heading) in product(_keys(lines), wording.HEADINGS.items()):
+        parts = [own.get(asset, Line(asset=asset)).part(column) for own in lines]
+        if any(parts):
+            texts = tuple(
+                f"{wording.value(it, part, asset)} ({part.count:,})" if part else "0"
+                for it, part in zip(found, parts, strict=True)
+            )
+            label = heading
+            if column == "on_time" and not all(money.details.had_deadlines for money in found):
+                label = NOT_LATE
+            elif column == "failed" and any(money.blocked for money in found):
+                label = "failed or blocked"
+            yield ComparedRow(MONEY, f"{asset} {label}", texts)
+    # A figure that an earlier release didn't record is no difference between the runs.
+    if all(money.total_harm for money in found):
+        delays = [_delays(remedy.unblocked(harm)) for harm in like_harms(found)]
+        yield from _rows(MONEY, delays, [])
+    urgent = tuple(", ".join(wording.urgent(money)) for money in found)
+    if any(urgent):
+        yield ComparedRow(MONEY, "urgent payments", tuple(words or "none" for words in urgent))
+    credit = tuple("; ".join(credit_wording.totals(money)) for money in found)
+    if any(credit):
+        yield ComparedRow(MONEY, "intraday credit", tuple(words or "none" for words in credit))
+
+
+def _delays(harms: Sequence[TotalHarm]) -> dict[str, str]:
+    delays = {}
+    for harm in harms:
+        if harm.mean_delay_us is not None:
+            bound = "at least " if harm.delay_at_least else ""
+            delays[f"{harm.asset} mean delay"] = bound + long_duration(harm.mean_delay_us)
+    return delays
+
+
+def _settlement(summary: RunSummary, *, is_readable: bool = False) -> dict[str, str]:
+    """The fields of the settlement, except those that describe the run without faults."""
+    found = msgspec.to_builtins(summary.settlement)
+    if is_readable:
+        found = compared_amounts.settlement(found, Units(decimals=summary.obligations.decimals))
+    fields = _flat(found, keys=ITEM_KEYS)
+    return {path: value for path, value in fields if "].baseline." not in path}
+
+
+def _figures(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
+    measured = [summary.measured for summary in summaries]
+    for name, metric in METRICS.items():
+        figures = [found.get(name) for found in measured]
+        if metric.is_listed and not metric.per_asset and any(figures):
+            texts = tuple(ABSENT if it is None else str(it) for it in figures)
+            exact = [None if it is None or it.at_least else it.value for it in figures]
+            yield ComparedRow("figures", metric.label, texts, _change(exact, FORMATS[metric.unit]))
+    yield from _numbers("of which", [run.finality_stages_us for run in summaries], seconds)
+    yield from _numbers("code", [run.transactions.by_code for run in summaries], "{:,}".format)
+    yield from _numbers("sent", [run.messages.by_type for run in summaries], "{:,}".format)
+
+
+def _numbers(
+    label: str, runs: Sequence[dict[str, int]], show: Callable[[int], str]
+) -> Iterator[ComparedRow]:
+    """A row of figures for each name that any run has."""
+    for name in _keys(runs):
+        values = [run.get(name) for run in runs]
+        shown = tuple(ABSENT if value is None else show(value) for value in values)
+        yield ComparedRow("figures", f"{label} {name}", shown, _change(values, show))
+
+
+def _checks(summary: RunSummary) -> dict[str, str]:
+    return {
+        line.name: _verdict(line.ok, line.detail)
+        if line.judged
+        else f"{line.abstention}: {line.detail}"
+        for line in summary.checks
+    }
+
+
+def _expectations(summary: RunSummary, *, is_readable: bool = False) -> dict[str, str]:
+    lines = ((it, it.shown if is_readable else it) for it in summary.expectations if it.applicable)
+    return {it.name: _verdict(it.is_met, f"{side.wanted}, got {side.got}") for it, side in lines}
+
+
+def _verdict(ok: bool, detail: str) -> str:
+    return f"{'holds' if ok else 'FAILS'}: {detail}"
+
+
+def _validators(summary: RunSummary) -> dict[str, str]:
+    return {
+        node.id: (f"height {node.height}, view {node.view}" if node.up else "")
+        + ("unknown" if node.untraced else "" if node.up else node.standing or "down")
+        + ("" if node.active or not node.up else ", changing view")
+        + (f", {came_and_went(node)}" if came_and_went(node) else "")
+        + (f", {side(summary, node)}" if summary.fork and node.up else "")
+        for node in (*summary.nodes, *summary.observers)
+    }
+
+
+SECTIONS: Final[dict[str, Callable[[RunSummary], dict[str, str]]]] = {
+    "checks": _checks,
+    "expectations": _expectations,
+    "misbehaviour": lambda s: {f"{line.node}: {line.kind}": "proven" for line in s.misbehaviour},
+    "validators": _validators,
+    "settlement": _settlement,
+    "run": _identity,
+}
+"""Extracts each section's values from a summary; shown in order after scenario and figures."""
+
+READABLE: Final[dict[str, Callable[[RunSummary], dict[str, str]]]] = {
+    "expectations": partial(_expectations, is_readable=True),
+    "settlement": partial(_settlement, is_readable=True),
+}
+"""Extracts the same values for people, in the sections that have raw amounts."""
+
+
+def _scenario(folder: Path) -> dict[str, Any]:
+    """The document of the resolved scenario; empty if it can't be read."""
+    try:
+        return tomllib.loads((folder / run_folder.SCENARIO).read_text(encoding="utf-8"))
+    except (OSError, ValueError):
+        return {}
+
+
+def _flat(value: Any, path: str = "", keys: Sequence[str] = ()) -> Iterator[tuple[str, str]]:
+    """Flattens nested data into (path, text) pairs, such as ``faults[0].at`` and ``3s``."""
+    if isinstance(value, dict):
+        for name, item in value.items():
+            yield from _flat(item, f"{path}.{name}" if path else name, keys)
+    elif isinstance(value, list | tuple):
+        for label, item in _labelled(value, keys):
+            yield from _flat(item, f"{path}[{label}]", keys)
+    elif value is not None:
+        yield path, str(value)
+
+
+def _labelled(items: Sequence[Any], keys: Sequence[str]) -> Iterator[tuple[str, Any]]:
+    """Labels each item of a list with its fields ``keys``, or else with its position, so that items
+    of two runs are matched even if their order differs."""
+    seen = Counter[str]()
+    for position, item in enumerate(items):
+        fields = item if isinstance(item, dict) else {}
+        if label := " ".join(str(fields[key]) for key in keys if fields.get(key)):
+            seen[label] += 1
+            label += f" ({seen[label]})" if seen[label] > 1 else ""
+            yield label, {name: it for name, it in fields.items() if name not in keys and it != ""}
+        else:
+            yield str(position), item
+
+
+def _keys(found: Any) -> list[str]:
+    """The keys of all mappings, in order of first appearance."""
+    return list(dict.fromkeys(name for values in found for name in values))
+
+
+def _divergences(
+    folders: Sequence[Path], summaries: Sequence[RunSummary], names: Sequence[str]
+) -> Iterator[Divergence]:
+    first = folders[0] / run_folder.TRACE
+    for folder, summary, name in zip(folders[1:], summaries[1:], names[1:], strict=True):
+        second = folder / run_folder.TRACE
+        if summary.scenario == summaries[0].scenario and first.exists() and second.exists():
+            yield _divergence(name, first, second)
+
+
+def _divergence(name: str, first: Path, second: Path) -> Divergence:
+    compared = 0
+    for mine, other in zip_longest(milestones(first), milestones(second)):
+        if mine != other:
+            difference = Difference(compared, record_text(mine), record_text(other))
+            return Divergence(name, difference, compared)
+        compared += 1
+    return Divergence(name, None, compared)
+
+
+def verdict(compared: Comparison) -> str:
+    """One line that says how many of the compared values differ."""
+    if compared.equal:
+        count = max((parting.compared for parting in compared.partings), default=0)
+        recorded = f" and {count:,} milestones" if count else ""
+        return f"equal: {len(compared.rows):,} values{recorded}"
+    count = len(compared.differing)
+    return f"{count:,} of {len(compared.rows):,} values differ"

@@ -1,0 +1,212 @@
+"""Slide-sized charts of throughput and waiting times, for one run or several side by side.
+
+Each chart has a one-sentence caption. Matplotlib draws them, so no browser is needed.
+"""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Callable, Iterator, Sequence
+from itertools import accumulate, cycle
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+import msgspec
+from matplotlib.figure import Figure
+
+from chainsim.report.drawing import figure_files
+from chainsim.report.drawing.figure_files import literal, own_settings
+from chainsim.report.drawing.style import SERIES, time_unit
+from chainsim.report.replay.observed import read_summary, recorded_requests
+from chainsim.report.wording.names import Names
+from chainsim.report.wording.outcome.plain_words import longest_wait
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.values.summary import RunSummary
+from chainsim.support.text.moments import Clock
+from scenarios.values.units import SECOND_US
+
+SIZE: Final = (10, 5.6)
+"""Figure size in inches, 16:9."""
+BINS: Final = 60
+DASHES: Final = ("-", "--", "-.", ":")
+MAX_SHADED: Final = 4
+"""Limit on the faults shaded in a chart."""
+MIN_WAIT_S: Final = 0.01
+"""Lower end of the logarithmic time axis; shorter waits are drawn there."""
+CLOCK_STEPS_S: Final = (1, 5, 15, 60, 300, 900, 3600, 3 * 3600, 6 * 3600, 12 * 3600)
+MAX_TICKS: Final = 7
+LABEL_WIDTH: Final = 50
+"""Characters in a line of a run's label; a wider legend would leave no room for the chart."""
+
+
+class Run(NamedTuple):
+    """A recorded run, with its label in charts."""
+
+    label: str
+    summary: RunSummary
+    requests: Requests
+
+
+def read_run(folder: Path, label: str) -> Run:
+    """Reads a run folder. Raises ``NoSummary`` if it lacks a summary or a trace."""
+    summary = read_summary(folder)
+    return Run(label, summary, recorded_requests(folder, summary))
+
+
+class Chart(msgspec.Struct, frozen=True):
+    """A figure with its name and caption."""
+
+    name: str
+    sentence: str
+    figure: Any
+
+
+@own_settings()
+def charts(runs: Sequence[Run]) -> list[Chart]:
+    """Draws the presentation charts of the runs' request rates and waiting times, with captions."""
+    return [_chart(name, runs) for name in CHARTS]
+
+
+@own_settings()
+def write(runs: Sequence[Run], target: Path) -> list[Path]:
+    """Saves the charts as one PDF, or as one image file each; returns the paths."""
+    drawn = charts(runs)
+    for chart in drawn:
+        chart.figure.suptitle(literal(chart.sentence), x=0.01, ha="left", fontsize=14, wrap=True)
+    if target.suffix.lower() == ".pdf":
+        figure_files.write_pages([chart.figure for chart in drawn], target)
+        return [target]
+    found = [target.with_name(f"{target.stem}-{chart.name}{target.suffix}") for chart in drawn]
+    for chart, path in zip(drawn, found, strict=True):
+        figure_files.write(chart.figure, path)
+    return found
+
+
+def _chart(name: str, runs: Sequence[Run]) -> Chart:
+    draw, say = CHARTS[name]
+    figure = Figure(figsize=SIZE, layout="constrained")
+    axes = figure.subplots()
+    draw(axes, runs)
+    axes.set_ylim(bottom=0)
+    axes.grid(alpha=0.3)
+    axes.spines[["top", "right"]].set_visible(False)
+    axes.legend(frameon=False, loc="upper left", bbox_to_anchor=(0, -0.12), ncols=2)
+    if len(runs) == 1:
+        sentence = say(runs[0].summary)
+        sentence = f"{sentence[0].upper()}{sentence[1:]}"
+    else:
+        sentence = "; ".join(f"{run.label}: {say(run.summary)}" for run in runs)
+    return Chart(name, f"{sentence}.", figure)
+
+
+def _lines(runs: Sequence[Run], alone: str) -> Iterator[tuple[Run, dict[str, Any]]]:
+    """Pairs each run with its colour, dashes and label; ``alone`` labels a single run."""
+    for run, colour, dash in zip(runs, cycle(SERIES), cycle(DASHES)):
+        label = literal(textwrap.fill(run.label, LABEL_WIDTH)) if len(runs) > 1 else alone
+        yield run, {"color": colour, "linestyle": dash, "linewidth": 2.2, "label": label}
+
+
+def _over_time(axes: Any, runs: Sequence[Run]) -> int:
+    """Sets up the time axis and shades a single run's faults; returns the bin width in µs."""
+    span_us = max(1, *(run.summary.virtual_time_us for run in runs))  # steps may take no time
+    axes.set_xlim(0, span_us / SECOND_US)
+    clock = max(runs, key=lambda run: run.summary.virtual_time_us).summary.clock
+    if clock.first and all(run.summary.clock.date(span_us) == clock.date(span_us) for run in runs):
+        axes.xaxis.set_major_formatter(lambda at_s, _: _tick(clock, round(at_s * SECOND_US)))
+        if clock.is_real:
+            least_s = span_us // (MAX_TICKS * SECOND_US) + 1
+            days_s = -(-least_s // 86_400) * 86_400
+            step_s = next((step for step in CLOCK_STEPS_S if step >= least_s), days_s)
+            first_us = clock.timetable.time_on(clock.first) % (step_s * SECOND_US)
+            ticks_us = range(first_us, span_us + 1, step_s * SECOND_US)
+            axes.set_xticks([us / SECOND_US for us in ticks_us])
+    else:
+        axes.set_xlabel("seconds since the beginning")
+    if len(runs) == 1:
+        summary = runs[0].summary
+        for number, fault in enumerate(summary.effective_faults[:MAX_SHADED]):
+            until_us = span_us if fault.until_us is None else fault.until_us
+            axes.axvspan(
+                fault.from_us / SECOND_US,
+                until_us / SECOND_US,
+                color=SERIES[(number + 1) % len(SERIES)],
+                alpha=0.15,
+                label=literal(Names(summary).fault(fault)),
+            )
+    return max(1, -(-span_us // BINS))
+
+
+def _tick(clock: Clock, at_us: int) -> str:
+    return f"{clock.time(at_us)}\n{clock.date(at_us)}"
+
+
+def _step_points(bin_us: int, values: Sequence[float]) -> tuple[list[float], list[float]]:
+    """The x and y coordinates of a step curve through binned values."""
+    times = [number * bin_us / SECOND_US for number in range(len(values) + 1)]
+    return times, [*values, values[-1]]
+
+
+def _rates(axes: Any, runs: Sequence[Run]) -> None:
+    bin_us = _over_time(axes, runs)
+    for run, look in _lines(runs, "answered"):
+        wanted, answered = [0.0] * BINS, [0.0] * BINS
+        for one in run.requests.rows:
+            wanted[min(one.due_us // bin_us, BINS - 1)] += SECOND_US / bin_us
+            if one.final_us is not None:
+                answered[min(one.final_us // bin_us, BINS - 1)] += SECOND_US / bin_us
+        axes.step(*_step_points(bin_us, answered), where="post", **look)
+        if len(runs) == 1:
+            axes.step(
+                *_step_points(bin_us, wanted), where="post", label="requested", color="0.4", ls=":"
+            )
+    axes.set_ylabel("transactions answered per second")
+
+
+def _waits(axes: Any, runs: Sequence[Run]) -> None:
+    bin_us = _over_time(axes, runs)
+    waits_us = (run.requests.wait_us(row) for run in runs for row in run.requests.rows)
+    unit, unit_us = time_unit(max(waits_us, default=0))
+    for run, look in _lines(runs, "longest wait"):
+        longest = [0.0] * BINS
+        for row in run.requests.rows:
+            place = min(row.due_us // bin_us, BINS - 1)
+            longest[place] = max(longest[place], run.requests.wait_us(row) / unit_us)
+        axes.step(*_step_points(bin_us, longest), where="post", **look)
+    axes.set_ylabel(f"longest wait, in {unit},\nof the requests made at this time")
+
+
+def _shares(axes: Any, runs: Sequence[Run]) -> None:
+    span_s = max(10.0, *(run.summary.virtual_time_us / SECOND_US for run in runs))
+    for run, look in _lines(runs, "answered"):
+        took = run.requests.finalities_us
+        shares = list(accumulate(100 / len(run.requests.rows) for _ in took))
+        times = [max(us / SECOND_US, MIN_WAIT_S) for us in took]
+        corners = [0, *shares, *shares[-1:]]
+        axes.step([MIN_WAIT_S, *times, span_s][: len(corners)], corners, where="post", **look)
+    axes.set_xscale("log")
+    axes.set_xlim(MIN_WAIT_S, span_s)
+    axes.set_ylim(top=102)
+    axes.xaxis.set_major_formatter("{x:g}")
+    axes.xaxis.set_minor_formatter("")
+    axes.set_xlabel("seconds since the user asked")
+    axes.set_ylabel("% of all transactions answered")
+
+
+def _say_rates(summary: RunSummary) -> str:
+    work = summary.transactions
+    return f"{work.final:,} of {max(work.offered, work.submitted):,} transactions were answered"
+
+
+def _say_shares(summary: RunSummary) -> str:
+    median = summary.measured.get("finality_p50")
+    return f"{median} {median.metric.plain}" if median else "no transaction was answered"
+
+
+CHARTS: Final[
+    dict[str, tuple[Callable[[Any, Sequence[Run]], None], Callable[[RunSummary], str]]]
+] = {
+    "answers": (_rates, _say_rates),
+    "waits": (_waits, longest_wait),
+    "shares": (_shares, _say_shares),
+}
+"""(drawing function, caption function) by chart name."""

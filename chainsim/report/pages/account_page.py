@@ -1,0 +1,82 @@
+"""The report of a run of the protocol alone: its account, beside a diagram of the same lines."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from markupsafe import Markup
+
+from chainsim.report.drawing.templates import asset, environment
+from chainsim.report.wording.network import schedule as wording
+from chainsim.report.wording.outcome.verdict import full_verdict
+from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.values.schedule import Line, ScheduleRun
+from chainsim.results.values.summary import RunSummary
+from scenarios.tables.schedule_spec import TWIN
+
+LANE_PX: Final = 56
+SYMBOLS: Final = {
+    "token": "+",
+    "timer": "◷",
+    "send": "●",
+    "late": "○",
+    "lie": "◆",
+    "crash": "†",
+    "restart": "↻",
+    "reset": "⌁",
+    "decide": "★",
+    "note": "¶",
+}
+"""The mark of each action on the lanes of its nodes."""
+
+
+class AccountRow(NamedTuple):
+    """A line of the account, with the horizontal positions of its marks in pixels."""
+
+    label: str
+    sentence: str
+    action: str
+    actors: list[int]
+    arrows: list[tuple[int, int]]
+    missed: list[int]
+
+
+def account_page(summary: RunSummary, run: ScheduleRun) -> str:
+    """A page that opens offline."""
+    named = {node for line in run.account for node in line.nodes}
+    named |= {arrival.node for line in run.account for arrival in line.arrivals}
+    lanes = [
+        name for id_ in summary.views for name in (id_, id_ + TWIN) if name == id_ or name in named
+    ]
+    places = {name: LANE_PX * place + LANE_PX // 2 for place, name in enumerate(lanes)}
+    return (
+        environment()
+        .get_template("account.html")
+        .render(
+            summary=summary,
+            tone=outcome_of(summary).tone,
+            verdict=full_verdict(summary),
+            opening=wording.participants(run),
+            ending="" if summary.first_violation else wording.ending(run),
+            byzantine={*run.byzantine, *(id_ + TWIN for id_ in run.byzantine)},
+            lanes=places,
+            width=LANE_PX * len(lanes),
+            symbols=SYMBOLS,
+            rows=[
+                _row(label, line, text, places) for label, line, text in wording.rows(run.account)
+            ],
+            chains=wording.chains(run.account),
+            style=Markup(asset("page.css")),
+        )
+    )
+
+
+def _row(label: str, line: Line, sentence: str, places: dict[str, int]) -> AccountRow:
+    arrows = []
+    for arrival in line.arrivals:
+        senders = [sender for sender in arrival.senders if sender != arrival.node]
+        arrows += [(places[sender], places[arrival.node]) for sender in senders]
+    actors = [places[node] for node in line.nodes]
+    # A sender has its own message, although it may miss those of the other senders.
+    missed = [places[node] for node in line.missed if node not in line.nodes]
+    return AccountRow(label, sentence, line.action, actors, arrows, missed)

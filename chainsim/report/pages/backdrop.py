@@ -1,0 +1,120 @@
+"""The background of the space-time diagram: lanes, primaries, faults, outages."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from chainsim.report.drawing import style
+from chainsim.report.drawing.style import seconds
+from chainsim.report.replay.observed import Observed
+from chainsim.results.history.run_history import Lead
+from chainsim.support.text.names import shown_node
+from consensus.declaration import Declaration
+
+Box = tuple[str, float, float, float, float]
+COLUMNS: Final = ("text", "left", "right", "top", "bottom")
+
+
+def lanes_of(observed: Observed) -> dict[str, int]:
+    """The y coordinate of each node's lane. Validators come first, with double spacing; a
+    validator's twin (a second process with its key) lies directly below it."""
+    count = len(observed.validators)
+    lanes: dict[str, int] = {}
+    for number, node in enumerate(observed.nodes):
+        lanes[node] = lanes[node[:-1]] + 1 if node.endswith("'") else number + min(number, count)
+    return lanes
+
+
+def lowest(lanes: dict[str, int]) -> int:
+    """The y coordinate just below the last lane."""
+    return max(lanes.values(), default=0) + 1
+
+
+def _draw(main: Any, name: str, boxes: list[Box], label: str = "", **look: Any) -> None:
+    """Draws boxes behind the messages, with ``label`` and each box's text as a tooltip."""
+    source = style.table(COLUMNS, boxes)
+    quads = main.quad(*COLUMNS[1:], source=source, level="underlay", name=name, **look)
+    style.hover(main, [quads], [(label, "@text")])
+
+
+def primaries(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) -> None:
+    """Draws a band on each leader's lane, from the start of its view to the start of the next."""
+    every = observed.timeline.history.leads
+    ends = [*(seconds(lead.at_us) for lead in every[1:]), span_s]
+    boxes = [
+        (_leader_label(lead, observed.protocol), seconds(lead.at_us), end, y - 0.45, y + 0.45)
+        for lead, end in zip(every, ends, strict=True)
+        if (y := lanes.get(lead.node)) is not None
+    ]
+    _draw(main, "primaries", boxes, fill_color="#ffd97a", fill_alpha=0.55, line_color=None)
+
+
+def _leader_label(lead: Lead, protocol: Declaration) -> str:
+    epoch = f" of epoch {lead.epoch}" if lead.epoch else ""
+    role = "leader of term" if protocol.elects else "primary of view"
+    return protocol.say(f"{role} {lead.view}{epoch}")
+
+
+def faults(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) -> None:
+    """Hatches each fault over the affected nodes' lanes, or over all lanes if it is global."""
+    boxes: list[Box] = []
+    for fault in observed.summary.effective_faults:
+        until = span_s if fault.until_us is None else seconds(fault.until_us)
+        hit = sorted(lanes[node] for node in fault.nodes if node in lanes)
+        spans = [(lane - 0.8, lane + 0.8) for lane in hit]
+        if not hit or len(hit) >= len(observed.validators):
+            spans = [(-1, lowest(lanes))]
+        boxes += [(fault.label, seconds(fault.from_us), until, *span) for span in spans]
+    boxes = style.longest(boxes)
+    look = {"hatch_alpha": 0.16, "hatch_scale": 14, "line_color": style.RED, "line_alpha": 0.5}
+    _draw(main, "faults", boxes, "fault", **style.FAULT, **look)
+    style.text(
+        main,
+        "left",
+        "top",
+        11,
+        text="text",
+        source=style.table(COLUMNS, boxes),
+        text_color=style.RED,
+        text_baseline="top",
+        y_offset=2,
+        level="annotation",
+    )
+
+
+def hatch_faults(drawn: Any, observed: Observed, top: float, **options: Any) -> list[Box]:
+    """Hatches each fault's period behind a chart, up to y = ``top``; returns the named faults."""
+    names, end_us = observed.names, observed.summary.virtual_time_us
+    boxes = style.longest(
+        [
+            (names.fault(it), seconds(it.from_us), seconds(it.until_us or end_us), top, 0)
+            for it in observed.summary.effective_faults
+        ]
+    )
+    if boxes:
+        source, look = style.table(COLUMNS, boxes), {"hatch_alpha": 0.12, "line_color": None}
+        drawn.quad(*COLUMNS[1:], source=source, **style.FAULT, **look, **options)
+    return boxes
+
+
+def outages(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
+    """Draws grey boxes for the periods in which a process is down or paused."""
+    boxes = [
+        (f"{shown_node(node)} is {state}", seconds(from_us), seconds(until_us), y - 0.8, y + 0.8)
+        for node, state, from_us, until_us in observed.timeline.outages(
+            observed.summary.virtual_time_us
+        )
+        if (y := lanes.get(node)) is not None
+    ]
+    _draw(
+        main,
+        "outages",
+        style.longest(boxes),
+        fill_color=style.INK,
+        fill_alpha=0.14,
+        hatch_pattern="x",
+        hatch_color=style.INK,
+        hatch_alpha=0.3,
+        hatch_scale=10,
+        line_color=style.INK,
+    )

@@ -1,0 +1,114 @@
+"""Charts of a run's message traffic and CPU load."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import numpy as np
+from bokeh.layouts import column
+from bokeh.models import BasicTicker, ColorBar, LinearColorMapper, Range1d
+
+from chainsim.report.drawing import style
+from chainsim.report.drawing.style import Strokes, seconds
+from chainsim.report.replay.observed import Observed
+
+WORK: Final = ("sign", "verify", "execute")
+
+
+def traffic(observed: Observed) -> Any:
+    """Plots the number of messages sent by type; None if there were none."""
+    by_type = observed.summary.messages.by_type
+    strokes = Strokes(observed.protocol)
+    kinds = strokes.ordered(by_type)
+    if not kinds:
+        return None
+    drawn = style.plot(
+        60 + 26 * len(kinds), "", y_range=kinds[::-1], tools="", x_axis_label="messages sent"
+    )
+    drawn.toolbar_location = None
+    rows = [(kind, by_type[kind], f"{by_type[kind]:,}", strokes.of(kind).colour) for kind in kinds]
+    source = style.table(("type", "sent", "text", "colour"), rows)
+    drawn.hbar(
+        y="type", right="sent", height=0.7, source=source, color="colour", alpha=0.75, name="bars"
+    )
+    style.text(drawn, "sent", "type", 12, text="text", source=source, x_offset=5)
+    drawn.x_range = Range1d(0, max(by_type.values()) * 1.12)
+    drawn.xaxis.formatter.use_scientific = False
+    drawn.ygrid.grid_line_color = None
+    return drawn
+
+
+def cpu(observed: Observed) -> Any:
+    """Plots each validator's CPU time by kind of work, and its utilisation over time."""
+    nodes = list(observed.validators)
+    rows = [(node, *map(seconds, observed.workload.work.get(node, [0, 0, 0]))) for node in nodes]
+    drawn = style.plot(
+        min(90 + 24 * len(nodes), 700),
+        "",
+        y_range=nodes[::-1],
+        tools="",
+        x_axis_label="CPU work (s of virtual time)",
+        name="cpu",
+    )
+    drawn.toolbar_location = None
+    bars = drawn.hbar_stack(
+        list(WORK),
+        y="node",
+        height=0.7,
+        source=style.table(("node", *WORK), rows),
+        color=[style.VERMILION, style.BLUE, style.GREEN],
+        fill_alpha=0.65,
+        hatch_pattern=["/", " ", "x"],
+        hatch_color="white",
+        line_color="white",
+        legend_label=list(WORK),
+    )
+    style.hover(drawn, bars, [("$name", "@$name{0.000} s"), ("node", "@node")])
+    drawn.x_range.start = 0
+    drawn.ygrid.grid_line_color = None
+    style.legend(drawn)
+    return column(drawn, _busy(observed), sizing_mode="stretch_width")
+
+
+def _busy(observed: Observed) -> Any:
+    work = observed.workload
+    nodes = observed.validators
+    empty = [0] * work.bins
+    share = np.array([work.busy.get(node, empty) for node in nodes], dtype=np.float32)
+    share = np.minimum(share * (100 / work.bin_us), 100)
+    top = max(float(share.max(initial=0)), 1.0)
+    drawn = style.timed(
+        min(80 + 22 * len(nodes), 620),
+        "",
+        observed.summary,
+        y_range=Range1d(len(nodes) - 0.5, -0.5),
+    )
+    mapper = LinearColorMapper(palette=_shades(), low=0, high=top)
+    image = drawn.image(
+        [share],
+        x=0,
+        y=-0.5,
+        dw=seconds(work.bin_us * work.bins),
+        dh=len(nodes),
+        color_mapper=mapper,
+        origin="bottom_left",  # row 0 lies at the lowest y, which this axis has on top
+        anchor="bottom_left",
+    )
+    style.name_rows(drawn, nodes)
+    bar = ColorBar(
+        color_mapper=mapper,
+        ticker=BasicTicker(desired_num_ticks=4),
+        title="busy %",
+        width=10,
+        title_text_font=style.FONT,
+        major_label_text_font=style.FONT,
+    )
+    drawn.add_layout(bar, "right")
+    style.hover(drawn, [image], [("busy", "@image{0.0} %")], at="$x")
+    return drawn
+
+
+def _shades() -> list[str]:
+    """A palette from white to dark blue that stays readable in greyscale."""
+    mixed = np.linspace((247, 250, 252), (8, 48, 107), 64).round().astype(int)
+    return [f"#{red:02x}{green:02x}{blue:02x}" for red, green, blue in mixed]

@@ -1,0 +1,362 @@
+"""Renders a run's figures and tables as one self-contained HTML file.
+
+The page makes no network requests: BokehJS is inlined, and a content security policy forbids the
+rest.
+"""
+
+from __future__ import annotations
+
+import gzip
+from base64 import b64encode
+from collections.abc import Sequence
+from contextlib import suppress
+from functools import partial
+from itertools import groupby
+from operator import attrgetter
+from typing import Any, Final
+
+import msgspec
+from bokeh.document import Document
+from bokeh.resources import Resources
+from markupsafe import Markup
+
+from chainsim import __version__
+from chainsim.protocols.external import hash_seed
+from chainsim.protocols.external.commands import flag
+from chainsim.report.comparison import differences
+from chainsim.report.comparison.differences import Comparison
+from chainsim.report.drawing.curve import curve_figure
+from chainsim.report.drawing.style import DASHES, STATES, Strokes
+from chainsim.report.drawing.templates import asset, environment
+from chainsim.report.pages import charts, ledger, load_charts, spacetime, tables
+from chainsim.report.pages.backdrop import lanes_of
+from chainsim.report.pages.explorer import explorer_of
+from chainsim.report.pages.money import money_table
+from chainsim.report.replay.observed import Observed
+from chainsim.report.wording.outcome.plain_words import ASSUMED
+from chainsim.report.wording.settlements import money as money_wording
+from chainsim.report.wording.settlements.parties import party_tables
+from chainsim.report.wording.summary import money_tables, network_tables
+from chainsim.report.wording.summary.check_tables import check_table, expectation_table
+from chainsim.report.wording.summary.lanes import Lane, Timeline
+from chainsim.report.wording.summary.overview import overview_of
+from chainsim.results.figures.measures import REASONS
+from chainsim.results.storage.run_folder import SCENARIO
+from chainsim.results.values.outcome import Tone
+from chainsim.results.values.service.periods import LABELS, Service, State
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.branches import scope
+from chainsim.support.exit_codes import Refused
+from chainsim.support.text.foreign import harmless_json
+from chainsim.support.text.names import shown_node
+from chainsim.support.text.prose import sentences
+from chainsim.support.text.quantities import grouped, seconds
+from scenarios import loader
+
+COMPONENTS: Final = ("bokeh", "bokeh-gl")
+"""The BokehJS bundles in use; the others make up three quarters of its size."""
+
+EVIDENCE_BYTES: Final = 20_000
+"""Limit on the text shown of one evidence file."""
+
+MAX_PROOFS: Final = 15
+"""Limit on the evidence files whose content is shown."""
+
+CONTENTS_BYTES: Final = 1_200_000
+"""Limit on the compressed size of all message contents."""
+
+SCENARIO_BYTES: Final = 300_000
+"""Limit on the scenario text shown."""
+
+STRIP_CELLS: Final = 600
+"""The resolution of the service timeline; each cell shows its worst state."""
+
+MAX_LANES: Final = 12
+"""Limit on the faults that have a lane of their own."""
+LANE_CELLS: Final = 200
+
+MAX_ROWS: Final = 200
+"""Limit on the rows of a list of settlements, parties or periods."""
+
+MAX_DAYS: Final = 5_000
+"""Charts give no dates for a run with more compressed days."""
+
+TONES: Final[dict[Tone, tuple[str, str]]] = {
+    "good": ("✓", "holds"),
+    "warning": ("!", "needs attention"),
+    "bad": ("✗", "FAILS"),
+}
+"""The mark of each tone, and its words in the page's title."""
+
+
+def page(observed: Observed) -> str:
+    """Renders a run's HTML report."""
+    summary = observed.summary
+    recording = observed.recording
+    scenario = loader.resolved_toml(observed.scenario)
+    if recording is not None:  # without what this version adds
+        scenario = (observed.folder / SCENARIO).read_text(encoding="utf-8")
+    timed = recording is None or recording.records > 0
+    diagram = spacetime.diagram(observed)
+    figures = {
+        "waits": charts.waits(observed) if timed else None,
+        "diagram": diagram.model,
+        "heights": charts.heights(observed) if timed else None,
+        "finality": charts.finality(observed),
+        "throughput": charts.throughput(observed) if timed else None,
+        "traffic": load_charts.traffic(observed),
+        "cpu": load_charts.cpu(observed) if recording is None else None,
+    }
+    drawn = {name: figure for name, figure in figures.items() if figure is not None}
+    document, places = _document(drawn)
+    contents, omissions = _contents(observed)
+    overview = overview_of(summary, observed.scenario, observed.names)
+    moments, left_out = tables.moments(observed)
+    return (
+        environment()
+        .get_template("page.html")
+        .render(
+            summary=summary,
+            clock=summary.clock,
+            names=observed.names,
+            tone=overview.story.outcome.tone,
+            tones=TONES,
+            overview=overview,
+            lanes=_lanes(summary, overview.timeline),
+            objectives=money_tables.objective_table(summary, overview.story.recovery),
+            parties=list(party_tables(summary.money, observed.names)),
+            business_events=money_tables.event_table(summary, observed.names),
+            money_tables=money_tables,
+            network_tables=network_tables,
+            max_rows=MAX_ROWS,
+            scope=scope,
+            assumed=ASSUMED[summary.world],
+            money=summary.money,
+            curve_figure=curve_figure,
+            money_table=money_table(summary, observed.names),
+            amount=partial(money_wording.money, summary.money),
+            meanings=tables.key_figures(summary),
+            headline=tables.figures(summary),
+            market=tables.market(summary),
+            stages={name: seconds(us) for name, us in summary.finality_stages_us.items()},
+            checks=check_table(summary),
+            expectations=expectation_table(summary),
+            strip=_strip(summary.service),
+            states=LABELS,
+            colours=STATES,
+            shown_node=shown_node,
+            moments=moments,
+            moments_left_out=left_out,
+            protocol=observed.protocol,
+            say=observed.protocol.say,
+            types=diagram.types,
+            strokes=Strokes(observed.protocol),
+            dashes=DASHES,
+            nodes=observed.nodes,
+            validators=observed.validators,
+            recording=recording,
+            messages=bool(observed.messages.flights),
+            sized=recording is None or recording.traced,
+            version=__version__,
+            dotted=recording is not None and bool(recording.marks()),
+            thinning=" ".join((_diagram_note(observed), *omissions)),
+            traffic=tables.traffic(observed),
+            settlement=tables.settlement(summary),
+            grouped=grouped,
+            figure_names=tables.figure_names,
+            ledger=ledger.measures(observed.folder, observed.scenario) or ledger.EMPTY,
+            explorer=_explorer(observed),
+            evidence=_evidence(observed),
+            scenario=scenario[:SCENARIO_BYTES],
+            scenario_cut=len(scenario) > SCENARIO_BYTES,
+            command=reproduce(observed),
+            figures=drawn.keys(),
+            seconds=seconds,
+            wait_reasons=REASONS,
+            sentences=sentences,
+            bokeh=Markup("\n").join(Markup(code) for code in _bokeh()),
+            document=embedded(document),
+            data=embedded(_data(observed, places, diagram.window)),
+            contents=contents,
+            style=Markup(asset("page.css")),
+            script=Markup(asset("explorer.js") + asset("page.js")),
+        )
+    )
+
+
+def _explorer(observed: Observed) -> dict[str, str]:
+    """The explorer's packed pages and its note; without pages, the note says why."""
+    try:
+        explorer = explorer_of(observed.folder, observed.summary, observed.scenario)
+    except Refused:
+        return {"pages": "", "note": "The run's folder contains no readable chain."}
+    return {"pages": _packed(explorer.pages), "note": explorer.note}
+
+
+def _strip(service: Service) -> list[tuple[State | None, int]]:
+    """The report's availability bar, as segments of (service state, width in cells)."""
+    states = service.worst_states(STRIP_CELLS, service.length_us)
+    return [(state, len([*cells])) for state, cells in groupby(states)]
+
+
+def _lanes(
+    summary: RunSummary, timeline: Timeline | None
+) -> list[tuple[Lane, list[tuple[str, int]]]]:
+    """Each lane of the summary, with its segments of (state, width in cells)."""
+    if timeline is None:
+        return []
+    lanes = []
+    for lane in timeline.lanes(MAX_LANES, LANE_CELLS):
+        states = timeline.states(summary, lane, LANE_CELLS)
+        lanes.append((lane, [(state, len([*cells])) for state, cells in groupby(states)]))
+    return lanes
+
+
+def _days(summary: RunSummary) -> list[tuple[float, str]]:
+    """The start in seconds and the date of each day on the time axis, up to one past the end."""
+    clock, end_us = summary.clock, summary.virtual_time_us
+    if not clock.first or not (clock.is_real or end_us < MAX_DAYS * clock.day_us):
+        return []
+    days = clock.timetable
+    until_us = max(end_us, days.openings_us[-1]) + 2 * clock.day_us
+    return [(start_us / 1e6, day.isoformat()) for day, start_us, _ in days.dates(0, until_us)]
+
+
+def _diagram_note(observed: Observed) -> str:
+    """A note that says which messages the diagram shows."""
+    recording = observed.recording
+    if recording is None or recording.traced:
+        return observed.messages.thinning
+    words = "The recording has no messages: a dot marks what a node signed."
+    if observed.messages.flights:
+        until = observed.summary.clock.at(recording.diverges_us)
+        ends = "stops" if recording.is_abridged else "diverges from the recording"
+        words += f" Lines are messages up to {until}, where the replay {ends}."
+    return words
+
+
+def comparison(
+    compared: Comparison, charts: Sequence[tuple[str, str]] = (), missing: str = ""
+) -> str:
+    """Renders the page of ``chainsim compare``. ``charts`` are (caption, SVG) pairs; ``missing`` is
+    the reason if there are none."""
+    return (
+        environment()
+        .get_template("comparison.html")
+        .render(
+            compared=compared,
+            sections=[
+                (name, [*rows]) for name, rows in groupby(compared.rows, attrgetter("section"))
+            ],
+            charts=[(sentence, b64encode(drawn.encode()).decode()) for sentence, drawn in charts],
+            missing=missing,
+            verdict=differences.verdict(compared),
+            style=Markup(asset("page.css")),
+        )
+    )
+
+
+def embedded(value: Any) -> Markup:
+    """Encodes JSON for a ``<script>`` element, escaping "<" so that it can't close the element."""
+    # Bokeh passes NumPy's scalars on, since they are subclasses of float.
+    text = harmless_json(msgspec.json.encode(value, enc_hook=float).decode())
+    return Markup(text.replace("<", "\\u003c"))
+
+
+def _document(figures: dict[str, Any]) -> tuple[Any, dict[str, str]]:
+    """Serialises the figures for BokehJS; also returns each root's HTML element id."""
+    document = Document()
+    with document.models.freeze():  # otherwise each new root makes Bokeh search all earlier ones
+        for figure in figures.values():
+            document.add_root(figure)
+    places = {figure.id: f"figure-{name}" for name, figure in figures.items()}
+    return document.to_json(deferred=False), places
+
+
+def _bokeh() -> list[str]:
+    resources = Resources(mode="inline", components=list(COMPONENTS), log_level="warn")
+    return [script.replace("</script", "<\\/script") for script in resources.js_raw]
+
+
+def _data(observed: Observed, places: dict[str, str], window: tuple[float, float]) -> Any:
+    """The data that ``page.js`` needs for filtering and inspecting messages."""
+    nodes = {node: number for number, node in enumerate(observed.nodes)}
+    flights: dict[str, list[Any]] = {}
+    for flight in observed.messages.flights.values():
+        name = f"{'lost' if flight.lost else 'messages'}/{flight.type}"
+        flights.setdefault(name, []).append(flight)
+    lost = {name: row for name, row in flights.items() if name.startswith("lost/")}
+    causes = sorted({flight.lost for flight in observed.messages.flights.values() if flight.lost})
+    return {
+        "places": places,
+        "words": {word: observed.protocol.say(word) for word in ("view", "sequence")},
+        "window": window,
+        "signed": [] if observed.recording is None else list(observed.recording.marks()),
+        "span": observed.summary.virtual_time_us / 1e6,
+        "days": _days(observed.summary),
+        "real": observed.summary.clock.is_real,
+        "nodes": [*map(shown_node, nodes)],
+        "lanes": list(lanes_of(observed).values()),
+        "causes": causes,
+        "lost": {name: [causes.index(f.lost) for f in row] for name, row in lost.items()},
+        "receivers": {name: [nodes[f.receiver] for f in row] for name, row in lost.items()},
+        "underway": {
+            name: [number for number, flight in enumerate(row) if flight.ended_us < 0]
+            for name, row in flights.items()
+        },
+        "copies": {
+            name: {
+                str(number): [at_us / 1e6 for at_us in flight.copies]
+                for number, flight in enumerate(row)
+                if flight.copies
+            }
+            for name, row in flights.items()
+        },
+    }
+
+
+def _contents(observed: Observed) -> tuple[str, list[str]]:
+    """Returns the compressed message contents, and a note if some exceeded the size limit."""
+    contents = observed.messages.contents
+    count = len(contents)
+    packed = _packed(contents)
+    while len(packed) > CONTENTS_BYTES:
+        count = count * CONTENTS_BYTES // len(packed) * 9 // 10
+        bare = [{**one, "content": "left out"} for one in contents[count:]]
+        packed = _packed([*contents[:count], *bare])
+    if count == len(contents):
+        return packed, []
+    return packed, [
+        f"The fields of the first {count:,} of {len(contents):,} messages are included."
+    ]
+
+
+def _packed(value: Any) -> str:
+    """Encodes a value as gzipped JSON in base64, which the browser unpacks on demand."""
+    text = harmless_json(msgspec.json.encode(value).decode())
+    return b64encode(gzip.compress(text.encode(), 9, mtime=0)).decode()
+
+
+def _evidence(observed: Observed) -> list[dict[str, str]]:
+    """Each proof of misbehaviour for the page: validator, kind, file name and file content."""
+    found, fork = [], observed.summary.fork
+    for number, line in enumerate((*(fork.proofs if fork else ()), *observed.summary.misbehaviour)):
+        text = ""
+        if line.evidence and number < MAX_PROOFS:
+            with suppress(OSError, UnicodeDecodeError):
+                text = (observed.folder / line.evidence).read_text(encoding="utf-8")
+        if len(text) > EVIDENCE_BYTES:
+            text = f"{text[:EVIDENCE_BYTES]}\n… (the file {line.evidence} is complete)"
+        found.append({"node": line.node, "kind": line.kind, "file": line.evidence, "text": text})
+    return found
+
+
+def reproduce(observed: Observed) -> str:
+    """The command line that reproduces the run."""
+    scenario = observed.scenario
+    if scenario.name in loader.shipped():
+        same = loader.load(scenario.name, seed=scenario.seed)
+        if loader.resolved_toml(same) == loader.resolved_toml(scenario):
+            return f"chainsim run {scenario.name} --seed {scenario.seed}"
+    protocol = scenario.consensus.protocol
+    return f"{hash_seed.prefix(protocol)}chainsim run ./{scenario.name}.toml{flag(protocol)}"

@@ -1,0 +1,311 @@
+"""The space-time diagram: a lane for each node, a line for each message from sender to receiver.
+
+``page.js`` finds the Bokeh renderers by name: ``messages/TYPE`` draws delivered messages,
+``lost/TYPE`` lost ones, and ``signed/TYPE`` signatures if the recording has no messages.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import msgspec
+import numpy as np
+from bokeh.layouts import column
+from bokeh.models import (
+    BooleanFilter,
+    BoxZoomTool,
+    CDSView,
+    ColumnDataSource,
+    FixedTicker,
+    PanTool,
+    Range1d,
+    RangeTool,
+    ResetTool,
+    Span,
+    TapTool,
+    WheelZoomTool,
+)
+
+from chainsim.report.drawing import style
+from chainsim.report.drawing.style import Stroke, Strokes, seconds
+from chainsim.report.pages import backdrop
+from chainsim.report.pages.backdrop import lanes_of, lowest
+from chainsim.report.replay.messages import Flight
+from chainsim.report.replay.observed import Observed
+from chainsim.report.replay.recording import Recording
+from chainsim.support.text.names import shown_node
+from consensus.declaration import Declaration
+
+LANE: Final = 17
+"""Pixels between client lanes, doubled for validators; reduced if there are many lanes."""
+
+MAX_HEIGHT: Final = 900
+MIN_HEIGHT: Final = 300
+
+INITIAL_MESSAGES: Final = 300
+"""Number of messages in the initial time window."""
+
+STUB: Final = 0.4
+"""Fraction of its path that is drawn for a message lost at sending."""
+
+MAX_MARKS: Final = 6_000
+"""Limit on the markers for executed blocks."""
+
+
+class Diagram(msgspec.Struct, frozen=True):
+    """The space-time figure, with the data for the page's controls."""
+
+    model: Any
+    types: tuple[tuple[str, int, int], ...]
+    """For each message type: (type, messages drawn, lost messages among them)."""
+    window: tuple[float, float]
+    """The initial time window, in seconds."""
+
+
+def diagram(observed: Observed) -> Diagram:
+    """Draws a run's messages, with an overview strip for navigation."""
+    span_s = seconds(observed.summary.virtual_time_us)
+    lanes = lanes_of(observed)
+    first, last = _window(observed)
+    shown = Range1d(first, last, bounds=(-0.05, span_s + 0.05), min_interval=1e-5)
+    main = _empty(observed, lanes, shown)
+    backdrop.primaries(main, observed, lanes, span_s)
+    backdrop.faults(main, observed, lanes, span_s)
+    backdrop.outages(main, observed, lanes)
+    types = _messages(main, observed, lanes)
+    if observed.recording is not None and _signatures_only(observed):
+        types = _signed(main, observed.protocol, observed.recording, lanes, types)
+    _blocks(main, observed, lanes)
+    overview = _overview(observed, shown)
+    model = column(overview, main, sizing_mode="stretch_width", name="space-time")
+    return Diagram(model, types, (first, last))
+
+
+def _empty(observed: Observed, lanes: dict[str, int], x_range: Range1d) -> Any:
+    height = min(MAX_HEIGHT, max(MIN_HEIGHT, 70 + LANE * (lowest(lanes) + 1)))
+    wheel = WheelZoomTool(dimensions="width")
+    main = style.timed(
+        height,
+        "",
+        observed.summary,
+        x_range=x_range,
+        y_range=Range1d(lowest(lanes), -1),
+        tools=[PanTool(), wheel, BoxZoomTool(dimensions="width"), ResetTool(), TapTool()],
+        active_scroll=wheel,
+        output_backend="webgl",
+        name="messages",
+    )
+    step = -(-lowest(lanes) * 7 // height)
+    main.yaxis.ticker = FixedTicker(ticks=list(lanes.values())[::step])
+    main.yaxis.major_label_overrides = {lane: shown_node(node) for node, lane in lanes.items()}
+    main.yaxis.major_label_text_color = style.INK
+    main.xgrid.grid_line_color = None
+    return main
+
+
+def _window(observed: Observed) -> tuple[float, float]:
+    """The time range, in seconds, that the message diagram shows when it opens.
+
+    It starts just before the first violation. Without one, it uses the first fault, else the
+    first view change, else the first message.
+    """
+    sent = [flight.sent_us for flight in observed.messages.flights.values()]
+    if observed.recording is not None:
+        signed = observed.recording.marks().values()
+        sent = sorted([*sent, *(record.at_us for records in signed for record in records)])
+    span_us = observed.summary.virtual_time_us
+    changes = (it.at_us for it in observed.timeline.moments if it.changes_view)
+    at_us = next((it.from_us for it in observed.summary.effective_faults), next(changes, None))
+    if observed.summary.first_violation is not None:
+        at_us = observed.summary.first_violation.at_us
+    if at_us is None or not sent or at_us > sent[-1]:
+        at_us = sent[0] if sent else 0
+    from_us = max(0, at_us - 15_000)
+    after = [time for time in sent if time >= from_us]
+    to_us = after[min(INITIAL_MESSAGES, len(after)) - 1] if after else from_us
+    latest_us = max([from_us + 2_000_000, *after[: INITIAL_MESSAGES // 10]])  # if they are sparse
+    to_us = min(max(to_us, from_us + 60_000), latest_us, max(span_us, 1000))
+    return seconds(from_us), seconds(to_us)
+
+
+def _messages(
+    main: Any, observed: Observed, lanes: dict[str, int]
+) -> tuple[tuple[str, int, int], ...]:
+    by_type: dict[str, list[Flight]] = {}
+    for flight in observed.messages.flights.values():
+        by_type.setdefault(flight.type, []).append(flight)
+    end_us = observed.summary.virtual_time_us
+    # All-to-all traffic grows with the square of the lanes, so draw thinner lines.
+    thinness = min(1.0, max(0.4, 20 / (len(lanes) or 1)))
+    found = []
+    strokes = Strokes(observed.protocol)
+    for kind in strokes.ordered(by_type):
+        flights, look = by_type[kind], strokes.of(kind)
+        arrived = [flight for flight in flights if not flight.lost]
+        lost = [flight for flight in flights if flight.lost]
+        if arrived:
+            _segments(main, f"messages/{kind}", look, _columns(arrived, lanes, end_us), thinness)
+        if lost:
+            _losses(main, kind, look, _columns(lost, lanes, end_us), thinness)
+        found.append((kind, len(flights), len(lost)))
+    return tuple(found)
+
+
+def _signed(
+    main: Any,
+    protocol: Declaration,
+    recording: Recording,
+    lanes: dict[str, int],
+    types: tuple[tuple[str, int, int], ...],
+) -> tuple[tuple[str, int, int], ...]:
+    """Draws a dot per signed message on its author's lane, and a line where the replay diverged."""
+    marks, strokes, say = recording.marks(), Strokes(protocol), protocol.say
+    for kind in strokes.ordered(marks):
+        records = [record for record in marks[kind] if record.node in lanes]
+        source = ColumnDataSource(
+            {
+                "t": np.array([record.at_us for record in records], dtype=np.float64) / 1e6,
+                "y": np.array([lanes[record.node] for record in records], dtype=np.float32),
+                "view": np.array([record.view for record in records], dtype=np.uint32),
+                "sequence": np.array([record.sequence for record in records], dtype=np.float64),
+                "digest": [record.digest.hex()[:8] for record in records],
+            }
+        )
+        colour = strokes.of(kind).colour
+        dots = main.scatter(
+            "t", "y", source=source, size=6, color=colour, alpha=0.8, name=f"signed/{kind}"
+        )
+        what = f"{say('view')} @view, {say('sequence')} @sequence, digest @digest"
+        style.hover(main, [dots], [(f"signed {kind}", what)], at="@t")
+    if recording.diverges_us:
+        end = seconds(recording.diverges_us)
+        main.add_layout(
+            Span(location=end, dimension="height", line_color=style.INK, line_dash="dashed")
+        )
+    counts = {kind: count for kind, count, _ in types}
+    counts |= {kind: len(records) for kind, records in marks.items()}
+    return tuple((kind, counts[kind], 0) for kind in strokes.ordered(counts))
+
+
+def _losses(main: Any, kind: str, look: Stroke, columns: dict[str, Any], thinness: float) -> None:
+    """Draws lost messages with a cross at the end; those lost at sending get a short stub."""
+    starts, ends = columns["y0"], columns["y1"]
+    at_once = columns["t1"] <= columns["t0"]
+    columns["y1"] = np.where(at_once, starts + (ends - starts) * STUB, ends).astype(np.float32)
+    source = _segments(main, f"lost/{kind}", look, columns, thinness, 0.5)
+    main.scatter(
+        "t1",
+        "y1",
+        source=source.data_source,
+        view=source.view,
+        name=f"crosses/{kind}",
+        marker="x",
+        size=7,
+        line_color=style.INK,
+        line_width=1.4,
+        nonselection_line_alpha=0.3,
+    )
+
+
+def _columns(flights: list[Flight], lanes: dict[str, int], end_us: int) -> dict[str, Any]:
+    ends = [flight.ended_us if flight.ended_us >= 0 else end_us for flight in flights]
+    return {
+        "t0": np.array([flight.sent_us for flight in flights], dtype=np.float64) / 1e6,
+        "y0": np.array([lanes[flight.sender] for flight in flights], dtype=np.float32),
+        "content": np.array([flight.content for flight in flights], dtype=np.uint32),
+        "t1": np.array(ends, dtype=np.float64) / 1e6,
+        "y1": np.array([lanes[flight.receiver] for flight in flights], dtype=np.float32),
+    }
+
+
+def _segments(
+    main: Any,
+    name: str,
+    look: Stroke,
+    columns: dict[str, Any],
+    thinness: float,
+    alpha: float = 0.75,
+) -> Any:
+    """Draws messages as line segments; ``thinness`` scales their width and opacity."""
+    width, alpha = look.width * thinness, alpha * thinness
+    return main.segment(
+        "t0",
+        "y0",
+        "t1",
+        "y1",
+        source=ColumnDataSource(columns),
+        view=CDSView(filter=BooleanFilter()),
+        name=name,
+        line_color=look.colour,
+        line_dash=look.dash,
+        line_width=width,
+        line_alpha=alpha,
+        selection_line_width=width + 2.5,
+        selection_line_alpha=1.0,
+        nonselection_line_alpha=0.25,
+    )
+
+
+def _blocks(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
+    rows = [
+        (at_us, lanes[node], height)
+        for node, heights in observed.timeline.heights.items()
+        for at_us, height in heights[1:]
+    ]
+    every = -(-len(rows) // MAX_MARKS) or 1
+    rows = [row for row in rows if row[2] % every == 0]
+    source = ColumnDataSource(
+        {
+            "t": np.array([row[0] for row in rows], dtype=np.float64) / 1e6,
+            "y": np.array([row[1] for row in rows], dtype=np.float32),
+            "height": np.array([row[2] for row in rows], dtype=np.uint32),
+        }
+    )
+    marks = main.scatter(
+        "t",
+        "y",
+        source=source,
+        marker="square",
+        size=7,
+        fill_color="white",
+        line_color=style.INK,
+        line_width=1.2,
+        nonselection_alpha=0.8,
+        name="blocks",
+    )
+    style.hover(main, [marks], [("block executed", "@height")], at="@t")
+
+
+def _signatures_only(observed: Observed) -> bool:
+    """Whether the data comes from a recording that has signatures but no messages."""
+    return observed.recording is not None and not observed.recording.traced
+
+
+def _overview(observed: Observed, shown: Range1d) -> Any:
+    """Plots message or signature counts over the run, with a draggable time window."""
+    work = observed.workload
+    sent = [sum(bins[at] for bins in work.sent.values()) for at in range(work.bins)]
+    label = "signed" if _signatures_only(observed) else "sent"
+    overview = style.timed(110, label, observed.summary, tools="", name="overview")
+    overview.yaxis.ticker.desired_num_ticks = 2
+    width = seconds(work.bin_us)
+    starts = [at * width for at in range(work.bins)]
+    overview.quad(
+        left=starts,
+        right=[start + width for start in starts],
+        bottom=0,
+        top=sent,
+        fill_color=style.BLUE,
+        fill_alpha=0.55,
+        line_color=None,
+    )
+    top = max([*sent, 1])
+    overview.y_range = Range1d(0, top * 1.1)
+    backdrop.hatch_faults(overview, observed, top * 1.1)
+    tool = RangeTool(x_range=shown)
+    tool.overlay.fill_color = style.INK
+    tool.overlay.fill_alpha = 0.12
+    tool.overlay.line_color = style.INK
+    overview.add_tools(tool)
+    overview.toolbar_location = None
+    return overview

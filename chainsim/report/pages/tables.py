@@ -1,0 +1,154 @@
+"""Prepares the report's texts and numbers as plain values for its template.
+
+Each number from ``summary.json`` carries its path in that file, so that tests can compare the two.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import msgspec
+
+from chainsim.report.drawing.style import Strokes
+from chainsim.report.pages.outages import Day, days_with_outages
+from chainsim.report.replay.observed import Observed
+from chainsim.report.wording.outcome.plain_words import plain
+from chainsim.report.wording.outcome.recovery import interruptions
+from chainsim.report.wording.settlements.money import urgent
+from chainsim.report.wording.summary.log_delays import delay_lines
+from chainsim.report.wording.summary.queues import queue_rows
+from chainsim.results.values.measured import Measured
+from chainsim.results.values.money.market import Auction
+from chainsim.results.values.summary import RunSummary
+from chainsim.support.text.names import shown_node
+from chainsim.support.text.parties import with_labels
+from chainsim.support.text.quantities import ppm_percent
+from consensus.protocol import known
+
+KEY_FIGURES: Final = ("uptime_ppm", "time_down", "time_slow", "longest_wait", "finality_p50")
+"""The figures that may appear on the report's first screen, most important first."""
+MAX_KEY_FIGURES: Final = 4
+MAX_DAYS: Final = 2
+"""The number of days with outages whose uptime the first screen gives; it takes the worst."""
+
+PARTIAL_FIGURES: Final = ("payments_missed_close", "obligations_delayed", "obligation_delay_max")
+"""Figures that cover only some kinds of settlement. The table of settlements takes their place."""
+
+MAX_MOMENTS: Final = 150
+"""Limit on the rows of the event table."""
+
+MAX_LOG_ROWS: Final = 10
+"""Limit on the unsettled, and on the delayed, rows of a replayed log."""
+
+BURST_US: Final = 150_000
+"""Equal events at several nodes within this time share one row."""
+
+
+class Number(msgspec.Struct, frozen=True):
+    """A value from the summary, with its label and formatted text."""
+
+    label: str
+    text: str
+    value: Any
+    path: str
+    """The value's dotted path in ``summary.json``; empty if the report derives the value."""
+
+
+def figures(summary: RunSummary) -> list[Number]:
+    """The recorded figures that lists include."""
+    say = known(summary.protocol).say
+    return [
+        _figure(say(it.metric.label), it)
+        for it in summary.shown("is_listed")
+        if it.name not in PARTIAL_FIGURES or summary.money.source == "obligations"
+    ]
+
+
+def key_figures(summary: RunSummary) -> list[Number]:
+    """The figures at the top of the report. The uptime of the days with outages replaces that of
+    the run, and the length of a single outage is left to the text."""
+    measured, days = summary.measured, sorted(days_with_outages(summary))[:MAX_DAYS]
+    is_shown = {"uptime_ppm": not days, "time_down": len(interruptions(summary)) > 1}
+    if summary.money.count("late") or summary.money.count("failed"):
+        is_shown["finality_p50"] = False  # it would be read as the time that payments took
+    found = [_uptime(summary, day) for day in sorted(days, key=lambda it: it.date)]
+    found += (
+        _figure(plain(summary, name), it)
+        for name in KEY_FIGURES
+        if (it := measured.get(name)) and is_shown.get(name, it.value > 0)
+    )
+    return found[:MAX_KEY_FIGURES]
+
+
+def _uptime(summary: RunSummary, day: Day) -> Number:
+    label = f"was the uptime on {day.date}"
+    if hours := summary.service.hours:
+        label += f", within the opening hours ({hours.text})"
+    if not day.is_complete:
+        label += f", up to the run's end at {summary.clock.time(summary.service.length_us)}"
+    return Number(label, ppm_percent(day.uptime_ppm), day.uptime_ppm, "")
+
+
+def market(summary: RunSummary) -> list[Number]:
+    """The market figures that ``figures`` leaves out, each titled with its definition."""
+    return [
+        _figure(it.metric.plain_meaning, it)
+        for it in summary.measured.values()
+        if it.metric.field.startswith("settlement.market.") and not it.metric.is_listed
+    ]
+
+
+def _figure(label: str, it: Measured) -> Number:
+    return Number(label, str(it), it.value, it.metric.field or f"figures.{it.name}")
+
+
+def traffic(observed: Observed) -> list[tuple[Number, int, str]]:
+    """A row for each message type: (messages sent, bytes sent, losses by cause)."""
+    work = observed.workload
+    rows = []
+    for kind in Strokes(observed.protocol).ordered(observed.summary.messages.by_type):
+        count = observed.summary.messages.by_type[kind]
+        sent = Number(kind, f"{count:,}", count, f"messages.by_type.{kind}")
+        lost = [f"{cause} {n:,}" for (of, cause), n in sorted(work.lost.items()) if of == kind]
+        rows.append((sent, work.sent_bytes[kind], ", ".join(lost)))
+    return rows
+
+
+def moments(observed: Observed) -> tuple[list[dict[str, Any]], int]:
+    """Returns the rows of the event table, with bursts merged, and the number left out."""
+    lines: list[dict[str, Any]] = []
+    open_: dict[tuple[str, str], dict[str, Any]] = {}
+    for moment in observed.timeline.moments:
+        key = (moment.kind, moment.event if moment.changes_view else moment.text)
+        line, node = open_.get(key), shown_node(moment.node)
+        if line is not None and moment.at_us - line["at_us"] < BURST_US:
+            if node not in line["nodes"]:
+                line["nodes"].append(node)
+            continue
+        line = {
+            "at_us": moment.at_us,
+            "kind": observed.protocol.say(moment.kind),
+            "nodes": [node] if node else [],
+            "text": moment.text,
+        }
+        open_[key] = line
+        lines.append(line)
+    return lines[:MAX_MOMENTS], max(0, len(lines) - MAX_MOMENTS) + observed.timeline.left_out
+
+
+def settlement(summary: RunSummary) -> dict[str, list[tuple[str, ...]]]:
+    """Table rows on payment queues and on a replayed payment log, keyed by table caption."""
+    queues, log = summary.settlement.queues, summary.settlement.log
+    decimals = summary.obligations.decimals
+    queued: list[tuple[str, ...]] = [*queue_rows(queues, ", ", decimals)] if queues else []
+    queued += [("urgent payments", words) for words in urgent(summary.money)]
+    lines = delay_lines(with_labels(log, summary.party_names), MAX_LOG_ROWS) if log else []
+    return {"Queues": queued, "Replayed log": [(line,) for line in lines]}
+
+
+def figure_names(auction: Auction) -> dict[str, str]:
+    """The column heading for each figure of an auction's bids. The figures' keys are those of a
+    Pakistani log, whatever the currency."""
+    keys = (key for row in auction.rows for key in row.figures)
+    unit = f"{auction.currency} m".lstrip()
+    return {key: key.replace("_pkr_m", f" {unit}").replace("_", " ") for key in keys}

@@ -1,0 +1,1 @@
+"""Replays a recorded run, and collects from its trace what the summary lacks."""

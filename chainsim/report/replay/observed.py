@@ -1,0 +1,314 @@
+"""Replays a recorded run and collects the data for its report.
+
+Numbers come from ``summary.json``. The replay adds messages and CPU work, which recordings lack. It
+is verified against the recording; if it diverges, the data is read from the recording instead, so
+that the report never shows a different run. A run with thousands of blocks has far more messages
+than a page can draw, so it is read from the recording too, and only its start is replayed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from chainsim.chain.database import Unreadable, opened
+from chainsim.protocols.external.commands import flag, may_run
+from chainsim.report.replay.messages import MessageLog
+from chainsim.report.replay.recording import Recording, recording_of
+from chainsim.report.replay.timeline import Timeline
+from chainsim.report.replay.workload import Workload
+from chainsim.report.wording.names import Names, names_of
+from chainsim.results.history.request_log import RequestLog
+from chainsim.results.history.run_history import History
+from chainsim.results.storage import run_folder
+from chainsim.results.tables.requests.table import Requests, read_requests
+from chainsim.results.values.summary import RunSummary, from_json
+from chainsim.runs.replay import REAL, UNREADABLE, replay
+from chainsim.runs.settings import parameters, world_settings
+from chainsim.simulation.status import Progress
+from chainsim.support.exit_codes import Interrupted, Refused
+from chainsim.support.output_files import ended_in_error
+from chainsim.trace.recorder import Recorder, read_trace
+from chainsim.trace.records import (
+    FaultChanged,
+    Handled,
+    MessageMoved,
+    Reached,
+    Record,
+    Repeated,
+    Skipped,
+    Worked,
+)
+from consensus.declaration import Declaration
+from consensus.lazy import lazy
+from consensus.protocol import is_withheld, known
+from consensus.types import Committee, Member
+from nodes.byzantine import traits_of
+from scenarios.plan.newcomers import all_ledger_nodes
+from scenarios.schema import Scenario, configured_bound
+from scenarios.workload import Submission
+
+MAX_BLOCKS: Final = 3_000
+"""A run with more blocks and more transactions than this is not replayed to its end."""
+FIRST_REQUESTS: Final = 200
+"""The number of requests after which the replay of such a run stops."""
+
+
+class NoSummary(Refused):
+    """The run left no summary that this version can read; the message says why."""
+
+
+class Stopped(Exception):
+    """Ctrl-C interrupted the replay, so there is no report."""
+
+
+class Diverged(Exception):
+    """The files of a run folder contradict each other; the message says where."""
+
+
+class Observed(msgspec.Struct, frozen=True, dict=True):
+    """A recorded run with all data collected for its report."""
+
+    folder: Path
+    scenario: Scenario
+    summary: RunSummary
+    """The recorded summary, not that of the replay."""
+    messages: MessageLog
+    timeline: Timeline
+    workload: Workload
+    log: RequestLog
+    recording: Recording | None = None
+    """Set if the data comes from the recording, because there is no complete replay."""
+    plan: Sequence[tuple[Submission, str]] = ()
+    """The planned steps with their clients; only a replay has them."""
+
+    @lazy
+    def protocol(self) -> Declaration:
+        return known(self.summary.protocol)
+
+    @lazy
+    def requests(self) -> Requests:
+        end_us, service = self.summary.virtual_time_us, self.summary.service
+        late_us = parameters(self.scenario).answer_us
+        requests = read_requests(self.log, end_us, service, self.plan, tolerance_us=late_us)
+        return _with_stored_starts(requests, self.folder)
+
+    @lazy
+    def names(self) -> Names:
+        return names_of(self.summary, self.scenario)
+
+    @property
+    def validators(self) -> tuple[str, ...]:
+        """All validators of the run: the first committee in proposer order, then later members."""
+        return _validators(self.summary)
+
+    @property
+    def nodes(self) -> tuple[str, ...]:
+        """The validators, then the other senders and receivers of drawn messages, by name."""
+        known = frozenset(self.validators)
+        ends = {end for f in self.messages.flights.values() for end in (f.sender, f.receiver)}
+        if self.recording is not None and self.recording.is_abridged:
+            ends |= {row.client for row in self.requests.rows}  # their requests are drawn as dots
+        return (*self.validators, *sorted(ends - known))
+
+
+def _validators(summary: RunSummary) -> tuple[str, ...]:
+    # Release 0.9.0 stored a run of the protocol alone without nodes.
+    return tuple(node.id for node in summary.nodes) or tuple(summary.views)
+
+
+def read_summary(folder: Path) -> RunSummary:
+    """The recorded summary. Raises ``NoSummary``."""
+    try:
+        return from_json((folder / run_folder.SUMMARY).read_bytes())
+    except FileNotFoundError:
+        reason = ended_in_error(folder) or "the run ended early; run its scenario.toml again"
+        raise NoSummary(f"{folder} has no {run_folder.SUMMARY}, because {reason}") from None
+    except (OSError, msgspec.MsgspecError) as error:
+        raise NoSummary(f"{folder / run_folder.SUMMARY} can't be read: {error}") from error
+
+
+def recorded_requests(folder: Path, summary: RunSummary) -> Requests:
+    """The table of requests from a run's trace, without a replay. Raises ``NoSummary``."""
+    protocol = known(summary.protocol)
+    members = Committee(0, (Member(id_, b"") for id_ in summary.views), protocol.fault_bound)
+    log, recorder = RequestLog(History(members, protocol)), Recorder()
+    recorder.seal()  # no digest is needed
+    log.history.listen(recorder)
+    log.listen(recorder)
+    try:
+        # A run of the protocol alone has no requests, and release 0.9.0 stored no trace of it.
+        for record in () if summary.schedule else read_trace(folder / run_folder.TRACE):
+            recorder.take(record)
+    except UNREADABLE as error:
+        raise NoSummary(f"{folder} has no trace that can be read: {error}") from error
+    return _with_stored_starts(read_requests(log, summary.virtual_time_us, summary.service), folder)
+
+
+def _with_stored_starts(requests: Requests, folder: Path) -> Requests:
+    """Lets each wait start as in the run's table, if it has one. A trace doesn't show the lists."""
+    with suppress(Unreadable), opened(folder / run_folder.CHAIN, check=None) as chain:
+        stored = chain.rows("requests", ("client", "due_us", "sent_us", "start_us"))
+        starts_us = {row[:-1]: row[-1] for row in stored}
+        for row in requests.rows:
+            start_us = starts_us.get((row.client, row.due_us, row.sent_us))
+            if isinstance(start_us, int) and start_us != row.start_us:
+                row.prompt = ((row.due_us, start_us),)
+    return requests
+
+
+def observe(
+    scenario: Scenario,
+    folder: Path,
+    progress: Callable[[Progress], None] | None = None,
+    *,
+    slices: bool = False,
+    lost_code: str = "",
+) -> Observed:
+    """Replays the run in ``folder`` to collect report data; ``slices`` keeps each CPU task.
+    ``lost_code`` says why the user's code allows no replay.
+
+    Raises ``NoSummary``, ``Stopped`` and ``Diverged``.
+    """
+    summary = read_summary(folder)
+    observed = _prepared(scenario, folder, summary)
+    trace = folder / run_folder.TRACE
+    if summary.world == "processes":
+        return _from_recording(observed, Recording(trace, REAL))
+    if summary.ended == "failed":
+        return _from_recording(observed, Recording(trace, "an error has ended the run"))
+    if lost_code:
+        if is_withheld(summary.protocol):
+            lost_code += "; the charts assume PBFT's terms and order of leaders"
+        return _from_recording(observed, Recording(trace, lost_code))
+    if not may_run(scenario.consensus.protocol):
+        why = f"a replay needs the option{flag(scenario.consensus.protocol)}"
+        return _from_recording(observed, Recording(trace, why))
+    forward = None if progress is None else partial(_forward_progress, progress)
+    is_large = min(summary.height, summary.transactions.submitted) > MAX_BLOCKS
+    needs_all = slices or summary.first_violation is not None
+    if is_large and not needs_all and (abridged := _abridged(scenario, folder, summary, forward)):
+        return abridged
+    observed.workload.keeps_slices = slices
+    cut_short = summary.ended == "interrupted"
+    replayed = replay(
+        scenario,
+        folder,
+        forward,
+        listen=lambda recorder: _listen(recorder, observed),
+        until_us=summary.virtual_time_us if cut_short else None,
+        baseline="unread",  # the stored summary has the comparison
+    )
+    if replayed.equal:
+        return msgspec.structs.replace(observed, plan=replayed.plan)
+    whole_trace = replayed.compared is not None and replayed.difference is None
+    if whole_trace or (scenario.name, scenario.seed) != (summary.scenario, summary.seed):
+        raise Diverged(str(replayed))
+    return _from_recording(observed, recording_of(trace, replayed, summary.clock))
+
+
+def _abridged(
+    scenario: Scenario,
+    folder: Path,
+    summary: RunSummary,
+    progress: Callable[[Progress], None] | None,
+) -> Observed | None:
+    """Builds report data from the saved trace, with the messages of the first requests. None if the
+    trace is not that of the summary, or the replay differs from it."""
+    why = f"the run is large, so its replay stops after {FIRST_REQUESTS} requests"
+    recording = Recording(folder / run_folder.TRACE, why, is_abridged=True)
+    observed, recorder = _prepared(scenario, folder, summary), Recorder()
+    _listen(recorder, observed)
+    recording.feed(recorder, observed.workload)
+    if recorder.digest() != summary.digest:
+        return None
+    sent_us = sorted(row.sent_us for row in observed.log.rows.values() if row.sent_us is not None)
+    recording.diverges_us = max(sent_us[: FIRST_REQUESTS + 1], default=0)
+    start = _prepared(scenario, folder, summary)
+    replayed = replay(
+        scenario,
+        folder,
+        progress,
+        listen=lambda recorder: _listen(recorder, start),
+        until_us=recording.diverges_us,
+        baseline="unread",
+    )
+    if replayed.difference is not None and replayed.difference.replayed:
+        return None
+    start.messages.keep_before(recording.diverges_us)
+    messages = observed.messages if recording.traced else start.messages
+    return msgspec.structs.replace(
+        observed, messages=messages, recording=recording, plan=replayed.plan
+    )
+
+
+def _from_recording(played: Observed, recording: Recording) -> Observed:
+    """Builds report data from the saved trace, for a run whose replay differed from it."""
+    observed = _prepared(played.scenario, played.folder, played.summary)
+    recorder = Recorder()
+    recorder.seal()  # no digest is needed
+    _listen(recorder, observed)
+    recording.feed(recorder, observed.workload)
+    messages = observed.messages
+    if not recording.traced:
+        messages = played.messages
+        messages.keep_before(recording.diverges_us)
+    return msgspec.structs.replace(observed, messages=messages, recording=recording)
+
+
+def _prepared(scenario: Scenario, folder: Path, summary: RunSummary) -> Observed:
+    moments = [fault.from_us for fault in summary.faults]
+    moments += [fault.until_us for fault in summary.faults if fault.until_us is not None]
+    if summary.first_violation is not None:
+        moments.append(summary.first_violation.at_us)
+    world = world_settings(scenario)
+    own_costs = {node: world.machine(node).cpu.weights for node in world.nodes}
+    # Leaders depend on names, not on keys.
+    first = Committee(
+        0,
+        (Member(validator.id, b"") for validator in scenario.validators),
+        configured_bound(scenario),
+    )
+    honest = {node.id for node in all_ledger_nodes(scenario)} - summary.byzantine
+    history = History(first, known(summary.protocol), honest or None)
+    return Observed(
+        folder=folder,
+        scenario=scenario,
+        summary=summary,
+        messages=MessageLog(moments),
+        timeline=Timeline(_validators(summary), history),
+        log=RequestLog(history),
+        workload=Workload(summary.virtual_time_us, world.cpu.weights, own_costs),
+    )
+
+
+def _listen(recorder: Recorder, observed: Observed) -> None:
+    messages, workload = observed.messages, observed.workload
+
+    def moment(record: Record) -> None:
+        messages.moment(record.at_us)
+
+    recorder.subscribe(FaultChanged, moment)
+    recorder.subscribe(Reached, moment, ["view-change-started"])
+    observed.timeline.listen(recorder)
+    observed.log.listen(recorder)
+    recorder.subscribe(MessageMoved, messages.on_message)
+    if any(traits_of(fault.behaviour).HAS_TWIN for fault in observed.summary.faults):
+        recorder.subscribe(Handled, messages.on_handled)
+    recorder.subscribe(MessageMoved, workload.on_message)
+    recorder.subscribe(Worked, workload.on_work)
+    recorder.subscribe(Repeated, workload.on_repeated)
+    recorder.subscribe(Skipped, messages.on_skipped)
+
+
+def _forward_progress(progress: Callable[[Progress], None], now: Progress) -> None:
+    """Calls ``progress``; turns Ctrl-C into ``Stopped``, so the replay doesn't seem complete."""
+    try:
+        progress(now)
+    except Interrupted:
+        raise Stopped from None

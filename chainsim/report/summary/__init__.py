@@ -1,6 +1,0 @@
-"""The texts, rows and tables of a run's summary, which the terminal and the HTML report share.
-
-``overview.py`` assembles the short summary, with which every longer form begins. The modules named
-``*_tables.py`` declare what the longer forms add. ``terminal/`` and the templates in ``assets/``
-only lay these out.
-"""

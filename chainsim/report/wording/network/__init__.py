@@ -1,0 +1,1 @@
+"""Words what happened to the network: faults, nodes, licences, forks and load."""

@@ -1,0 +1,236 @@
+"""Says what each fault of a run did, and when."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Final
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.report.wording.business import noun_of
+from chainsim.report.wording.names import Names
+from chainsim.report.wording.network.nodes import at_standbys
+from chainsim.results.values.summary import FaultLine, RunSummary
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import percent, plural, seconds
+from consensus.messages import Vote
+from nodes.byzantine import is_users, traits_of
+from nodes.byzantine.behaviours.veto import Veto
+from nodes.byzantine.behaviours.withhold import Withhold
+from nodes.touched import Deeds
+from scenarios.faults.base import several
+from scenarios.faults.byzantine import ALTER
+from scenarios.faults.clock import Drift, Jump, Skew
+from scenarios.faults.network import Clog, Link, Mangle, Partition
+from scenarios.faults.outsider import FORMER_KEYS, Outsider
+from scenarios.faults.process import Crash, Restart
+from scenarios.schema import Scenario, conduct
+from scenarios.values.client_ids import party_of
+from scenarios.values.units import PPM
+
+_PROPOSALS: Final = {
+    "add-validator": "{who} {was} proposed as a validator",
+    "remove-validator": "the removal of {who} was proposed",
+    "rotate-key": "a new key for {who} was proposed",
+}
+"""These faults only ask for a change, which takes effect later or never."""
+EVENTS: Final = (*_PROPOSALS, "restart", "change-view", "diverge", "bit-rot", "revoke-licence")
+"""The faults whose period says nothing, because they act at its start."""
+
+
+def moment(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
+    """A time for a sentence. It names the day only in a run of several real days, and only if
+    ``since_us``, the time that was last given, is on another one."""
+    clock = summary.clock
+    local = clock.moment(at_us)
+    is_one_day = clock.date(0) == clock.date(max(at_us, summary.virtual_time_us))
+    is_same_day = since_us is not None and clock.date(since_us) == clock.date(at_us)
+    if local is None or is_one_day or is_same_day:
+        return clock.time(at_us)
+    return f"{clock.time(at_us)} on {local:%A} {local.day} {local:%B}"
+
+
+def by_deed(
+    summary: RunSummary,
+    names: Names,
+    scenario: Scenario | None,
+    targets: Callable[[FaultLine], tuple[str, ...]] = lambda _: (),
+) -> dict[tuple[tuple[str, ...], str], list[FaultLine]]:
+    """The periods of the faults that had an effect, by their ``targets`` and their phrase."""
+    grouped: dict[tuple[tuple[str, ...], str], list[FaultLine]] = {}
+    planned = _simultaneous(it for it in summary.faults if it.began and not it.no_effect)
+    done = [line for fault in planned for line in _as_done(fault)]
+    for line in sorted(done, key=lambda line: line.from_us):
+        deed = _deed(line, names, scenario) + at_standbys(line)
+        grouped.setdefault((targets(line), deed), []).append(line)
+    return grouped
+
+
+def sole_absence(summary: RunSummary, names: Names) -> dict[str, str]:
+    """By a party's name: the clause on its crash or isolation, if the run has no other fault."""
+    match summary.effective_faults:
+        case [line] if line.kind in ("crash", "isolate") and not line.places:
+            party, *others = {party_of(node) for node in line.nodes}
+            if not others:
+                return {names.party(party): f"{names.fault(line)} {_period(summary, line)}"}
+    return {}
+
+
+def _simultaneous(lines: Iterable[FaultLine]) -> Iterator[FaultLine]:
+    """Merge the faults of one kind that begin and end together."""
+    groups: dict[object, list[FaultLine]] = {}
+    for line in lines:
+        key = (line.kind, line.behaviour, line.from_us, line.until_us, line.groups)
+        hits_both = line.standbys is not UNSET
+        # Faults on messages differ in their settings, and not only in their nodes.
+        own = line.index if line.kind in ("mangle", "link", "outsider") else None
+        groups.setdefault((key, own, hits_both), []).append(line)
+    return map(_merged, groups.values())
+
+
+def _merged(lines: Sequence[FaultLine]) -> FaultLine:
+    nodes = tuple(node for line in lines for node in line.nodes)
+    targets = tuple(target for line in lines for target in line.targets)
+    is_one_fault = len({line.index for line in lines}) == 1
+    # The settings of one fault don't describe the others, so a merged line refers to none.
+    index = lines[0].index if is_one_fault else -1
+    deeds = tuple(each for line in lines for each in line.deeds or ())
+    standbys = tuple(node for line in lines for node in line.standbys or ())
+    merged = replace(lines[0], nodes=nodes, targets=targets, index=index)
+    return replace(merged, deeds=deeds or UNSET, standbys=standbys or UNSET)
+
+
+def _as_done(line: FaultLine) -> Iterator[FaultLine]:
+    """Yield a Byzantine fault as its validators carried it out: a line for each ``Behaviour.DEED``
+    that fits some of them, from their first act to their last. Other faults stay as they are."""
+    if not line.deeds:
+        yield line
+        return
+    by_behaviour: dict[str, list[Deeds]] = {}
+    for deeds in line.deeds:
+        if deeds.counts:
+            by_behaviour.setdefault(_fitting(line.behaviour, deeds), []).append(deeds)
+    for behaviour, group in by_behaviour.items():
+        done = replace(line, behaviour=behaviour, deeds=tuple(group)).as_carried_out()
+        # A validator that withholds messages is as silent while it has none to send.
+        if all(map(_only_withheld, group)):
+            done = replace(done, from_us=line.from_us)
+        else:
+            done = replace(done, until_us=max(deeds.last_us or 0 for deeds in group))
+        yield done
+
+
+def _fitting(behaviour: str, deeds: Deeds) -> str:
+    """The behaviour whose phrase says what a validator did; usually its own."""
+    if not deeds.attacked and "ignored" in deeds.counts:
+        return Veto.NAME
+    if not deeds.attacked or traits_of(behaviour).ALTERS_OR_DROPS:
+        return Withhold.NAME if _only_withheld(deeds) else ALTER
+    return behaviour
+
+
+def _only_withheld(deeds: Deeds) -> bool:
+    return deeds.counts.keys() == {"withheld"}
+
+
+def _period(summary: RunSummary, line: FaultLine) -> str:
+    start = moment(summary, line.from_us)
+    at = summary.clock.at
+    is_instant = line.until_us is not None and at(line.until_us) == at(line.from_us)
+    if is_instant or line.kind in EVENTS:
+        return f"at {start}"
+    if line.until_us is None:
+        return f"from {start} onwards" if line.from_us else "from the start"
+    # A day that both ends share is named once, after the second.
+    return (
+        f"from {moment(summary, line.from_us, line.until_us)} to {moment(summary, line.until_us)}"
+    )
+
+
+def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
+    """The phrase for a fault; the ``scenario`` adds settings that tell it from similar faults."""
+    # Up to release 0.9.0, a run counted all altered messages of a fault together. That doesn't show
+    # a conflict, or which members of a group acted, unless they act as one.
+    traits = traits_of(line.behaviour)
+    is_group = len(line.nodes) > 1 and bool(line.behaviour) and not traits.SHARES_KEYS
+    only_votes = set(traits.ATTACKS_WITH) == {Vote}
+    if not line.deeds and (is_group or only_votes):
+        template = f"{{who}} {{was}} set to cheat ({line.behaviour}); who did what was not recorded"
+        return names.fault(line, template, with_leader=True)
+    # For a fork or a false result, keeping a request out is only the means.
+    if line.censored and traits.CENSORS and not (traits.CONFLICTS or traits.ONLY_DECEIVES_CLIENTS):
+        noun = noun_of(entry.type for entry in line.censored)
+        count = plural(sum(entry.count for entry in line.censored), noun)
+        victims = names.of(entry.party for entry in line.censored)
+        # The sender of a membership change is not its subject.
+        link = "sent by" if all(it.type == "VALIDATOR_UPDATE" for it in line.censored) else "of"
+        return f"{names.fault(line, '{who}', with_leader=True)} censored {count} {link} {victims}"
+    template = _PROPOSALS.get(line.kind, "")
+    if is_users(line.behaviour):
+        return f"{names.fault(line, '{who}', with_leader=True)} ran the attack {line.behaviour}"
+    if traits.DEED:
+        template = "{who} " + traits.DEED
+    if scenario is None or not 0 <= line.index < len(scenario.faults):
+        return names.fault(line, template, with_leader=True)
+    detail = ""
+    match fault := scenario.faults[line.index]:
+        case Mangle() | Link() if fate := _fate(fault):
+            return f"{_messages(fault, line, names)} were {fate}"
+        case Clog():
+            return f"{_messages(fault, line, names)} were held back"
+        case Partition(asymmetric=True):
+            detail = ", in one direction only"
+        case Outsider(impersonates="primary"):
+            detail = " in the leader's name"
+        case Outsider() if fault.impersonates == FORMER_KEYS:
+            detail = " with validators' former keys"
+        case Outsider(impersonates=str(member)):
+            detail = f" in the name of {names.of([member])}"
+        case Skew() | Jump():
+            detail = f" ({seconds(abs(fault.by))} {'ahead' if fault.by > 0 else 'behind'})"
+        case Drift():
+            detail = f" (running at {100 * fault.rate / PPM:.10g} % speed)"
+        case Crash(mode="amnesia"):
+            detail = " and lost all stored data"
+        case Restart() if not conduct(scenario).remembers_votes and names.are_validators(
+            line.nodes
+        ):
+            detail = " and, with these settings, forgot all votes"
+    return names.fault(line, template, with_leader=True) + detail
+
+
+def _messages(fault: Mangle | Link | Clog, line: FaultLine, names: Names) -> str:
+    words = []
+    if isinstance(fault, Mangle) and fault.type:
+        words.append(listed([type_.upper() for type_ in several(fault.type)]))
+    words.append("messages")
+    if isinstance(fault, Mangle) and fault.sequence is not None:
+        words.append(f"about decision {fault.sequence}")
+    # "All" is true only if the phrase names every limit of the fault.
+    is_all = isinstance(fault, Mangle) and (fault.drop or fault.hold) and fault.is_outage()
+    is_all = is_all or (isinstance(fault, Link) and fault.loss == PPM)
+    for side, ends in (("from", fault.from_), ("to", fault.to), ("to and from", fault.node)):
+        selectors = several(ends or ())
+        if selectors and set(selectors) <= set(line.nodes):
+            words.append(f"{side} {names.of(selectors)}")
+        elif selectors == ("primary",):
+            words.append(f"{side} the leader")
+        elif selectors:
+            is_all = False
+    return " ".join(["all" if is_all and fault.selectors() else "some", *words])
+
+
+def _fate(fault: Mangle | Link) -> str:
+    fates: dict[str, object] = {"duplicated": fault.duplicate, "damaged": fault.corrupt}
+    if isinstance(fault, Link) and fault.loss == PPM:
+        return "lost"
+    if isinstance(fault, Link):
+        fates[f"lost ({percent(fault.loss, PPM)})"] = fault.loss
+        fates["delayed"] = fault.latency or fault.bandwidth or fault.reorder
+    else:
+        fates["lost"] = fault.drop
+        fates["delayed"] = fault.delay or fault.hold_until
+        fates["held back"] = fault.hold
+        fates["replayed"] = fault.replay
+    return " or ".join(fate for fate, is_set in fates.items() if is_set)

@@ -1,0 +1,1 @@
+"""Words the outcome of a run: its closing line, concerns, alarms and notes."""

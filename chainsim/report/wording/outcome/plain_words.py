@@ -1,0 +1,51 @@
+"""Plain-language phrases for faults and figures, for non-technical readers."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.report.wording.outcome import alarms
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.values.window import stated_window
+from scenarios.faults import FAULTS
+from scenarios.tables.metrics import METRICS
+
+LASTING: Final = {kind: fault.PHRASE for kind, fault in FAULTS.items() if not fault.SUDDEN}
+"""Phrases for the kinds of fault that last for a time."""
+SUDDEN: Final = {kind: fault.PHRASE for kind, fault in FAULTS.items() if fault.SUDDEN}
+"""Phrases for the fault kinds whose duration is irrelevant."""
+
+STALLS: Final = alarms.STALLS
+"""Phrases for the causes of a stall, at their released import path."""
+
+ASSUMED: Final = {
+    "simulated": "The speeds of machines and connections are assumptions, and other random delays "
+    "may give another result.",
+    "processes": "The times are those of the machines and connections that were used, and another "
+    "run may come out differently.",
+}
+"""The caveat on a report's timings, for a simulation and for a run of real processes."""
+
+IN_HOURS: Final = {
+    "uptime_ppm": "of the opening hours, the network was in service",
+    "time_down": "of the opening hours were without service",
+    "time_slow": "of the opening hours had slow service",
+}
+"""The words after a figure that counts only opening hours."""
+
+
+def plain(summary: RunSummary, name: str) -> str:
+    """The plain-language description of the figure ``name``, shown after its value."""
+    if name == "uptime_ppm" and summary.service.lengthened_from_us:
+        return f"was the uptime in {stated_window(summary.service)}"
+    return (IN_HOURS.get(name) if summary.service.hours else None) or METRICS[name].plain
+
+
+def longest_wait(summary: RunSummary) -> str:
+    """Describes the longest wait of a user, or for older summaries the slowest answer."""
+    figures = summary.measured
+    if "longest_wait" in figures:
+        return f"the longest that a user waited was {figures['longest_wait']}"
+    if "finality_max" in figures:
+        return f"the longest time to a final answer was {figures['finality_max']}"
+    return "no waiting time was recorded"

@@ -1,0 +1,198 @@
+"""Judges a run by the two recovery objectives of Principle 17 of the PFMI (CPSS-IOSCO, 2012).
+
+Key consideration 6 asks that operations can resume within two hours of a disruption, and that
+settlement can be completed by the end of its day. One run can miss them, but can't show compliance.
+Both objectives are about the network, so they apply only if its service stopped.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+import msgspec
+
+from chainsim.report.wording.outcome.verdict import while_closed
+from chainsim.results.figures.legacy import recorded_completion
+from chainsim.results.values.outcome import Outcome
+from chainsim.results.values.service.periods import Outage, Period, State
+from chainsim.results.values.summary import RunSummary
+from chainsim.support.text.quantities import long_duration
+from scenarios.values.units import HOUR_US, MINUTE_US, SECOND_US
+
+RESUMPTION_US: Final = 2 * HOUR_US
+_HALF_MINUTE_US: Final = 30 * SECOND_US
+_RESTORED: Final = {
+    "repair": "once the fault had ended",
+    "restart": "after the restart",
+    "move": "after the switch to the standby site",
+}
+
+
+class Objective(NamedTuple):
+    """A recovery objective for display. ``is_met`` is None if the run doesn't show it."""
+
+    name: str
+    is_met: bool | None
+    remark: str
+
+
+class Recovery(msgspec.Struct, frozen=True, kw_only=True):
+    """The outages of a run, and the state in which they left its settlements."""
+
+    outages: int = 0
+    longest_us: int = 0
+    state: State = "serving"
+    """The state that best explains the longest outage."""
+    after_fault_us: int | None = None
+    """For the longest outage, the time from the event that made service possible again until it
+    resumed. None if it has not resumed, or needed no such event."""
+    restored_by: str = "repair"
+    """The kind of that event."""
+    doubled: Period | None = None
+    """The part of the longest outage in which validators only waited for a doubled time-out."""
+    doubled_elsewhere: Period | None = None
+    """The longest such part of any other outage."""
+    leader_changes: int = 0
+    leader_calls: int = 0
+    """The changes of the leader that were called for, including those that never completed."""
+    is_only_failover: bool = False
+    """Whether each outage was a change of the leader that succeeded."""
+    is_over: bool = True
+    """False if the run ends in an outage, or has ``unopened_days``."""
+    is_longest_over: bool = True
+    """False if the run ends in its longest outage, so that ``longest_us`` is a lower bound."""
+    unopened_days: int = 0
+    """The business days that closed before the ledger had opened them. Each ends an outage, though
+    service has not resumed."""
+    is_out_of_hours: bool = False
+    """Whether all outages began and ended while the market was closed."""
+    is_observed: bool = True
+    """False if the state of the service is unknown for a part of the run."""
+    is_presumed: bool = False
+    """Whether a user's attack may have stopped the service while no request waited."""
+    has_real_days: bool = False
+    resumed_in_time: bool | None = None
+    """Whether every outage ended within two hours, to the nearest minute; None if unknown."""
+    completed: bool | None = None
+    """Whether the outages let all that was due on their days settle on time; None if unknown."""
+    has_other_breaches: bool = False
+    """Whether ``completed`` leaves out settlements that failed or were late for other reasons."""
+    omits_blocked: bool = False
+    """Whether ``completed`` leaves out settlements that an authority's order blocked."""
+    is_only_unsold: bool = False
+    """Whether unsold securities are all that failed or was late."""
+    is_only_late: bool = False
+    """Whether all that was due has settled, though perhaps late."""
+    is_extended: bool = False
+
+    @property
+    def is_routine(self) -> bool:
+        """Whether both objectives are known to be met without an extension, and every outage is
+        known to be under a minute. A story then omits the objectives."""
+        is_brief = self.longest_us < MINUTE_US and not self.is_presumed
+        return bool(is_brief and self.resumed_in_time and self.completed and not self.is_extended)
+
+    @property
+    def after_fault(self) -> str:
+        """A clause on ``after_fault_us``, the part of an outage that is no assumption."""
+        if self.after_fault_us is None:
+            return ""
+        is_prompt = self.after_fault_us < SECOND_US
+        length = "under a second" if is_prompt else long_duration(self.after_fault_us)
+        return f"{_RESTORED[self.restored_by]}, recovery took {length}"
+
+    @property
+    def objectives(self) -> tuple[Objective, ...]:
+        """The two objectives; none unless service stopped in a run with real days."""
+        if not (self.outages and self.has_real_days):
+            return ()
+        bound = "" if self.is_over and not self.is_presumed else "at least "
+        stop = f"the stop lasted {bound}{long_duration(self.longest_us)}"
+        margin = "; ".join(filter(None, (stop, self.after_fault)))
+        scope = ""
+        if self.completed and self.has_other_breaches:
+            scope = "apart from what failed or was late for other reasons"
+        elif self.completed and self.omits_blocked:
+            when = "after the regular close, " if self.is_extended else ""
+            scope = f"{when}apart from what an order blocked"
+        elif self.completed and self.is_extended:
+            scope = "after the regular close"
+        elif self.completed is False and self.is_only_unsold:
+            scope = "a planned issue fell short; nothing else failed or was late"
+        elif self.completed is False and self.is_only_late:
+            scope = "not by the end of the day or a deadline, although all settled in the end"
+        elif self.completed is False:
+            scope = "not in full by the close and all deadlines"
+        return (
+            Objective("Operations resumed within two hours", self.resumed_in_time, margin),
+            Objective("The day's settlement was completed", self.completed, scope),
+        )
+
+
+def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
+    """The recovery of a run. Only real days are judged, since compressed ones don't shorten the
+    network's time-outs. A run that is cut short or breaks a safety rule meets no objective."""
+    service, money, outages = summary.service, summary.money, interruptions(summary)
+    longest = max(outages, key=lambda outage: outage.length_us, default=None)
+    longest_us = longest.length_us if longest else 0
+    restored = longest.restored_by if longest and longest.is_over else None
+    other_waits = [outage.doubled for outage in outages if outage.doubled and outage is not longest]
+    last_periods = (outage.periods[-1] for outage in outages)
+    unopened_days = sum(
+        period.reason.kind == "day-not-opened"
+        and not service.counted_us(period.until_us, period.until_us + 1)
+        for period in last_periods
+    )
+    is_over = all(outage.is_over for outage in outages) and not unopened_days
+    is_observed = bool(service.periods) and all(it.state != "unknown" for it in service.periods)
+    is_sound = summary.ended in ("settled", "duration") and "safety" not in outcome.violated
+    completion = (
+        summary.highlights.completion if summary.highlights else recorded_completion(summary)
+    )
+    is_counted = bool(money.totals) and money.source == "plan"
+    may_be_too_long = service.presumed_us and longest_us + service.presumed_us > RESUMPTION_US
+
+    def judged(*, is_missed: bool, is_known: bool) -> bool | None:
+        is_decided = summary.clock.is_real and outages and (is_missed or (is_known and is_sound))
+        return not is_missed if is_decided else None
+
+    return Recovery(
+        outages=len(outages),
+        longest_us=longest_us,
+        state=longest.origin.state if longest else "serving",
+        after_fault_us=longest.until_us - restored.at_us if longest and restored else None,
+        restored_by=restored.kind if restored else "repair",
+        doubled=longest.doubled if longest else None,
+        doubled_elsewhere=max(other_waits, key=lambda part: part.length_us, default=None),
+        leader_changes=summary.view_changes,
+        leader_calls=summary.view_changes_attempted,
+        is_only_failover=is_over
+        and {outage.origin.state for outage in outages} == {"changing-leader"}
+        and summary.view_changes >= len(outages),
+        is_over=is_over,
+        is_longest_over=longest is None or longest.is_over,
+        unopened_days=unopened_days,
+        is_out_of_hours=all(while_closed(service, outage) for outage in outages),
+        is_observed=is_observed,
+        is_presumed=bool(service.presumed_us),
+        has_real_days=summary.clock.is_real,
+        resumed_in_time=judged(
+            is_missed=longest_us >= RESUMPTION_US + _HALF_MINUTE_US,
+            is_known=is_observed and is_over and not may_be_too_long,
+        ),
+        completed=judged(
+            is_missed=completion == "missed" and not summary.is_cut_short,
+            is_known=is_counted and is_over and completion != "unknown",
+        ),
+        has_other_breaches=completion == "apart",
+        omits_blocked=bool(summary.highlights and summary.highlights.completion_omits_blocked),
+        is_only_unsold=money.is_only_unsold,
+        is_only_late=is_sound and is_counted and not (money.count("failed") or money.count("open")),
+        is_extended="extended" in outcome.concerns,
+    )
+
+
+def interruptions(summary: RunSummary) -> list[Outage]:
+    """The run's outages, except the ordinary election of its first leader, which releases up to
+    0.14.0 recorded as one."""
+    return [it for it in summary.service.outages() if not it.is_start_up(summary.faults)]

@@ -1,0 +1,79 @@
+"""Says which steps of a scenario ended unexpectedly: in one clause, and as the rows of a table."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from chainsim.report.wording.names import Names
+from chainsim.report.wording.network.faults import sole_absence
+from chainsim.results.values.summary import ExpectationLine, RunSummary
+from chainsim.results.wording.branches import scope
+from chainsim.support.text.quantities import plural
+
+
+class FailedStep(NamedTuple):
+    """A row of the table. A step that ``is_dependent`` failed because of a step above it."""
+
+    place: str
+    text: str
+    outcome: str
+    is_dependent: bool
+
+
+def failed_steps(summary: RunSummary, names: Names) -> list[FailedStep]:
+    """The verbs with an unexpected outcome; those with the same root cause follow the first."""
+    by_root: dict[object, list[FailedStep]] = {}
+    for line in _unexpected(summary):
+        if not (step := line.step):
+            continue
+        root = line.root_cause
+        rows = by_root.setdefault(root or line, [])
+        is_dependent = bool(root and rows and rows[0].place == _short(root.source))
+        absent = _absent_party(line, names)
+        outcome = f"{f'{absent} was absent' if absent else step.fate()} ({step.code})"
+        if is_dependent:
+            outcome = f"it needs {rows[0].place}"
+        rows.append(FailedStep(_short(step.source), step.text, outcome, is_dependent))
+    return [row for rows in by_root.values() for row in rows]
+
+
+def step_clauses(summary: RunSummary, names: Names) -> Iterator[str]:
+    """Yield one clause on all verbs with an unexpected outcome. If a settlement failed, the story
+    tells that instead, and leaves the steps to their table."""
+    lines = _unexpected(summary)
+    if summary.money.count("failed") and not summary.fork and all(line.step for line in lines):
+        return
+    branch = f"{scope(summary.fork)}, " if summary.fork else ""
+    if len(lines) > 1:
+        cause = common_cause(summary, names)
+        because = f", because {cause}" if cause else ""
+        yield f"{branch}{plural(len(lines), 'step')} did not end as expected{because}"
+    elif lines and (step := lines[0].step):
+        yield f'{branch}the step "{step.text}" {step.fate(common_cause(summary, names))}'
+    elif lines:  # Release 0.13.0 stored only the sentence.
+        yield str(lines[0].clause)
+
+
+def common_cause(summary: RunSummary, names: Names) -> str:
+    """The clause on the absence to which all unexpected outcomes go back; otherwise empty."""
+    parties = {_absent_party(line, names) for line in _unexpected(summary)}
+    if len(parties) != 1 or not (party := parties.pop()):
+        return ""
+    return sole_absence(summary, names).get(party, f"{party} was absent")
+
+
+def _short(source: str) -> str:
+    """A step's place without its file: ``line 17``."""
+    return source.rpartition(", ")[2]
+
+
+def _unexpected(summary: RunSummary) -> list[ExpectationLine]:
+    if summary.ended == "interrupted":
+        return []
+    return [line for line in summary.expectations if line.clause and not line.is_met]
+
+
+def _absent_party(line: ExpectationLine, names: Names) -> str:
+    root = line.root_cause
+    return names.party(root.party) if root and root.kind == "absent" else ""

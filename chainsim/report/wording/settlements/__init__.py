@@ -1,0 +1,1 @@
+"""Words what happened to the money: totals, obligations, credit and setbacks."""

@@ -1,0 +1,66 @@
+"""Words the reason that a run has on record for a setback."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.report.wording.settlements.obligations import LIMITS
+from chainsim.results.values.money.setbacks import Ground, Parties, Setback
+from chainsim.results.values.money.totals import Settlements
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import plural
+from chainsim.support.text.refusals import refusal
+from nodes.ledger.values.codes import E_CAP, E_FREE_BAL, E_FROZEN, E_FUNDS, E_NOT_DUE
+
+GROUNDS: Final[dict[Ground, str]] = {
+    "no-step": "the scenario has no step that pays this",
+    "planned-late": "the scenario plans this only after the deadline",
+    "not-sent": "it was never sent, because an earlier step had failed",
+    "given-up": "the sender gave up the request",
+    "expired": "the deadline passed before settlement",
+    "expired-unagreed": "the deadline passed before the ledger had both sides' instructions",
+    "overruled": "an order of an authority cancelled this",
+    "missed-offer": "the offer had closed",
+    "no-bid-accepted": "no bid was accepted",
+    "winners-missing": "winning bids were missing",
+}
+
+
+def ledger_reason(money: Settlements, *group: Setback) -> str:
+    """A clause with the recorded reason that some setbacks share; empty if there is none."""
+    setback = group[0]
+    if setback.order:
+        return f"the ledger enforced {setback.order}"
+    payers = _parties([each.payers for each in group])
+    if setback.ground == "queued":
+        end = ", until it expired" if setback.result == "failed" else ""
+        return f"it waited in the ledger's queue for {payers} to have the cash{end}"
+    kinds = {business.kind for each in group for business in each.business}
+    if setback.ground == "no-step" and kinds & {"coupon", "redemption"}:
+        return f'{GROUNDS["no-step"]}, which is the job of a "coupons" workload'
+    if (setback.ground, setback.code) == ("overruled", "REDEEM"):
+        return "the series was redeemed before the trade could settle"
+    if not setback.code.startswith("E_"):
+        return GROUNDS.get(setback.ground, "")
+    why = refusal(setback.code)
+    if setback.limit:
+        why = f"{LIMITS[setback.limit]} would have been exceeded"
+    elif setback.code == E_FROZEN and payers and kinds <= {"coupon", "redemption"}:
+        why = f"the issuer, {payers}, was frozen"  # A frozen holder is paid in frozen cash.
+    elif setback.code == E_CAP and kinds == {"allotment"}:
+        why = "a cap on issuance would have been exceeded"
+    elif setback.code in (E_FREE_BAL, E_FUNDS) and payers and "trade" not in kinds:
+        why = f"{payers} lacked the {'holdings' if setback.asset in money.units else 'cash'}"
+    has_settled = setback.result in ("late", "later", "delayed")
+    if has_settled and setback.code == E_NOT_DUE:  # an early attempt doesn't explain a delay
+        return ""
+    return f"the ledger {'at first ' if has_settled else ''}refused it because {why}"
+
+
+def _parties(groups: list[Parties]) -> str:
+    words = list(dict.fromkeys(party for parties in groups for party in parties.largest))
+    if rest := sum(parties.count - len(parties.largest) for parties in groups):
+        if len(groups) > 1:  # those without a name may be in several groups
+            return "several payers"
+        words.append(plural(rest, "other"))
+    return listed(words)

@@ -1,0 +1,74 @@
+"""Each party's failed and late receipts and its extra liquidity, in a table for each asset."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from chainsim.report.wording.names import Names
+from chainsim.report.wording.settlements import money as wording
+from chainsim.results.figures.money.totals import MAX_PARTIES
+from chainsim.results.values.money.totals import Line, Settlements, Sum
+from chainsim.support.text.scales import Scale
+
+
+class Burden(NamedTuple):
+    """The harm to one party in one asset, less any that it is known to suffer without faults."""
+
+    name: str
+    """Empty for all the parties that the summary doesn't name."""
+    failed: Sum
+    late: Sum
+    extra_liquidity: int | None
+    """The largest rise in its net debit on any day; None if that is unknown."""
+
+
+class PartyTable(NamedTuple):
+    """The parties that came to harm in one asset, the worst hit first."""
+
+    asset: str
+    scale: Scale
+    rows: tuple[Burden, ...]
+
+    def cells(self, row: Burden) -> tuple[str, str, str]:
+        """Format a row's failed receipts, late receipts and extra liquidity."""
+        extra = Sum() if row.extra_liquidity == 0 else Sum.of([row.extra_liquidity])
+        failed, late, need = (
+            wording.scaled(it, self.scale) for it in (row.failed, row.late, extra)
+        )
+        return failed, late, need
+
+
+def shared_scale(money: Settlements, total: Line) -> Scale:
+    """The scale of an asset in all tables of a first screen. Harm is often a small part of what
+    was due, and then gets the next smaller scale."""
+    harm = max(total.failed.value, total.late.value) or total.delayed.value or total.due.value
+    return wording.scale(money, [harm, total.due.value // 1000], total.asset)
+
+
+def party_tables(money: Settlements, names: Names) -> Iterator[PartyTable]:
+    """Yield a table for each asset in which a party came to harm."""
+    for total in money.totals:
+        rows = [it for it in _burdens(money, total.asset, names) if any(it[1:])]
+        rows.sort(key=lambda row: (bool(row.name), _amounts(row)), reverse=True)
+        if rows:
+            yield PartyTable(total.asset, shared_scale(money, total), tuple(rows))
+
+
+def _amounts(row: Burden) -> tuple[int, int, int]:
+    return row.failed.value, row.late.value, row.extra_liquidity or 0
+
+
+def _burdens(money: Settlements, asset: str, names: Names) -> Iterator[Burden]:
+    """Join the lists of payees and of liquidity. Both keep only their worst entries, so a party
+    that one of them lacks counts as unharmed only if that list has all the harm."""
+    lines = {line.party: line for line in money.payees if line.asset == asset}
+    needs = [need for need in money.liquidity if need.currency == asset and need.extra]
+    extra = {need.party: need.extra for need in reversed(needs)}  # the largest comes first
+    unlisted = 0 if money.is_compared and len(needs) < MAX_PARTIES else None
+    others = lines.get("", unharmed := Line(asset=asset))
+    if not (others.caused("failed") or others.caused("late")):
+        lines = dict.fromkeys(extra, unharmed) | lines
+    for party, line in lines.items():
+        need = extra.get(party, unlisted) if party else None
+        yield Burden(names.party(party), line.caused("failed"), line.caused("late"), need)

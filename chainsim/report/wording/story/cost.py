@@ -1,0 +1,341 @@
+"""Says what went wrong with the money. What the faults added is kept apart from all the rest."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.report.wording.business import CASH_ISSUE, NOUNS, counted, noun_of, verb_noun
+from chainsim.report.wording.names import Names
+from chainsim.report.wording.settlements import money as wording
+from chainsim.report.wording.settlements.grounds import ledger_reason
+from chainsim.report.wording.settlements.obligations import hours
+from chainsim.report.wording.story.facts import Story
+from chainsim.results.values.changes import Cause, joint
+from chainsim.results.values.money.obligations import FAILURES, business_minutes
+from chainsim.results.values.money.orders import ORDER_NOUNS
+from chainsim.results.values.money.setbacks import Origin, Setback
+from chainsim.results.values.money.totals import Breach, Settlements
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.changes import brief_cause
+from chainsim.results.wording.settlements import rounded
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import long_duration, plural
+from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
+from scenarios.values.units import CLOCK_DAY_US
+
+_RESULTS: Final = {"unpaid": ("unpaid",), "failed": ("failed", "unsold"), "late": ("late", "later")}
+"""The results of setbacks that make up each concern."""
+
+MIN_DELAY_US: Final = 60_000_000
+
+MAX_SETBACKS: Final = 6
+"""The number of groups of setbacks that are explained; the rest are counted."""
+
+
+class Explanation(NamedTuple):
+    """The text on a group of setbacks with one cause."""
+
+    text: str
+    is_main: bool = False
+    """Whether it is the only account of a loss, which the short summary therefore needs."""
+
+
+def explanations(story: Story, told: Sequence[str]) -> Iterator[Explanation]:
+    """Explain the losses, and then setbacks such as what an order rightly blocked. What the opening
+    has ``told`` is left out."""
+    losses, own = _losses(story), _of_origin(story.money, "anyway", "unknown")
+    groups = losses + _grouped(each for each in own if not _is_loss(story, each))
+    for group in groups[:MAX_SETBACKS]:
+        clauses = list(filter(None, _passage(story, group)))
+        is_main = group in losses and not (story.is_in_doubt or group[0].is_rightly_blocked)
+        # The opening may have the first clause in another form, which names the payer.
+        if clauses[0] in told or explained(story, group) in told:
+            clauses = [clause for clause in clauses[1:] if clause not in told]
+            is_main = False
+        if clauses:
+            yield Explanation("; ".join(clauses), is_main)
+    rest = (setback for group in groups[MAX_SETBACKS:] for setback in group)
+    if count := sum(setback.count for setback in rest if setback.result != "delayed"):
+        yield Explanation(f"{plural(count, 'further settlement')} did not settle on time")
+
+
+def comparison_hint(summary: RunSummary, story: Story) -> str:
+    """Advice for a run in which only a comparison could tell what the faults caused."""
+    # A reason on record, such as a lack of cash, may itself be an effect of the faults. But no
+    # fault changes the plan.
+    grounds = {setback.ground for setback in _of_origin(story.money, "anyway", "unknown")}
+    may_be_caused = summary.effective_faults and grounds - {"no-step", "planned-late"}
+    is_unreliable = story.fork or "safety" in story.outcome.violated
+    if not may_be_caused or story.money.is_compared or summary.changes or is_unreliable:
+        return ""
+    return "a complete run with --set expect.beside=undisturbed shows what the faults added"
+
+
+def _losses(story: Story) -> list[list[Setback]]:
+    """The groups of setbacks that are losses, the worst first."""
+
+    def rank(group: list[Setback]) -> tuple[bool, bool, bool, bool, int]:
+        first = group[0]
+        is_commodity = wording.is_commodity(story.money, first.asset)
+        value = sum(setback.value for setback in group if setback.asset == first.asset)
+        is_late = first.result not in FAILURES
+        return not _is_default(group), first.origin != "faults", is_late, is_commodity, -value
+
+    own = _of_origin(story.money, "anyway", "unknown")
+    groups = _grouped(_of_origin(story.money, "faults"))
+    groups += _grouped(setback for setback in own if _is_loss(story, setback))
+    return sorted(groups, key=rank)
+
+
+def _is_loss(story: Story, setback: Setback) -> bool:
+    if setback.is_rightly_blocked:
+        return story.outcome.tone == "bad"  # then it explains the failed steps
+    return any(setback.result in _RESULTS.get(concern, ()) for concern in story.outcome.concerns)
+
+
+def breaches(story: Story, column: Breach) -> list[Setback]:
+    """The setbacks that failed, or those that were late."""
+    results = FAILURES if column == "failed" else _RESULTS["late"]
+    return [setback for setback in story.money.setbacks or () if setback.result in results]
+
+
+def explained(story: Story, setbacks: Sequence[Setback]) -> str:
+    """One clause on some setbacks and their cause; empty unless they all have the same one."""
+    if len(_grouped(setbacks)) != 1 or len({setback.origin for setback in setbacks}) > 1:
+        return ""
+    if setbacks[0].origin == "faults":
+        return f"{_what(story, setbacks)}, {_because(story, setbacks)}"
+    # Without a known cause, only its payer lets a reader relate a setback to a fault.
+    payers = {setback.payers for setback in setbacks}
+    is_named = setbacks[0].origin == "unknown" and not setbacks[0].cause and len(payers) == 1
+    payer = setbacks[0].payers
+    return _own(story, setbacks, payer.largest[0] if is_named and payer.count == 1 else "")
+
+
+def defaults(story: Story) -> Iterator[str]:
+    """Yield the clauses on every default of an issuer."""
+    for group in filter(_is_default, _losses(story)):
+        yield from _passage(story, group)
+
+
+def _passage(story: Story, group: Sequence[Setback]) -> Iterator[str]:
+    """Yield the clauses on a group of setbacks."""
+    first = group[0]
+    if first.origin != "faults":
+        yield _own(story, group)
+        return
+    yield f"{_what(story, group)}, {_because(story, group)}"
+    is_refused = len(group) == 1 and first.result == "failed" and first.code.startswith("E_")
+    if first.order or is_refused:
+        yield ledger_reason(story.money, first)
+    if first.result == "later":
+        baseline = _lateness(story.money, max(setback.baseline_us for setback in group), group)
+        yield f"without the faults, it settles {baseline}"
+
+
+def _is_default(group: Sequence[Setback]) -> bool:
+    return any(setback.defaults for setback in group)
+
+
+def _own(story: Story, group: Sequence[Setback], payer: str = "") -> str:
+    words = _what(story, group, payer)
+    if group[0].is_extra:
+        words += ", and does not settle at all without the faults"
+    elif group[0].origin == "anyway" and not group[0].order:
+        words = f"with or without the faults, {words}"
+    if "safety" in story.outcome.violated:  # the recorded reason can't be relied on
+        return words
+    if group[0].cause:
+        words += f", {_because(story, group)}"
+    elif story.cause_of_steps and _waited_for_steps(story, group[0]):
+        words += f", because {story.cause_of_steps}"
+    elif reason := ledger_reason(story.money, *group):
+        words += f": {reason}"
+    return words
+
+
+def _waited_for_steps(story: Story, setback: Setback) -> bool:
+    """Whether a setback is that of verbs which were dropped, or which still wait at the end."""
+    if setback.ground == "not-received" and setback.result == "unpaid":
+        return all(verb_noun(story.verb_business, it.kind, it.series) for it in setback.business)
+    return setback.ground == "not-sent"
+
+
+def escapes(story: Story) -> Iterator[str]:
+    """Yield clauses on the value that escaped each order."""
+    fates = iter(story.order_fates)
+    for escape in (story.money.escapes or ())[:MAX_SETBACKS]:
+        value = rounded(story.money, escape.value, escape.asset)
+        fate = next(fates, "other")
+        if fate == "lifted":
+            yield f"{value} settled after {escape.order} had been lifted"
+            yield f"{value} counts as escaped, because the order blocks it without the faults"
+        elif escape.buyers:
+            purchases = f"{plural(escape.count, 'purchase')} by {listed(first_few(escape.buyers))}"
+            yield f"{value} escaped {escape.order}, in {purchases}"
+        else:
+            yield f"{value} escaped {escape.order}"
+        if fate == "unsent":
+            yield f"the {ORDER_NOUNS[escape.order.type]} was never sent"
+
+
+def held_back(summary: RunSummary, names: Names) -> Iterator[str]:
+    """State the cooperation on which the result rests, and how to run without it."""
+    step = summary.highlights and summary.highlights.held_back
+    if not step or step.is_expected:
+        return
+    censored_party = names.party(step.censored_party)
+    step = replace(step, party=names.party(step.party), censored_party=censored_party)
+    if step.blocked == "moved":
+        order = f"the {ORDER_NOUNS[step.censored_type]} by {step.censored_party}"
+        yield f"a move took holdings of {step.party} out of the reach of {order}, which was overdue"
+        yield "the escaped value counts only what was then paid or sold"
+        return
+    if step.blocked == "overtook":
+        order = f"the {ORDER_NOUNS[step.censored_type]} by {step.censored_party}"
+        act = "bought" if step.censored_type == "SERIES_RESTRICT" else "paid"
+        yield f"{step.party} still {act} when {order} was {long_duration(step.wait_us)} overdue"
+        yield "a run with --set expect.beside=undisturbed measures what escaped"
+        return
+    if step.blocked:
+        yield (
+            f"the {noun_of([step.type])} of {step.party} was made to wait for the "
+            f"{ORDER_NOUNS[step.censored_type]} that {step.censored_party} ordered, so this run "
+            "can't show whether it would have escaped"
+        )
+        schema = "schema = 5, or " if step.blocked == "by-schema" else ""
+        yield f"to let them race, set {schema}wait = false on both steps"
+        return
+    length = "until the end" if step.still_waits else f"for {long_duration(step.wait_us)}"
+    yield (
+        f"the run assumes that {step.party} cooperates: its {noun_of([step.type])} was held back "
+        f"{length}, behind the censored {noun_of([step.censored_type])} of {step.censored_party}"
+    )
+    yield f"to run without that wait, set wait = false in {step.source}"
+
+
+def _of_origin(money: Settlements, *origins: Origin) -> list[Setback]:
+    """The setbacks worth telling. A mere delay is one only in real days, and only if no
+    comparison shows what the faults held up."""
+
+    def matters(setback: Setback) -> bool:
+        if setback.result != "delayed":
+            return True
+        is_long = money.details.day_us == CLOCK_DAY_US and setback.longest_us >= MIN_DELAY_US
+        return setback.origin == "unknown" and is_long
+
+    return [each for each in money.setbacks or () if each.origin in origins and matters(each)]
+
+
+def _grouped(setbacks: Iterable[Setback]) -> list[list[Setback]]:
+    """Group the setbacks that one sentence can tell: those with the same result and explanation."""
+    groups: dict[object, list[Setback]] = {}
+    for setback in setbacks:
+        why: object = setback.ground
+        if setback.code.startswith("E_"):
+            why = setback.code, setback.limit
+        if setback.origin == "faults" or setback.cause:
+            why = setback.cause and setback.cause.family
+        elif setback.ground == "queued" or setback.code in (E_FREE_BAL, E_FUNDS):
+            why = why, setback.asset  # the reason names the payers, who differ by asset
+        key = setback.result, setback.order, setback.is_extra, setback.is_foreseen, why
+        groups.setdefault(key, []).append(setback)
+    return list(groups.values())
+
+
+def _what(story: Story, group: Sequence[Setback], payer: str = "") -> str:
+    """A clause such as "5.00 EUR failed to settle (2 transfers)"."""
+    value = wording.in_assets(story.money, wording.by_asset(group))
+    business = _business(story, group) + (f", due from {payer}" if payer else "")
+    return f"{value} {_result(story, group)} ({business})"
+
+
+def _result(story: Story, group: Sequence[Setback]) -> str:
+    first = group[0]
+    longest_us = max(setback.longest_us for setback in group)
+    if first.order:
+        return "was blocked"
+    match first.result:
+        case "failed":
+            return "failed to settle"
+        case "unsold":
+            return f"of face value {'was still' if story.is_cut_short else 'stayed'} unsold"
+        case "unpaid" if first.is_foreseen:
+            return "stayed unpaid until the run ended, and so would miss its deadline"
+        case "unpaid":
+            return (
+                f"missed its deadline and {'was still' if story.is_cut_short else 'stayed'} unpaid"
+            )
+        case "delayed":
+            delay = _up_to(group) + long_duration(longest_us)
+            return f"settled {delay} later than planned"
+    verb = "settled"
+    # What the faults only made later would have missed the close without them too.
+    if story.money.missed_close and first.result != "later":
+        verb = "missed the close and settled"
+    # The faults may have added to a lateness that an older summary records as shared.
+    if first.origin == "anyway" or not longest_us:
+        return f"{verb} late"
+    return f"{verb} {_lateness(story.money, longest_us, group)}"
+
+
+def _up_to(group: Sequence[Setback]) -> str:
+    return "up to " if sum(setback.count for setback in group) > 1 else ""
+
+
+def _lateness(money: Settlements, late_us: int, group: Sequence[Setback]) -> str:
+    day_us = money.details.day_us or CLOCK_DAY_US
+    if day_us == CLOCK_DAY_US and late_us < MIN_DELAY_US:  # rounding up would overstate it
+        return f"{_up_to(group)}{long_duration(late_us)} late"
+    words = f"{_up_to(group)}{hours(business_minutes(late_us, day_us))} late"
+    if day_us == CLOCK_DAY_US:
+        return words
+    return f"{words}, with {long_duration(day_us)} counting as a day"
+
+
+def _business(story: Story, group: Sequence[Setback]) -> str:
+    counts = Counter[str]()
+    series: dict[str, set[str]] = {}
+    for setback in group:
+        for business in setback.business:
+            verb = verb_noun(story.verb_business, business.kind, business.series)
+            noun = verb or NOUNS[business.kind]
+            if verb and business.kind == "mint" and setback.asset not in story.money.units:
+                noun = CASH_ISSUE
+            counts[noun] += business.count
+            series.setdefault(noun, set()).add(business.series)
+    if not all(setback.business for setback in group):
+        return plural(sum(setback.count for setback in group), "settlement")
+    words = []
+    for noun, count in counts.items():
+        name = series[noun].pop() if len(series[noun]) == 1 else ""
+        is_named = name and name != group[0].asset
+        words.append(counted(count, noun) + (f" of {name}" if is_named else ""))
+    return listed(words)
+
+
+def _because(story: Story, group: Sequence[Setback]) -> str:
+    cause = joint(setback.cause for setback in group)
+    is_absence = cause and cause.kind == "absent" and not (cause.censor or cause.outage)
+    is_unsold = group[0].result == "unsold"
+    if cause and is_absence and is_unsold and set(cause.parties) <= set(story.late_bidders):
+        return f"because {listed(first_few(cause.parties))} missed the auction"
+    return because_of(cause)
+
+
+def because_of(cause: Cause | None) -> str:
+    """A clause that begins with "because"."""
+    if cause is None:
+        return "because of the faults"
+    if (cause.kind, cause.type) == ("fault", "LICENCE_SET"):
+        return "because a fault revoked a licence"
+    if cause.kind == "fault":
+        return f"because of the transactions that a fault made {cause.party} send"
+    if cause.kind == "absent" and cause.outage:  # in either order
+        return f"because {brief_cause(replace(cause, outage=UNSET))} and the network was out"
+    return f"because {brief_cause(replace(cause, type=f'a {noun_of([cause.type])}'))}"

@@ -1,0 +1,207 @@
+"""Chooses the sentences with which the short summary opens: the worst concern, and the service.
+
+It has at most two, unless the full text of violations and defaults is longer. They name no fault,
+because each fault has a lane in the timeline.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from chainsim.report.wording.names import Names
+from chainsim.report.wording.network.faults import moment
+from chainsim.report.wording.network.permissions import stranded_by_faults
+from chainsim.report.wording.outcome.recovery import Recovery, interruptions
+from chainsim.report.wording.outcome.steps import step_clauses
+from chainsim.report.wording.outcome.verdict import Phrase, business_wait, concerns, on_branch
+from chainsim.report.wording.settlements import credit as credit_wording
+from chainsim.report.wording.settlements import money as wording
+from chainsim.report.wording.story import cost
+from chainsim.report.wording.story.facts import Story
+from chainsim.results.judging.outcome import outcome_of, untested_faults
+from chainsim.results.values.changes import Race
+from chainsim.results.values.money.orders import Escape
+from chainsim.results.values.money.setbacks import Setback
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.changes import brief_cause
+from chainsim.support.text.prose import first_few, listed, times
+from chainsim.support.text.quantities import long_duration, plural
+
+MAX_SENTENCES: Final = 2
+_FAILURES: Final = ("escaped", "failed", "late", "blocked", "open", "unmet")
+
+
+def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
+    """The opening's clauses. Their topics tell the rows below what they need not repeat."""
+    full_text = [Phrase("default", clause) for clause in cost.defaults(story)]
+    if story.fork or story.is_cut_short or story.outcome.violated or not story.outcome.judged:
+        full_text[:0] = [Phrase("alarm", clause) for clause in (*story.alarms, story.holdings)]
+    if story.is_in_doubt:
+        return full_text
+    found = [*_losses(summary, story), *_other_concerns(summary, story, names)]
+    phrases, is_long = found[:1], "outage" in story.outcome.concerns
+    if stranded := _stranded(summary, story, names):
+        # A lasting loss of access follows a failure, but comes before any mere warning.
+        phrases = [phrase for phrase in phrases if phrase.topic in _FAILURES] + [stranded]
+    absent_us = max((line.absent_us for line in summary.unserved), default=0)
+    down_us = sum(outage.length_us for outage in interruptions(summary))
+    if not story.money.is_compared and absent_us > down_us:
+        # No cause of a loss is known, but readers take the next sentence for it.
+        phrases += (phrase for phrase in found[1:] if phrase.topic == "unserved")
+    if any(fault.began for fault in summary.effective_faults) or story.recovery.outages:
+        is_worse = is_long and phrases and phrases[0].topic == "unserved"
+        phrases.insert(0 if is_worse else len(phrases), _service(summary, story))
+    if summary.changes and (races := summary.changes.races):
+        # Races explain the changed balances, and the failures too if only their losers have failed.
+        failures = sum(setback.count for setback in cost.breaches(story, "failed"))
+        explained = ("changed", "failed") if failures <= len(races) else ("changed",)
+        phrases = [phrase for phrase in phrases if phrase.topic not in explained]
+        position = 1 if phrases and phrases[0].topic in _FAILURES else 0
+        phrases.insert(position, _race(summary, races, names))
+    phrases.append(_business(summary, story, is_calm=not (full_text or story.outcome.concerns)))
+    full_text = [phrase for phrase in full_text if phrase.text]
+    room = max(0, MAX_SENTENCES - len(full_text))
+    return full_text + [phrase for phrase in phrases if phrase.text][:room]
+
+
+def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
+    """A phrase for each kind of loss, the worst first. But what the faults may have caused comes
+    before what happens anyway, and then money before ounces and tonnes."""
+    money = story.money
+    losses: list[tuple[tuple[bool, bool], Phrase]] = []
+
+    def add(phrase: Phrase, parts: Sequence[Escape | Setback]) -> None:
+        is_anyway = all(isinstance(it, Setback) and it.origin == "anyway" for it in parts)
+        is_commodity = all(wording.is_commodity(money, it.asset) for it in parts)
+        losses.append(((is_anyway, is_commodity), phrase))
+
+    if money.escapes:
+        clause = wording.escaped(money) if money.escapes[1:] else next(cost.escapes(story))
+        add(Phrase("escaped", clause), money.escapes)
+    found = story.outcome.concerns
+    is_told = wording.defaulted(money) and wording.is_only_default(money)
+    if ("unpaid" in found or "failed" in found) and not is_told:
+        failures = cost.breaches(story, "failed")
+        clause = cost.explained(story, failures) or wording.failed_or_blocked(summary.money)
+        add(Phrase("failed", clause), [it for it in failures if not it.is_rightly_blocked])
+    if "late" in found:
+        late = cost.breaches(story, "late")
+        clause = cost.explained(story, late) or wording.late(summary.money)
+        add(Phrase("late", clause), late)
+    return [phrase for _, phrase in sorted(losses, key=lambda loss: loss[0])]
+
+
+def _race(summary: RunSummary, races: Sequence[Race], names: Names) -> Phrase:
+    """Name winner, loser and cause of the first race for headroom that the faults decided."""
+    race, *others = races
+    winner, loser = names.party(race.winner), names.party(race.loser)
+    words = f"{winner} got the last headroom in {race.series} instead of {loser}"
+    words += f", {cost.because_of(names.in_cause(race.cause))}"
+    if others:
+        words += f"; {plural(len(others), 'other purchase')} lost such a race"
+    return Phrase("changed", on_branch(summary, words))
+
+
+def _stranded(summary: RunSummary, story: Story, names: Names) -> Phrase | None:
+    """Name what the faults left stranded or, without a comparison, all that they may have."""
+    clause = stranded_by_faults(summary, names)
+    if summary.effective_faults and not story.money.is_compared:
+        clause = next(iter(story.stranded), "")
+    return Phrase("stranded", clause) if clause else None
+
+
+def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator[Phrase]:
+    """Yield what leads if no settlement went wrong, the worst first."""
+    if summary.money.blocked and not summary.ok:  # that explains the failed steps
+        yield Phrase("blocked", wording.blocked(summary.money))
+    if "open" in story.outcome.concerns:  # the steps that wait have no amount
+        yield Phrase("open", wording.still_open(summary.money))
+    for clause in step_clauses(summary, names):
+        yield Phrase("unmet", clause)
+    missed = [line for line in summary.expectations if not (line.is_met or line.clause)]
+    if missed and not story.outcome.violated:
+        titles = listed(first_few(line.title for line in missed))
+        yield Phrase("unmet", f"the run misses {plural(len(missed), 'expectation')}: {titles}")
+    for phrase in warnings(summary):
+        if phrase.topic == "unserved":
+            who = names.of(line.party for line in summary.unserved)
+            wait = business_wait(summary.unserved)
+            yield phrase._replace(text=f"for a time, {who} had no service, and {wait}")
+        elif phrase.topic == "changed":
+            yield phrase._replace(text=phrase.text + _because_of_move(summary, names))
+        elif phrase.topic == "diverged":  # The phrase begins with an id.
+            yield phrase._replace(text=f"after a software bug, {phrase.text}")
+        elif phrase.topic not in ("outage", "short-outages", "idle-faults", "untested-faults"):
+            # The sentence on the service has the outages, and each fault without effect has a row.
+            yield phrase
+    if not story.outcome.concerns:
+        yield from (Phrase("stranded", clause) for clause in story.stranded)
+
+
+def _because_of_move(summary: RunSummary, names: Names) -> str:
+    """The cause of all changed balances if that is a move, which has no lane to explain them."""
+    balances = summary.changes.balances if summary.changes else ()
+    causes = [cause for balance in balances for cause in balance.causes]
+    if len({cause.family for cause in causes}) != 1 or not causes[0].move:
+        return ""
+    return f", because {brief_cause(names.in_cause(causes[0]))}"
+
+
+def warnings(summary: RunSummary) -> list[Phrase]:
+    """A phrase for each concern that the rows of settlements don't show, the worst first."""
+    money, found = summary.money, outcome_of(summary).concerns
+    changed = wording.changed(summary.changes, with_party=False) if summary.changes else ""
+    of_money = (
+        Phrase("overnight", credit_wording.overnight_explained(money)),
+        Phrase("changed", changed),
+        Phrase("open", wording.still_open(money)),
+        Phrase("missed-bids", wording.missed_bids(money)),
+        Phrase("extended", wording.extension(money)),
+    )
+    phrases = [it._replace(text=on_branch(summary, it.text)) for it in of_money]
+    phrases += concerns(summary)
+    return sorted((it for it in phrases if it.topic in found), key=lambda it: found.index(it.topic))
+
+
+def outage_length(summary: RunSummary, recovery: Recovery) -> str:
+    """The length of all outages together."""
+    length = long_duration(sum(outage.length_us for outage in interruptions(summary)))
+    return f"at least {length}" if recovery.is_presumed or not recovery.is_over else length
+
+
+def _service(summary: RunSummary, story: Story) -> Phrase:
+    """One sentence on all outages."""
+    recovery = story.recovery
+    if not recovery.outages:
+        if not recovery.is_observed:
+            return Phrase("outage", "availability is unknown")
+        if story.outcome.violated:
+            return Phrase("outage", "")
+        if all(fault.untested for fault in summary.effective_faults) and untested_faults(summary):
+            return Phrase("outage", "no request met a fault, so the service is untested")
+        is_sure = not recovery.is_presumed
+        return Phrase("outage", "the network kept serving" if is_sure else "no outage was seen")
+    outages, length = interruptions(summary), outage_length(summary, recovery)
+    if recovery.outages > 1:
+        words = f"service stopped {times(recovery.outages)}, for {length} in all"
+    else:
+        words = f"at {moment(summary, outages[0].from_us)}, service stopped for {length}"
+    if not recovery.is_over:
+        words += ", and had not resumed when the run ended"
+    elif recovery.is_out_of_hours:
+        words += ", while the market was closed"
+    elif recovery.is_only_failover and recovery.outages == 1:
+        words += ", until a new leader took over"
+    return Phrase("outage", words)
+
+
+def _business(summary: RunSummary, story: Story, *, is_calm: bool) -> Phrase:
+    """Say that nothing went wrong with the money, if that is known."""
+    money = summary.money
+    is_complete = money.totals and money.count("on_time") == money.count("due")
+    if is_complete and money.source == "plan" and not summary.transactions.open:
+        if money.details.had_deadlines:
+            return Phrase("money", "all settlements were on time")
+        return Phrase("money", "all settlements were completed")
+    return Phrase("money", "no faults were injected" if is_calm and not summary.faults else "")

@@ -1,0 +1,95 @@
+"""Words the closing line of the short summary. Unless the run is good, that line says why."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.report.wording.network.quorum import quorum_verdict
+from chainsim.report.wording.outcome.alarms import violations
+from chainsim.report.wording.outcome.recovery import interruptions
+from chainsim.report.wording.outcome.verdict import (
+    concerns,
+    counted,
+    default,
+    failed_expectation,
+    result_of,
+)
+from chainsim.results.judging.outcome import outcome_of, untested_faults
+from chainsim.results.values.outcome import Concern
+from chainsim.results.values.summary import RunSummary
+from chainsim.support.exit_codes import ExitCode
+from chainsim.support.text.quantities import long_duration, plural
+
+MAX_LENGTH: Final = 77
+"""The room beside the verdict's symbol. A second concern is named only if it fits."""
+
+REASONS: Final[dict[Concern, str]] = {
+    "diverged": "a validator miscalculated a balance",
+    "escaped": "money escaped an authority's order",
+    "unpaid": "not all that was due settled",
+    "failed": "not all that was due settled",
+    "late": "{late} came late",
+    "overnight": "credit stayed unpaid overnight",
+    "changed": "the faults changed final balances",
+    "open": "{open} remained open",
+    "missed-bids": "a bid or order missed its sale",
+    "extended": "the business day had to be extended",
+    "censored": "validators censored or faked a request",
+    "resisted": "a coalition blocked a member's removal",
+    "dropped": "{dropped} got no result",
+    "outage": "service was down for {down}",
+    "short-outages": "service was down for {down}",
+    "unserved": "a party had to wait for service",
+    "held": "{held} waited for an earlier one",
+    "unmet": "the run misses {missed}",
+    "doubt": "{doubt}",
+    "untested-order": "the delay of an order is untested",
+    "liveness-not-judged": "liveness could not be judged",
+    "idle-faults": "a fault did nothing, so it is untested",
+    "untested-faults": "{untested} met no request (untested)",
+    "stuck": "a validator decided nothing after the steps",
+}
+"""Each concern in a few words. The opening and the rows above the line have the details."""
+
+
+def result_line(summary: RunSummary) -> str:
+    """The result with its reason, followed by any unsafe quorum or default."""
+    outcome, line = outcome_of(summary), result_of(summary)
+    if outcome.tone == "good":
+        checks = plural(sum(check.judged for check in counted(summary)), "check")
+        expectations = plural(sum(each.asked for each in summary.expectations), "expectation")
+        line += f": {checks} and {expectations}"
+    elif summary.exit_code == ExitCode.EXPECTATION:
+        line += f": {failed_expectation(summary)}"
+    elif outcome.violated:
+        # The result of a fork begins with its reason.
+        line += "" if summary.fork else f": {next(iter(violations(summary)), 'a check fails')}"
+    elif summary.ended == "interrupted":
+        line += ", but expectations are not judged"
+    elif summary.fork and summary.fork.inquiry == "diverged":
+        line += ": a fork that an injected bug explains is no violation"
+    elif not outcome.judged:
+        line += ": the run gave no check anything to examine"
+    elif reasons := _reasons(summary, outcome.concerns):
+        line += f", but {reasons[0]}"
+        if reasons[1:] and len(longer := f"{line}, and {reasons[1]}") <= MAX_LENGTH:
+            line = longer
+    return "; ".join((line, *quorum_verdict(summary), *default(summary)))
+
+
+def _reasons(summary: RunSummary, topics: tuple[Concern, ...]) -> list[str]:
+    """The distinct reasons for a warning, the worst first."""
+    money, work, outages = summary.money, summary.transactions, interruptions(summary)
+    down = long_duration(sum(outage.length_us for outage in outages))
+    doubts = (phrase.text for phrase in concerns(summary) if phrase.topic == "doubt")
+    values = {
+        "late": plural(money.count("late"), "settlement"),
+        "open": plural(money.count("open"), "settlement"),
+        "dropped": plural(work.dropped, "transaction"),
+        "held": plural(work.held, "transaction"),
+        "down": down if all(outage.is_over for outage in outages) else f"at least {down}",
+        "missed": plural(sum(bool(line.missed) for line in summary.expectations), "expectation"),
+        "doubt": next(doubts, ""),
+        "untested": plural(len(untested_faults(summary)), "fault"),
+    }
+    return list(dict.fromkeys(REASONS[topic].format_map(values) for topic in topics))

@@ -1,0 +1,82 @@
+"""The tables of checks and expectations."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.report.wording.outcome.verdict import counted
+from chainsim.report.wording.summary.table import Cell, Table
+from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSummary
+from chainsim.support.text.quantities import plural
+
+MAX_VERBS: Final = 20
+"""Later verbs that end as expected are counted among the scripted steps, and not listed."""
+HOLDS: Final = Cell("✓", "good")
+FAILS: Final = Cell("✗ FAILS", "bad")
+MISSED: Final = Cell("! missed", "warning")
+"""The mark of an unmet expectation that doesn't fail the run."""
+UNTESTED: Final = Cell("! untested", "warning")
+NOT_JUDGED: Final = Cell("○", "dim")
+
+
+def check_table(summary: RunSummary) -> Table:
+    """A row for each check, with a line for each finding of a failed one."""
+    rows: list[tuple[Cell | str, ...]] = []
+    for check in counted(summary):
+        if not check.judged:
+            detail = Cell(f"{check.abstention}: {check.detail}", "dim")
+            rows.append((NOT_JUDGED, Cell(check.name, "dim"), check.kind, detail))
+            continue
+        # The detail has the first finding.
+        lines = [check.detail, *(f"· {text}" for text in _findings(check)[1:])]
+        if check.findings_omitted:
+            lines.append(f"{check.findings_omitted:,} not listed")
+        rows.append((HOLDS if check.ok else FAILS, check.name, check.kind, "\n".join(lines)))
+    return Table("Checks", ("", "", "kind", ""), rows, page_only=["kind"])
+
+
+def _findings(check: CheckLine) -> list[str]:
+    """The text of each finding. A stall like the one before it only says who is stuck."""
+    texts, previous = [], None
+    for finding in check.findings:
+        stall = finding.stall
+        diagnosis = stall and (finding.category, finding.height, stall.cause)
+        texts.append(stall.stuck if stall and diagnosis == previous else finding.text)
+        previous = diagnosis
+    return texts
+
+
+def expectation_table(summary: RunSummary) -> Table:
+    """The expectations, with one row for all scripted steps that passed. An interrupted run has
+    none, because they are not judged."""
+    rows: list[tuple[Cell | str, ...]] = []
+    smooth = 0
+    verbs = 0
+    for line in summary.expectations if summary.ended != "interrupted" else ():
+        verbs += line.subject == "verb"
+        is_surplus = line.subject == "verb" and line.asked and verbs > MAX_VERBS
+        if line.is_met and (line.subject == "step" or is_surplus):
+            smooth += 1
+        elif not line.applicable:
+            text = f"{line.title}: {line.shown.wanted}: {line.shown.got}"
+            rows.append((NOT_JUDGED, Cell(text, "dim")))
+        elif not line.asked:
+            rows.append((Cell("·", "dim"), f"{line.name}: {line.got}; this doesn't fail the run"))
+        elif line.missed or line.untested:
+            rows.append((MISSED if line.missed else UNTESTED, _comparison(line)))
+        else:
+            rows.append((HOLDS if line.ok else FAILS, _comparison(line)))
+    if smooth:
+        steps = plural(smooth, "scripted step")
+        rows.append((HOLDS, f"{steps} got the code that the script expects"))
+    return Table("Expectations", ("", ""), rows)
+
+
+def _comparison(line: ExpectationLine) -> str:
+    """Describe an expectation's required value and, if it differs, the actual value."""
+    is_refusal = line.subject == "verb" and line.got != line.wanted  # it adds the reason
+    label = "wanted " if is_refusal or not line.is_met else ""
+    text = f"{line.title}: {label}{line.shown.wanted}"
+    if not line.is_met or not (line.got == line.wanted or line.subject == "liveness"):
+        text += f", got {line.shown.got}"
+    return f"{text} ({line.covered})" if line.covered else text

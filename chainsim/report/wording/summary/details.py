@@ -1,0 +1,174 @@
+"""The rows that ``--verbose``, a pipe and the report add to the short summary."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from msgspec import UNSET
+
+from chainsim.report.wording.names import Names
+from chainsim.report.wording.network.faults import moment
+from chainsim.report.wording.outcome.verdict import Phrase, on_branch
+from chainsim.report.wording.settlements import credit as credit_wording
+from chainsim.report.wording.settlements import money as wording
+from chainsim.report.wording.settlements.obligations import still_due
+from chainsim.report.wording.story import cost
+from chainsim.report.wording.story.facts import Story
+from chainsim.report.wording.summary.table import Row
+from chainsim.report.wording.summary.validator_rows import faulty_validators
+from chainsim.results.judging.outcome import outcome_of
+from chainsim.results.judging.tolerance import shielding, voters_of
+from chainsim.results.values.highlights import Highlights
+from chainsim.results.values.spans import NEVER_US
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.settlements import rounded
+from chainsim.support.text.names import names as node_names
+from chainsim.support.text.quantities import plural, seconds
+from chainsim.support.text.rejections import rejected
+from nodes.byzantine import traits_of
+from scenarios.faults import NodeFault
+from scenarios.schema import Scenario
+from scenarios.values.units import PPM
+
+MAX_ATTACKERS: Final = 4
+_REPAIRS: Final = {
+    "disk-repaired": "found and discarded damaged data on restarting",
+    "state-piece-refused": "rejected wrong pieces of the ledger while catching up",
+    "state-transferred": "fetched the ledger's state from the others to catch up",
+}
+
+
+def details(
+    summary: RunSummary,
+    story: Story,
+    names: Names,
+    scenario: Scenario | None,
+    opening: Sequence[Phrase],
+) -> Iterator[Row]:
+    """Yield the facts that neither the short summary nor a table has. Some have no text."""
+    told = [phrase.text for phrase in opening]
+    for clause in cost.escapes(story):
+        if clause not in told:
+            yield Row("escaped", on_branch(summary, clause))
+    for cause in cost.explanations(story, told):
+        if not cause.is_main:
+            yield Row("cause", on_branch(summary, cause.text))
+    for clause in credit_wording.caveats(summary.money, names.party):
+        yield Row("credit", on_branch(summary, clause))
+    yield Row("due", on_branch(summary, still_due(summary.obligations)))
+    if summary.money.source == "obligations":  # The totals of such older runs leave auctions out.
+        yield from _unsettled_auctions(summary)
+    if "extended" not in story.outcome.concerns:  # An extension that was used is a warning.
+        yield Row("extension", on_branch(summary, wording.extension(summary.money)))
+    if summary.money.setbacks is UNSET and summary.effective_faults:
+        # Older releases didn't record the lengths by which the short summary chooses this row.
+        yield Row("delayed", on_branch(summary, wording.delayed(summary.money)))
+    yield from _held_up(summary)
+    yield Row("order", "; ".join(cost.held_back(summary, names)))
+    if story.fork:
+        yield Row("fork", story.fork.remarks)
+    faulty = faulty_validators(summary, scenario)
+    if not faulty.exceeds_tolerance and "safety" not in story.outcome.violated:
+        yield faulty.row  # Otherwise, the short summary has it.
+    yield from _attacks(summary)
+    if "safety" not in story.outcome.violated:  # After that, little of the record is reliable.
+        yield from _validators(summary)
+    if scenario and scenario.network.loss:
+        yield Row("links", f"set to lose {100 * scenario.network.loss / PPM:g} % of all messages")
+    yield from (Row("warning", text, style="warning") for text in summary.warnings)
+    yield Row("hint", cost.comparison_hint(summary, story))
+    yield Row("hint", _spared_standbys(summary, scenario))
+
+
+def _unsettled_auctions(summary: RunSummary) -> Iterator[Row]:
+    for auction in summary.settlement.auctions:
+        if auction.state != "SETTLED":
+            yield Row("auction", f"{auction.series}: not settled")
+        if lapsed := sum(bid.outcome == "lapsed" for bid in auction.rows):
+            yield Row("auction", f"{auction.series}: {plural(lapsed, 'winning bid')} lapsed")
+
+
+def _held_up(summary: RunSummary) -> Iterator[Row]:
+    """The most value that waited at one moment, if all of it settled later. Value that never
+    settled may have been refused on arrival, and is told as a setback."""
+    money = summary.money.shown
+    waited = [held for held in money.hold_ups if held.value_held_up and not held.never_settled]
+    for held in waited[: wording.MAX_ASSETS]:
+        value = rounded(money, held.value_held_up, held.asset)
+        if held.converted_from:
+            value = f"the equivalent of {value}"
+        yield Row("held up", f"{value} at the worst moment; it waited {wording.waits(held)}")
+
+
+def _attacks(summary: RunSummary) -> Iterator[Row]:
+    """Yield rows on the effects of attacks: cheats without proof, waits, rejected forgeries, and
+    the requests of attacking clients. The table of faults lists each validator's acts."""
+    highlights = summary.highlights or Highlights()
+    acted = {node for fault in summary.effective_faults if fault.behaviour for node in fault.nodes}
+    caught = {node for watcher in summary.watchers for node in watcher.liars}
+    if unproven := sorted(acted - caught - set(summary.culprits)):
+        yield Row("no proof", f"against {node_names(unproven)}")
+    for fault in shielding(summary):
+        idle = [deeds.node for deeds in fault.deeds or () if not deeds.has_led]
+        backers = [node for node in idle if node not in (*acted, *summary.culprits)]
+        if backers and traits_of(fault.behaviour).AS_PRIMARY:
+            yield Row("attack", f"{node_names(backers)} never led, but would have censored too")
+    waits = highlights.attack_waits
+    if waits and not outcome_of(summary).violated:
+        during, usual = waits.during, waits.undisturbed
+        bound = "" if waits.are_over else "at least "
+        text = f"{plural(during.requests, 'request')} during and just after the attack: "
+        text += f"median {bound}{seconds(during.p50)}, longest {bound}{seconds(during.max)}"
+        if usual:
+            text += f"; without the faults {seconds(usual.p50)} and {seconds(usual.max)}"
+        yield Row("waits", text)
+    if summary.rejected:
+        yield Row("forgeries", f"{rejected(summary.rejected)}, counted at each receiver")
+    is_once = any(
+        check.name == "exactly-once" and check.judged and check.ok for check in summary.checks
+    )
+    for attack in highlights.attacks[:MAX_ATTACKERS]:
+        executed = f"{plural(attack.accepted, 'request')} executed"
+        if attack.accepted and is_once:  # Otherwise, a replay would seem to have succeeded.
+            executed = f"{plural(attack.accepted, 'original request')} executed and no duplicate"
+        yield Row(
+            "attack", f"{node_names([attack.client])}: {executed}, {attack.refused:,} refused"
+        )
+    if summary.money.totals and any(attack.accepted for attack in highlights.attacks):
+        yield Row("attack", "the amounts cover the planned business, not what an attacker moved")
+
+
+def _validators(summary: RunSummary) -> Iterator[Row]:
+    """The validators that run but don't vote, and those that repaired themselves."""
+    highlights = summary.highlights or Highlights()
+    for node, since_us in voters_of(summary).alone.items():
+        since = moment(summary, since_us)
+        yield Row("not voting", f"{node} since {since}: it waits in a later view than the others")
+    changes = highlights.reconfigurations
+    if behind := [node for change in changes for node in change.not_caught_up or ()]:
+        yield Row("not voting", f"{node_names(behind)} never caught up after joining")
+    joined = {node for change in changes for node in change.joined}
+    for event, deed in _REPAIRS.items():
+        nodes = list(highlights.repairs.get(event, ()))
+        if event == "state-transferred":  # Every newcomer does so; it is no recovery from a fault.
+            nodes = [node for node in nodes if node not in joined]
+        if nodes:
+            yield Row("repair", f"{node_names(nodes)} {deed}")
+
+
+def _spared_standbys(summary: RunSummary, scenario: Scenario | None) -> str:
+    """A hint at ``sites`` if a standby replaced one of several nodes that a fault names together.
+    Unlike a city, such nodes usually fail for a reason that their standbys share."""
+    moves = (summary.highlights and summary.highlights.moves) or ()
+    faults = dict(enumerate(scenario.faults)) if scenario else {}
+    for line in summary.effective_faults:
+        fault = faults.get(line.index)
+        if not isinstance(fault, NodeFault) or fault.sites or not fault.is_outage():
+            continue
+        if line.places or len(line.nodes) < 2:
+            continue
+        until_us = line.until_us or NEVER_US
+        if any(move.node in line.nodes and line.from_us < move.at_us < until_us for move in moves):
+            return 'if the standby sites would fail too, give the fault sites = "both"'
+    return ""

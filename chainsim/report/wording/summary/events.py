@@ -1,0 +1,129 @@
+"""Lists a run's routine business as the rows of one table: licences, seats, rulings, refusals
+and moves."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from chainsim.report.wording.business import NOUNS, STEP_NOUNS, counted
+from chainsim.report.wording.names import Names
+from chainsim.report.wording.network.permissions import holdings, licence_template, seats_clause
+from chainsim.results.values.acts import RULINGS, Act
+from chainsim.results.values.highlights import (
+    Highlights,
+    LicenceChange,
+    MembershipVote,
+)
+from chainsim.results.values.spans import NEVER_US
+from chainsim.results.values.summary import RunSummary
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import plural
+from chainsim.support.text.refusals import refusal
+from nodes.ledger.values.codes import OK
+from scenarios.values.client_ids import party_of
+from scenarios.verbs.table import VERBS
+
+MAX_ROWS: Final = 200
+"""Later events are only counted."""
+
+_CHANGES: Final = {"add": "the admission of", "remove": "the removal of", "rotate": "a new key for"}
+
+_Timed = tuple[int | None, str, str]
+"""The time of an event, if it is known, and the other cells of its row."""
+
+
+class EventRow(NamedTuple):
+    """A row of the table. Its cells are plain text, and may contain users' names."""
+
+    when: str
+    event: str
+    details: str
+
+
+def event_rows(summary: RunSummary, names: Names) -> list[EventRow]:
+    """The events in the order of their times; those of unknown time come first."""
+    highlights = summary.highlights or Highlights()
+    events = [*_permissions(summary, names)]
+    events += (_contested_vote(vote, names) for vote in highlights.membership_votes or ())
+    events += (_act(act, summary, names) for act in highlights.all_acts)
+    if moved := [counted(count, NOUNS[kind]) for kind, count in highlights.moved.items()]:
+        events.append((NEVER_US, "new holidays", f"moved {listed(moved)} to another business day"))
+    for firm in highlights.custody or ():
+        what = holdings(firm.holdings, summary) if firm.is_stranded else "nothing"
+        events.append((NEVER_US, "custody", f"{what} stranded at {names.party(firm.custodian)}"))
+    events.sort(key=lambda event: event[0] or 0)
+    rows = [EventRow(_when(at_us, summary), *cells) for at_us, *cells in events[:MAX_ROWS]]
+    if rest := len(events[MAX_ROWS:]):
+        rows.append(EventRow("later", plural(rest, "more event"), ""))
+    return rows
+
+
+def _when(at_us: int | None, summary: RunSummary) -> str:
+    if at_us is None:
+        return "unknown"
+    if at_us == NEVER_US:
+        return "by the end"
+    clock = summary.clock
+    is_one_day = clock.date(0) == clock.date(max(at_us, summary.virtual_time_us))
+    return clock.at(at_us) if clock.is_real and not is_one_day else clock.time(at_us)
+
+
+def _permissions(summary: RunSummary, names: Names) -> Iterator[_Timed]:
+    highlights = summary.highlights or Highlights()
+    for change in highlights.licence_changes or ():
+        yield change.at_us, "licence", licence_template(change).format(names.party(change.party))
+    if not highlights.licence_changes:  # up to release 0.12.0, a run stored only the states
+        for state, firms in highlights.licences.items():
+            template = licence_template(LicenceChange(0, "", "", state))
+            yield None, "licence", template.format(names.of(firms))
+    for seats in highlights.reconfigurations:
+        if seats.joined or seats.left:
+            quorum = f"quorum {seats.quorum} of {seats.size}"
+            yield seats.at_us, "membership", f"{seats_clause(seats, names.of)}: {quorum}"
+        if seats.rekeyed:
+            yield seats.at_us, "membership", f"{names.of(seats.rekeyed)} changed keys"
+    for node, at_us in highlights.withdrawn_admissions or ():
+        yield at_us, "membership", f"the admission of {names.of([node])} was withdrawn"
+    revoked = {it.party for it in highlights.licence_changes or () if it.state == "REVOKED"}
+    if kept := [node.id for node in summary.nodes if node.id in revoked and not node.removed]:
+        seat = "still had a validator's seat, despite the revocation"
+        yield NEVER_US, "membership", f"{names.of(kept)} {seat}"
+
+
+def _contested_vote(vote: MembershipVote, names: Names) -> _Timed:
+    """A change of membership that Byzantine validators opposed, or had to sign."""
+    result = {OK: "accepted", "": "in no block"}.get(vote.code, f"refused ({vote.code})")
+    signatures = f"{plural(vote.honest_signatures, 'honest signature')} and {vote.needed} required"
+    parts = [f"{_CHANGES[vote.change]} {names.of([vote.validator])}: {result}, with {signatures}"]
+    if vote.refusers:
+        parts.append(f"{names.of(vote.refusers)} refused to sign")
+    if vote.needed_byzantine:
+        parts.append(
+            f"the run assumes that the Byzantine {names.of(vote.byzantine)} agreed to sign"
+        )
+    return vote.at_us, "contested vote", "; ".join(parts)
+
+
+def _act(act: Act, summary: RunSummary, names: Names) -> _Timed:
+    parties = [names.party(act.subject)]
+    if act.custodian:
+        parties = [f"{parties[0]} to {names.party(act.custodian)}".lstrip()]
+    if act.sender and party_of(act.sender) != act.subject:
+        parties.append(f"by {names.of([act.sender])}")
+    event, what = "move", holdings(act.amounts, summary)
+    if act.kind == "ruling":
+        event = RULINGS[act.type]
+        if act.series:
+            what = f"{act.series} {act.detail}"
+    elif act.kind == "lapse":
+        event, what = "lapsed allotment", act.detail or ""
+    elif act.kind == "refusal":
+        noun = VERBS[act.verb].noun if act.verb else STEP_NOUNS.get(act.type, act.type)
+        event = f"refused {noun or 'request'}"  # A malformed request has no type.
+        what = refusal(act.code, act.detail or "", act.limit)
+    details = ": ".join(filter(None, (", ".join(filter(None, parties)), what)))
+    if act.count > 1:
+        last = "" if act.last_us is None else f", the last at {_when(act.last_us, summary)}"
+        details += f" ({act.count:,} transactions{last})"
+    return act.first_us, event, details.strip()

@@ -1,0 +1,90 @@
+"""The failed checks of a run, in few enough lines to share the last screen with the verdict.
+
+A fork or a stall breaks many checks at once. The rows explain one failure of each kind, and name
+the others. The table of checks has every finding, with its hashes, rule numbers and quoted faults.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from chainsim.checks.base import Stall
+from chainsim.checks.suite import RANKS
+from chainsim.report.wording.outcome.alarms import BROKEN
+from chainsim.report.wording.outcome.verdict import counted
+from chainsim.report.wording.summary.check_tables import FAILS
+from chainsim.report.wording.summary.table import Row
+from chainsim.results.values.summary import CheckLine, RunSummary
+from chainsim.support.text.names import fit_names, shown_node
+from chainsim.support.text.quantities import plural
+
+MAX_FAILURES: Final = 3
+"""The number of failed checks that the rows explain."""
+NAME_CELLS: Final = 40
+"""The room for a list of validators."""
+_BUILT_IN: Final = {check.name for check in RANKS} - {"claims", "invariant"}
+"""The checks whose rules are chainsim's. The others test a user's rules, in the user's words."""
+
+
+def findings(summary: RunSummary) -> list[Row]:
+    """The rows on the failed checks."""
+    failed = [check for check in counted(summary) if not check.ok]
+    explained = _main_failures(failed, is_forked=bool(summary.fork))[:MAX_FAILURES]
+    rows = [row for check in explained for row in _explanation(summary, check)]
+    if others := [check.name for check in failed if check not in explained]:
+        count = plural(len(others), "more check" if explained else "check")
+        rows.append(_failure(f"{count}: {fit_names(others, 2 * NAME_CELLS)}"))
+    return rows
+
+
+def _failure(text: str) -> Row:
+    return Row(FAILS.text, text, style="bad")
+
+
+def _explanation(summary: RunSummary, check: CheckLine) -> Iterator[Row]:
+    first = check.findings[0] if check.findings else None
+    if first and first.stall:
+        yield _failure(f"{check.name}: {first.stall.stuck}")
+        yield from _others_waiting(check)
+        yield Row("cause", first.stall.short_explanation or first.stall.explanation)
+    elif first and check.kind == "safety" and check.name in _BUILT_IN:
+        # Its finding is about digests and the protocol's rules, so say what it means instead.
+        place = f"at {summary.clock.at(first.at_us)}"
+        if first.node:
+            place += f", at {shown_node(first.node)}"
+        yield _failure(f"{check.name}: {BROKEN[check.name]} (first seen {place})")
+    else:
+        yield _failure(f"{check.name}: {check.detail}")
+
+
+def _others_waiting(check: CheckLine) -> Iterator[Row]:
+    """Yield rows that name the stalled nodes, except the one in the check's first finding."""
+    first, *later = check.findings
+    stalls: dict[str, Stall] = {}
+    for finding in later:
+        if finding.stall and finding.node not in ("", first.node, *stalls):
+            stalls[finding.node] = finding.stall
+    if stalls and not first.node:  # the first finding is about the whole network
+        yield Row("waiting", stalls.pop(next(iter(stalls))).stuck)
+    if stalls:
+        nodes = fit_names([shown_node(node) for node in stalls], NAME_CELLS)
+        yield Row("", f"Others that waited include {nodes}.")
+
+
+def _main_failures(failed: Sequence[CheckLine], *, is_forked: bool) -> list[CheckLine]:
+    """The checks to explain: all of a user's rules, then the earliest failure of each kind."""
+    earliest: dict[str, CheckLine] = {}
+    for check in sorted(failed, key=_failed_us):
+        if check.name in _BUILT_IN:
+            earliest.setdefault(check.kind, check)
+    if is_forked:
+        # The fork stands for the violations of safety and liveness. It doesn't
+        # explain a failed check of money, because each branch must be lawful by itself.
+        earliest.pop("safety", None)
+        earliest.pop("liveness", None)
+    return [check for check in failed if check.name not in _BUILT_IN] + list(earliest.values())
+
+
+def _failed_us(check: CheckLine) -> int:
+    return min((finding.at_us for finding in check.findings), default=0)

@@ -1,0 +1,216 @@
+"""The timeline of the short summary: a lane for the service, and one for each fault.
+
+A lane names its nodes, and its remark says what they are, what happened to them, and when. A fault
+that repeats has one lane, and so have like faults that begin and end together. The moves to standby
+sites have a lane of their own, because a run doesn't record which fault made a node move.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from chainsim.report.wording.network.faults import EVENTS, by_deed
+from chainsim.report.wording.network.targets import Targets
+from chainsim.report.wording.outcome.recovery import Recovery, interruptions
+from chainsim.report.wording.story.opening import outage_length
+from chainsim.results.values.highlights import Move
+from chainsim.results.values.service.periods import LONG_OUTAGE_US
+from chainsim.results.values.summary import FaultLine, RunSummary
+from chainsim.support.text.names import fit_names
+from chainsim.support.text.prose import first_few, single_spaced, times
+from chainsim.support.text.quantities import long_duration, plural
+from scenarios.schema import Scenario
+from scenarios.values.client_ids import party_of
+
+NAME_CELLS: Final = 18
+ABSENCES: Final = ("crash", "pause", "isolate", "partition", "late-start", "power-loss")
+"""The kinds of fault that take a node away for their whole period."""
+
+
+class Lane(NamedTuple):
+    """A line of the timeline. Only the lanes of faults have ``periods``."""
+
+    name: str
+    what: str
+    when: str
+    periods: Sequence[FaultLine] = ()
+
+    @property
+    def remark(self) -> str:
+        return f"{self.what}, {self.when}" if self.when else self.what
+
+
+class Timeline(NamedTuple):
+    """The lanes of a run, on an axis from ``start`` to ``end``."""
+
+    start: str
+    end: str
+    service: Lane
+    faults: list[Lane]
+    """The worst first."""
+    standbys: list[Lane]
+
+    def lanes(self, count: int, room: int) -> list[Lane]:
+        """The lanes from top to bottom. The ``count`` worst faults come in the order of their
+        times. A further lane draws the others, and names as many as fit in ``room`` cells."""
+        shown = sorted(self.faults[:count], key=lambda lane: lane.periods[0].from_us)
+        if rest := self.faults[count:]:
+            periods = [period for lane in rest for period in lane.periods]
+            what = f"{plural(len(rest), 'more fault')}: "
+            faults = [f"{lane.periods[0].kind} {lane.name}" for lane in rest]
+            shown.append(Lane("others", what + fit_names(faults, room - len(what)), "", periods))
+        return [self.service, *shown, *self.standbys]
+
+    def fault_texts(self, count: int) -> list[str]:
+        """The faults' lanes for an output that draws none; those after ``count`` are counted."""
+        lanes = self.lanes(count, NAME_CELLS)[1:]
+        return [f"{lane.name}: {lane.remark}" for lane in lanes]
+
+    def states(self, summary: RunSummary, lane: Lane, cells: int) -> list[str]:
+        """The state of each cell of a lane: one of the service, or "closed", "absent", "impaired"
+        or "blank"."""
+        if lane is self.service:
+            return list(summary.service.strip(cells)) or ["unknown"] * cells
+        return _strip(summary, lane.periods, cells)
+
+
+def timeline_of(
+    summary: RunSummary, recovery: Recovery, scenario: Scenario | None
+) -> Timeline | None:
+    """The timeline of a run; None for a calm one."""
+    faults = fault_lanes(summary, scenario)
+    if not faults and all(period.state == "serving" for period in summary.service.periods):
+        return None
+    start, end = clock_time(summary, 0), clock_time(summary, _end_us(summary))
+    service = _service_lane(summary, recovery)
+    return Timeline(start, end, service, faults, list(_standby_lane(summary)))
+
+
+def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
+    """A lane for each fault that had an effect, the worst first."""
+    targets, outages = Targets(summary, scenario), summary.service.outages()
+    lanes = []
+    for (nodes, deed), periods in by_deed(summary, targets, scenario, targets.shown).items():
+        what = single_spaced(deed)  # The phrase has a gap in the place of its verb.
+        when = _when(summary, periods)
+        if any(_is_left_behind(summary, period) for period in periods):
+            when += " or until a site switch"
+        lanes.append(Lane(fit_names(nodes, NAME_CELLS), what, when, periods))
+
+    def gravity(lane: Lane) -> tuple[bool, bool, int, bool, int]:
+        first, spans = lane.periods[0], [_span(summary, period) for period in lane.periods]
+        stopped_us = sum(
+            max(0, min(until_us, outage.until_us) - max(from_us, outage.from_us))
+            for from_us, until_us in spans
+            for outage in outages
+        )
+        length_us = sum(until_us - from_us for from_us, until_us in spans)
+        is_absence = first.kind in ABSENCES  # it explains an outage better than a slow link does
+        return first.hostile, is_absence and stopped_us > 0, stopped_us, is_absence, length_us
+
+    return sorted(lanes, key=gravity, reverse=True)
+
+
+def _end_us(summary: RunSummary) -> int:
+    """The end of the axis. Releases up to 0.2.0 recorded no periods of service."""
+    return summary.service.length_us or summary.virtual_time_us
+
+
+def _moves(summary: RunSummary) -> Sequence[Move]:
+    return (summary.highlights and summary.highlights.moves) or ()
+
+
+def _is_left_behind(summary: RunSummary, fault: FaultLine) -> bool:
+    """Whether a node changed its site during a fault, which then stayed with the old site."""
+    from_us, until_us = _span(summary, fault)
+    nodes = set(fault.nodes).difference(fault.standbys or ())
+    return any(move.node in nodes and from_us < move.at_us < until_us for move in _moves(summary))
+
+
+def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
+    """The uptime, and the length of all outages."""
+    service, outages = summary.service, interruptions(summary)
+    down = _downtime(summary, recovery) if outages else ""
+    uptime = summary.measured.get("uptime_ppm")
+    if uptime and service.lengthened_from_us:
+        # Uptime leaves out the added time in service, so it is no share of this strip.
+        return Lane("service", down or "no outage", "")
+    share = f"uptime {uptime or 'unknown'}"
+    if service.hours and outages:
+        share += f" of {long_duration(service.counted_us(0, service.length_us))} open"
+    return Lane("service", share, down)
+
+
+def _downtime(summary: RunSummary, recovery: Recovery) -> str:
+    """The length of all outages, their part within the opening hours, and the longest one."""
+    outages = interruptions(summary)
+    words = f"down for {outage_length(summary, recovery)}"
+    open_us = sum(summary.service.counted_us(it.from_us, it.until_us) for it in outages)
+    if open_us < sum(outage.length_us for outage in outages):
+        words += f" ({long_duration(open_us)} while open)" if open_us else " while closed"
+    longest = max(outages, key=lambda outage: outage.length_us)
+    if outages[1:] and longest.length_us >= LONG_OUTAGE_US:
+        length = long_duration(longest.length_us)
+        if not longest.is_over:
+            length = f"at least {length}"
+        words += f"; longest stop {length}, from {clock_time(summary, longest.from_us)}"
+    return words
+
+
+def _standby_lane(summary: RunSummary) -> Iterator[Lane]:
+    """Yield a lane that says when nodes resumed at their other sites, if any did."""
+    together: dict[str, list[str]] = {}
+    for move in _moves(summary):
+        node = f"client {party_of(move.node)}" if move.is_client else move.node
+        together.setdefault(clock_time(summary, move.at_us), []).append(node)
+    moves = (f"{fit_names(nodes, NAME_CELLS)} at {when}" for when, nodes in together.items())
+    if together:
+        yield Lane("standby", f"switches: {'; '.join(first_few(moves))}", "")
+
+
+def _span(summary: RunSummary, fault: FaultLine) -> tuple[int, int]:
+    if fault.kind in EVENTS:
+        return fault.from_us, fault.from_us
+    return fault.from_us, _end_us(summary) if fault.until_us is None else fault.until_us
+
+
+def clock_time(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
+    """A time, with its day in a run of several real days, unless ``since_us`` is on that day."""
+    clock = summary.clock
+    local = clock.moment(at_us)
+    is_one_day = clock.date(0) == clock.date(max(at_us, _end_us(summary)))
+    is_same_day = since_us is not None and clock.date(since_us) == clock.date(at_us)
+    if local is None or is_one_day or is_same_day:
+        return clock.time(at_us)
+    return f"{local.day} {local:%b} {clock.time(at_us)}"
+
+
+def _when(summary: RunSummary, periods: Sequence[FaultLine]) -> str:
+    if len(periods) == 2:  # one may lie inside the other
+        return " and ".join(dict.fromkeys(_when(summary, [period]) for period in periods))
+    from_us = periods[0].from_us
+    until_us = max(_span(summary, period)[1] for period in periods)
+    start = clock_time(summary, from_us)
+    if any(it.until_us is None and it.kind not in EVENTS for it in periods):
+        words = f"{start} to the end"
+    elif start == clock_time(summary, until_us):
+        words = f"at {start}"
+    elif not periods[1:] and any(it.last_us == until_us for it in periods[0].deeds or ()):
+        # These are the times of a cheat's acts; its fault may have begun earlier.
+        words = f"first at {start}, last at {clock_time(summary, until_us, from_us)}"
+    else:
+        words = f"{start} to {clock_time(summary, until_us, from_us)}"
+    return f"{times(len(periods))} within {words}" if periods[1:] else words
+
+
+def _strip(summary: RunSummary, periods: Sequence[FaultLine], cells: int) -> list[str]:
+    """The state of each cell. However short a period is, it takes a cell; an absence is on top."""
+    length_us = max(_end_us(summary), 1)
+    states = ["serving" if periods else "blank"] * cells
+    for period in sorted(periods, key=lambda period: period.kind in ABSENCES):
+        from_us, until_us = _span(summary, period)
+        last_us = min(max(from_us, until_us - 1), length_us - 1)
+        for cell in range(from_us * cells // length_us, last_us * cells // length_us + 1):
+            states[cell] = "absent" if period.kind in ABSENCES else "impaired"
+    return states

@@ -1,0 +1,185 @@
+"""The tables of business events, settlements, liquidity and credit, and of what faults changed.
+
+Each takes the ``names`` under which parties appear, and the ``limit`` on its rows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from operator import attrgetter
+from textwrap import fill
+from typing import Final
+
+from chainsim.report.wording.names import Names
+from chainsim.report.wording.outcome.recovery import Recovery
+from chainsim.report.wording.settlements import changes as changes_wording
+from chainsim.report.wording.settlements import money as wording
+from chainsim.report.wording.settlements import obligations as row_wording
+from chainsim.report.wording.summary.events import event_rows
+from chainsim.report.wording.summary.table import Cell, Style, Table, left_out
+from chainsim.results.values.money.market import auction_overview
+from chainsim.results.values.money.obligations import BREACHES, Obligation
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.branches import scope
+from chainsim.results.wording.settlements import rounded
+from chainsim.support.text.moments import Clock
+
+STYLES: Final[dict[str, Style]] = {
+    **dict.fromkeys(("unpaid", "failed", "unsold"), "bad"),
+    "late": "warning",
+}
+HEADING_CELLS: Final = 9
+EXPORT: Final = "chainsim export --format csv lists all"
+_ANSWERS: Final = {True: Cell("✓ yes", "good"), False: Cell("✗ no", "bad"), None: Cell("○ unknown")}
+
+
+def scoped(title: str, summary: RunSummary) -> str:
+    """The title of a table of money, which after a fork covers only one branch."""
+    return f"{title} {scope(summary.fork)}" if summary.fork else title
+
+
+def objective_table(summary: RunSummary, recovery: Recovery) -> Table:
+    """The two recovery objectives, unless a brief outage obviously met them."""
+    objectives = recovery.objectives if summary.has_assets and not recovery.is_routine else ()
+    rows = [(goal.name, _ANSWERS[goal.is_met], goal.remark) for goal in objectives]
+    note = (
+        "From Principle 17 of the Principles for Financial Market Infrastructures (PFMI). "
+        "A test does not establish compliance."
+    )
+    if recovery.resumed_in_time is False:
+        note += " A fault of over two hours misses the first by its assumed length alone."
+    return Table("Recovery objectives", ("", "", ""), rows, note)
+
+
+def event_table(summary: RunSummary, names: Names) -> Table:
+    """Licences, seats, rulings, refusals and moves, in the order of their times."""
+    title = scoped("Business events", summary)
+    return Table(title, (">when", "event", "details"), event_rows(summary, names))
+
+
+def auction_table(summary: RunSummary) -> Table:
+    """A row for each auction, if there are too many to list the bids of all."""
+    headings, *rows = auction_overview(summary.settlement.auctions) or [[]]
+    # A column of numbers never wraps, so long headings would squeeze the other columns.
+    numbers = [">" + fill(name, HEADING_CELLS, break_on_hyphens=False) for name in headings[3:]]
+    return Table("Auctions", (*headings[:3], *numbers), rows)
+
+
+def subject_table(summary: RunSummary) -> Table:
+    """The totals of the settlements by subject and outcome. A trade counts once, with its cash."""
+    owed, rows = summary.money.details, []
+    for total in owed.totals:
+        amounts = "\n".join(row_wording.amounts(owed, total))
+        outcome = Cell(row_wording.result(total), STYLES.get(total.outcome, ""))
+        due = " to\n".join(total.due_dates)
+        rows.append((row_wording.subject(total), f"{total.count:,}", amounts, due, outcome))
+    notes = [left_out(owed.totals_left_out, EXPORT), *row_wording.delays(owed, summary.clock)]
+    columns = ("for", ">count", ">amount", ">due", "outcome")
+    return Table("Settlements by subject", columns, rows, "\n".join(filter(None, notes)))
+
+
+def setback_table(summary: RunSummary, names: Names, limit: int) -> Table:
+    """The largest settlements that failed, were late or were delayed; as many of each outcome."""
+    owed, clock = summary.money.details, summary.clock
+    by_outcome = [list(group) for _, group in groupby(owed.listed, attrgetter("outcome"))]
+    shown = [row for group in by_outcome for row in group[: limit // len(by_outcome)]]
+    previous_cause = ""
+    rows: list[Sequence[Cell | str]] = []
+    for row in shown:
+        lines = [row_wording.result(row, owed.day_us)]
+        # Only a block expires a payment, so on an idle chain no other line shows when it failed.
+        if row.outcome == "unpaid" and row.kind == "payment" and row.due_us is not None:
+            lines.append(f"due {clock.at(row.due_us)}")
+        cause = row_wording.attribution(row)
+        lines.append("(as above)" if cause and cause == previous_cause else cause)
+        previous_cause = cause
+        outcome = Cell("\n".join(filter(None, lines)), STYLES.get(row.outcome, "warning"))
+        asset = "" if row.currency else f"of {row.series}"  # a face value would read as cash
+        subject = " ".join(filter(None, (row.kind, row.reference, asset)))
+        parties = names.account(row.debtor), names.account(row.creditor)
+        amounts = "\n".join(row_wording.amounts(owed, row))
+        rows.append((*parties, subject, row.series, amounts, *_times(row, clock), outcome))
+    notes = [left_out(owed.count(*BREACHES) + owed.delayed - len(rows), EXPORT)]
+    if owed.count("unpaid", "late"):
+        notes.append(row_wording.time_scale(owed.day_us))
+    times = (">due by", ">planned", ">settled or failed")
+    columns = ("payer", "payee", "for", "series", ">amount", *times, "outcome")
+    note = "\n".join(filter(None, notes))
+    title = "Failed, late and delayed settlements"
+    return Table(title, columns, rows, note, page_only=("series", *times))
+
+
+def _times(row: Obligation, clock: Clock) -> Iterator[str]:
+    """Yield when a settlement was due, was planned and ended, with a line each for day and time."""
+    day, time = row.due_date, ""
+    if row.due_us is not None:
+        # A deadline at midnight belongs to the day that it ends.
+        day = day or clock.date(max(row.due_us - 1, 0))
+        is_midnight = day and (clock.date(row.due_us) or day) > day
+        time = "end of day" if is_midnight else clock.time(row.due_us)
+    yield f"{day or ''}\n{time}".strip()
+    for at_us in (row.planned_us, row.ended_us):
+        yield "" if at_us is None else f"{clock.date(at_us) or ''}\n{clock.time(at_us)}".strip()
+
+
+def liquidity_table(summary: RunSummary, names: Names, limit: int) -> Table:
+    """The largest net debits that parties had within a day."""
+    money, rows = summary.money, []
+    for need in money.liquidity[:limit]:
+        amounts = (need.used, need.baseline_used, need.extra) if money.is_compared else (need.used,)
+        cells = [
+            wording.money(money, minor, need.currency) if minor else "none" for minor in amounts
+        ]
+        rows.append((names.party(need.party), str(need.date or "whole run"), *cells))
+    compared = (">without the faults", ">extra need") if money.is_compared else ()
+    columns = ("party", ">day", ">largest net debit", *compared)
+    return Table("Largest needs of liquidity", columns, rows, page_only=[">extra need"])
+
+
+def credit_table(summary: RunSummary, names: Names, limit: int) -> Table:
+    """The banks' largest overnight debts and uses of credit."""
+    money, rows = summary.money, []
+    for credit in money.credit or ():
+        for day in credit.banks[:limit]:
+            row = [names.party(day.party), str(day.date or "whole run")]
+            for minor in (day.line, day.peak_use, day.overnight):
+                row.append("unknown" if minor is None else rounded(money, minor, day.currency))
+            rows.append(row)
+    columns = ("bank", ">day", ">credit line", ">peak use", ">overnight")
+    return Table("Largest uses of intraday credit", columns, rows)
+
+
+def change_tables(summary: RunSummary, names: Names, limit: int) -> Iterator[Table]:
+    """Yield the effects on parties, and the balances and receipts that differ, with causes."""
+    if not (changes := summary.changes):
+        return
+    headline = [[changes_wording.headline(changes)]]
+    yield Table(scoped("What the faults changed", summary), [""], headline)
+
+    costs = changes.costs[:limit]
+    effects = [(names.party(cost.party), changes_wording.cost(changes, cost)) for cost in costs]
+    yield Table("Effects on parties", ("", ""), effects, left_out(changes.cost_count - len(costs)))
+
+    rows = []
+    for balance in changes.balances[:limit]:
+        account = names.account(balance.account)
+        if balance.partition != "free":
+            account += f" ({balance.partition})"
+        amounts = (balance.disturbed, balance.undisturbed)
+        cells = [changes_wording.money(changes, minor, balance.asset) for minor in amounts]
+        causes = "; ".join(names.causes(balance.causes))
+        rows.append([names.party(balance.party), account, *cells, causes])
+    columns = ("party", "balance", ">this run", ">no faults", "cause")
+    note = left_out(changes.balance_count - len(rows))
+    yield Table("Balances that differ", columns, rows, note, page_only=["party"])
+
+    rows = []
+    for receipt in changes.receipts[:limit]:
+        when, step = summary.clock.at(receipt.planned_us), names.party(receipt.party)
+        results = changes_wording.results(receipt)
+        rows.append([when, f"{receipt.type} of {step}", *results, names.cause(receipt.cause)])
+    note = left_out(changes.receipt_count - len(rows))
+    yield Table(
+        "Receipts that differ", ("planned", "receipt", "this run", "no faults", "cause"), rows, note
+    )

@@ -1,0 +1,171 @@
+"""The tables of nodes, faults, service and light observers, and the comparison without faults."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any, Literal
+
+from chainsim.report.wording.network.fork import side
+from chainsim.report.wording.network.nodes import (
+    at_standbys,
+    came_and_went,
+    censorship,
+    what_each_did,
+)
+from chainsim.report.wording.summary.table import Cell, Table, left_out
+from chainsim.results.values.service.periods import LABELS
+from chainsim.results.values.summary import NodeLine, RunSummary
+from chainsim.support.text.names import shown_node
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import long_duration, per_second, percent, plural, seconds
+from consensus.protocol import known
+from scenarios.tables.metrics import METRICS
+
+
+def node_table(summary: RunSummary, group: Literal["nodes", "observers"]) -> Table:
+    """The height, view and state in which the validators, or the full observers, ended."""
+    places = ("role", "city") if summary.shows_places else ()
+    nodes: Sequence[NodeLine] = getattr(summary, group)
+    rows = []
+    for index, node in enumerate(nodes):
+        row: list[Cell | str] = [node.id, node.name, *(getattr(node, name) for name in places)]
+        for name, value in (("height", node.height), ("view", node.view)):
+            is_known = node.up or node.standing
+            row.append(Cell(str(value), "", f"{group}.{index}.{name}", value) if is_known else "")
+        rows.append([*row, _state(summary, node)])
+    columns = ("node", "name", *places, ">height", known(summary.protocol).say(">view"), "state")
+    title = "Validators" if group == "nodes" else "Observers"
+    return Table(title, columns, rows, page_only=["name"])
+
+
+def _state(summary: RunSummary, node: NodeLine) -> Cell:
+    state, waits = _main_state(summary, node), summary.waits()
+    text = state.text
+    if summary.is_muted(node):
+        text += "; stopped voting for good, so it counts as a failed validator"
+    if node.up and not node.active and node in summary.nodes:
+        text += known(summary.protocol).say(", changing view")
+    if came_and_went(node):
+        text += f", {came_and_went(node)}"
+    if node.id in waits:
+        text += f"; waits for {waits[node.id]}"
+    return Cell(text, state.style)
+
+
+def _main_state(summary: RunSummary, node: NodeLine) -> Cell:
+    """The first state that applies. After a fork, or without a trace, heights say nothing."""
+    top = max((member.height for member in summary.nodes), default=0)
+    if branch := side(summary, node):
+        return Cell(f"✗ {branch}", "warning")
+    if node.untraced:
+        return Cell("○ unknown: no trace", "dim")
+    if node.standing:
+        return Cell(f"○ {node.standing}", "dim")
+    if not node.up:
+        return Cell("✗ down", "bad")
+    if node.id in summary.culprits:
+        return Cell("✗ proven to have cheated", "bad")
+    if node.height < top:
+        return Cell(f"✗ {top - node.height} behind", "warning")
+    if summary.ends_stalled:
+        is_growing = summary.service.periods[-1].reason.kind == "empty-blocks"
+        return Cell("✗ decides only empty blocks" if is_growing else "✗ stalled", "warning")
+    if summary.is_muted(node):
+        return Cell("✗ only follows the chain", "warning")
+    return Cell("✓ caught up", "good")
+
+
+def fault_table(summary: RunSummary) -> Table:
+    """A row for each period of a fault, with what it did or why it did nothing."""
+    rows = []
+    for fault in summary.faults:
+        nodes = fault.who + at_standbys(fault)
+        if fault.places:
+            nodes += f": {', '.join(map(shown_node, fault.nodes))}"
+        lines = [nodes, fault.no_effect and f"did nothing: {fault.no_effect}"]
+        lines += [*what_each_did(fault, summary.clock), censorship(fault), fault.note]
+        kind = f"{fault.kind}: {fault.behaviour}" if fault.behaviour else fault.kind
+        text = Cell("\n".join(filter(None, lines)), "warning" if fault.no_effect else "")
+        touched = ", ".join(f"{what}: {count:,}" for what, count in fault.touched.items())
+        rows.append((kind, text, *fault.period(summary.clock), touched))
+    columns = ("fault", "nodes", ">from", ">until", "effects")
+    times_us = [fault.from_us for fault in summary.faults]
+    return Table("Injected faults", columns, rows, page_only=["effects"], times_us=times_us)
+
+
+def outage_table(summary: RunSummary, limit: int) -> Table:
+    """The ``limit`` longest periods without full service, in the order of their times."""
+    periods, shorter = summary.service.longest_impaired(limit)
+    at = summary.clock.at
+    rows = [(at(period.from_us), seconds(period.length_us), str(period)) for period in periods]
+    note = f"and {plural(shorter, 'shorter period')}" if shorter else ""
+    times_us = [period.from_us for period in periods]
+    columns = (">from", ">for", "state and cause")
+    return Table("Periods without full service", columns, rows, note, times_us=times_us)
+
+
+def service_table(summary: RunSummary, limit: int) -> Table:
+    """The time in each state of the service, and the clients' own downtime; none if all served."""
+    service, rows = summary.service, list[tuple[str, str]]()
+    if service.periods[1:] or service.outages() or service.unknown_us:
+        totals = (f"{LABELS[state]} {seconds(us)}" for state, us in service.totals_us().items())
+        whole = seconds(service.counted_us(0, service.length_us))
+        rows.append((f"of {whole} open" if service.hours else f"of {whole}", " · ".join(totals)))
+    if service.clients:  # the longest absences come first
+        rows.append(("clients", "\n".join(map(str, service.clients[:limit]))))
+    return Table("Service", ("", ""), rows, left_out(len(service.clients) - limit))
+
+
+def baseline_table(summary: RunSummary) -> Table:
+    """The run's figures, those of the same run without faults, and their ratios."""
+    rows: list[list[Cell | str]] = []
+    if baseline := summary.beside:
+        paces = {"disturbed": baseline.disturbed, "undisturbed": baseline.undisturbed}
+
+        def both(field: str, text: Callable[[Any], str]) -> list[Cell]:
+            values = {name: getattr(pace, field) for name, pace in paces.items()}
+            return [Cell(text(v), "", f"beside.{name}.{field}", v) for name, v in values.items()]
+
+        rates = both("throughput_per_hour", per_second)
+        rows.append(["throughput", *rates, summary.throughput_remark])
+        for name in ("p50", "p99", "max"):
+            one, other = (getattr(pace.finality_us, name) for pace in paces.values())
+            times = []
+            for run, pace in paces.items():
+                time_us = getattr(pace.finality_us, name)
+                path = "" if time_us is None else f"beside.{run}.finality_us.{name}"
+                times.append(Cell(pace.finality(name), "", path, time_us))
+            rows.append([METRICS[f"finality_{name}"].label, *times, percent(one, other)])
+        finals = []
+        for run, pace in paces.items():
+            share = f"{pace.final:,} of {pace.offered or pace.submitted:,}"
+            finals.append(Cell(share, "", f"beside.{run}.final", pace.final))
+        rows.append(["final", *finals, ""])
+        rows.append([known(summary.protocol).say("view changes"), *both("view_changes", str), ""])
+    columns = ("", ">this run", ">no faults", ">")
+    return Table("Compared with the same run without faults", columns, rows)
+
+
+def watcher_table(summary: RunSummary) -> Table:
+    """The proofs that each light observer verified, and how old the newest one is."""
+    rows = []
+    for watcher in summary.watchers:
+        proofs = f"{plural(watcher.receipts, 'receipt')} and {plural(watcher.balances, 'balance')}"
+        parts = [f"{proofs} proven up to height {watcher.height}"]
+        if watcher.committee_changes:
+            parts[0] += f" through {plural(watcher.committee_changes, 'committee change')}"
+        if watcher.block_time_us is not None:
+            # A proposer's clock may run ahead of the simulation's.
+            age = long_duration(max(0, summary.virtual_time_us - watcher.block_time_us))
+            parts.append(f"that block was {age} old at the end")
+        troubles = []
+        if watcher.outdated:
+            troubles.append(f"out of date: {listed(first_few(watcher.outdated))}")
+        if watcher.skipped:
+            troubles.append(f"{plural(watcher.skipped, 'block')} skipped")
+        if watcher.liars:
+            troubles.append(f"invalid answers from: {', '.join(watcher.liars)}")
+        if watcher.stopped:
+            troubles.append(f"✗ stopped: {watcher.stopped}")
+        rows.append((watcher.id, Cell(" · ".join(parts + troubles), "warning" if troubles else "")))
+    return Table("Light observers", ("", ""), rows)

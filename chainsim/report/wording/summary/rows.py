@@ -1,0 +1,397 @@
+"""The rows of the short summary: unexpected steps and missed limits, and the figures."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator, Sequence
+from typing import Final, Literal
+
+from chainsim.report.wording.names import Names
+from chainsim.report.wording.network.faults import moment
+from chainsim.report.wording.network.fork import side
+from chainsim.report.wording.network.steady_load import load_text
+from chainsim.report.wording.outcome.steps import failed_steps
+from chainsim.report.wording.outcome.verdict import (
+    UNTESTED,
+    UNTESTED_LIMIT,
+    business_wait,
+    missed_aside,
+    on_branch,
+    remarks,
+    still_waiting,
+    uncounted_wait,
+)
+from chainsim.report.wording.settlements import credit as credit_wording
+from chainsim.report.wording.settlements import money as wording
+from chainsim.report.wording.settlements import obligations as row_wording
+from chainsim.report.wording.story.cost import MIN_DELAY_US
+from chainsim.report.wording.story.opening import warnings
+from chainsim.report.wording.summary import validator_rows
+from chainsim.report.wording.summary.check_tables import FAILS, MISSED
+from chainsim.report.wording.summary.lanes import clock_time
+from chainsim.report.wording.summary.table import Row
+from chainsim.results.judging.outcome import idle_faults, outcome_of, untested_faults
+from chainsim.results.values.acts import Act
+from chainsim.results.values.highlights import Highlights
+from chainsim.results.values.money.totals import COLUMN_OF, Breach
+from chainsim.results.values.service.periods import OUTAGE_STATES, spans_of
+from chainsim.results.values.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
+from chainsim.results.values.window import labelled
+from chainsim.results.wording.branches import scope
+from chainsim.results.wording.changes import entry_failure
+from chainsim.support.text.holder_limits import excess
+from chainsim.support.text.names import fit_names, shown_node
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import long_duration, plural, seconds
+from chainsim.support.text.scales import spoken
+from consensus.protocol import known
+from nodes.ledger.values.codes import OK
+from scenarios.schema import Scenario
+from scenarios.tables.metrics import LOAD_THROUGHPUT
+
+GAP: Final = " · "
+PERCENTILES: Final = {"finality_p50": "p50", "finality_p99": "p99"}
+"""The labels of these figures in a row that is itself labelled "finality"."""
+NOTABLE_ENTRY_US: Final = 1_000_000
+"""A client that only passes a dead node, after a time-out that had another cause, loses less."""
+NAME_CELLS: Final = 24
+"""The room for the names of the nodes in one state."""
+SHOWN_ELSEWHERE: Final = (
+    "outage",
+    "short-outages",
+    "unmet",
+    "open",
+    "overnight",
+    "unserved",
+    "idle-faults",
+    "untested-faults",
+)
+"""The concerns that the timeline, the table of steps or rows of their own show."""
+
+
+def unexpected(summary: RunSummary, names: Names) -> Iterator[Row]:
+    """The first step of each root cause, the missed limits, and then the steps that depend on
+    others."""
+    if summary.ended == "interrupted":
+        return
+    roots, dependent = list[Row](), list[Row]()
+    for step in failed_steps(summary, names):
+        row = Row(step.place, f"{step.text}: {step.outcome}", "step")
+        (dependent if step.is_dependent else roots).append(row)
+    yield from roots
+    unmet = [line for line in summary.expectations if not (line.is_met or line.step)]
+    # Those that fail the run go first, and among them the refusals, which cause others.
+    for line in sorted(unmet, key=lambda line: (line.ok, line.subject not in OF_WORKLOAD)):
+        text = f"{line.title}: wanted {line.shown.wanted}, got {line.shown.got}"
+        mark = MISSED if line.ok else FAILS
+        yield Row(mark.text, text, "expectation", mark.style)
+    yield from dependent
+
+
+def figures(
+    summary: RunSummary, scenario: Scenario | None, told: Container[str], causes: Sequence[str]
+) -> Iterator[Row]:
+    """Any steady load and the three rows that every run has, then costs, causes, warnings and
+    notes. Some have no text. ``told`` has the topics of the opening, which no warning repeats, and
+    ``causes`` explain the losses that it doesn't."""
+    yield from load_rows(summary)
+    yield Row("blocks", _blocks(summary), "figure")
+    yield Row("finality", _finality(summary), "figure")
+    yield Row("settled", _settled(summary))
+    yield from _losses(summary)
+    yield from _holder_limits(summary)
+    # What a pass leaves out comes next, because no other part of the summary shows it.
+    yield from (Row("set aside", text, "warning") for text in missed_aside(summary))
+    yield from _untested(summary)
+    for phrase in warnings(summary):
+        if phrase.topic == "liveness-not-judged" and phrase.topic not in told:
+            yield Row("warning", phrase.text, "warning", "warning")
+    # No figure shows that an amount went astray, so this warning comes before the delays.
+    for line in summary.expectations:
+        for remark in line.warnings:
+            if remark.kind == "old-account":
+                yield Row("warning", f"{line.name}: {remark.text}", "warning", "warning")
+    if "overnight" not in told:
+        owed = on_branch(summary, credit_wording.overnight_explained(summary.money))
+        yield Row("overnight", owed, "amount", "warning")
+    delays_us = [it.longest_us for it in summary.money.setbacks or () if it.result == "delayed"]
+    if summary.effective_faults and max(delays_us, default=0) >= MIN_DELAY_US:
+        yield Row("delayed", wording.delayed(summary.money), "amount")
+    yield from validator_rows.outage_rows(summary, scenario)
+    faulty = validator_rows.faulty_validators(summary, scenario)
+    if faulty.exceeds_tolerance or "safety" in outcome_of(summary).violated:
+        yield faulty.row
+    yield from validator_rows.censorship_rows(summary)
+    yield from validator_rows.divergence_rows(summary)
+    yield from (Row("cause", text, "cause") for text in causes)
+    yield from _lost_service(summary)
+    yield Row("validators", GAP.join(_states(summary, summary.nodes)))
+    if summary.unserved and "unserved" not in told:
+        who = listed(first_few(line.party for line in summary.unserved))
+        yield Row("waited", f"{who}: {business_wait(summary.unserved)}", "warning", "warning")
+    for text in _warnings(summary, told):
+        yield Row("warning", text, "warning", "warning")
+    if summary.culprits and not summary.fork:
+        yield Row("evidence", f"signed proof that {listed(first_few(summary.culprits))} cheated")
+    yield Row("observers", GAP.join(_states(summary, summary.observers)))
+    for fault in idle_faults(summary) if "idle-faults" in outcome_of(summary).concerns else ():
+        text = f"the {fault.kind} fault{_who_and_when(summary, fault)} did nothing"
+        yield Row("untested", f"{text}: {fault.no_effect}", "warning", "warning")
+    for sale in sorted(summary.settlement.auctions, key=lambda sale: -sale.differing):
+        if sale.compared:
+            share = f"{sale.compared - sale.differing} of {sale.compared}"
+            yield Row("auction", f"{sale.series}: {share} figures as published")
+    yield from (Row("credit", text) for text in credit_wording.totals(summary.money))
+    yield Row("refused", _refused(summary))
+    warned = {phrase.text for phrase in warnings(summary)}
+    yield from (Row("note", text) for text in remarks(summary) if text not in warned)
+
+
+def load_rows(summary: RunSummary) -> Iterator[Row]:
+    """The row of the first steady load, and one for each other load that fell behind."""
+    loads = summary.load.steady
+    for load in loads:
+        is_first, is_behind = load is loads[0], load.keeps_up is False
+        if is_behind or (is_first and load.arrivals > 1):
+            text = load_text(load, summary.measured if is_first else {})
+            if len(loads) > 1:
+                text = f"workload[{load.workload}]: {text}"
+            # A mere figure gives way to losses on a full screen; the answer to a load test doesn't.
+            noun = "load" if is_behind or _is_all_load(summary) else "figure"
+            yield Row("load", text, noun, "warning" if is_behind else "")
+
+
+def _is_all_load(summary: RunSummary) -> bool:
+    """Whether 99 % of the transactions belong to the first steady load, so that their percentiles
+    would only repeat those of its row."""
+    arrivals = summary.load.steady[0].arrivals if summary.load.steady else 0
+    return arrivals > 1 and 100 * arrivals >= 99 * summary.transactions.offered
+
+
+def _untested(summary: RunSummary) -> Iterator[Row]:
+    """One row for the faults that met no request, and one for the limits that so show nothing."""
+    if faults := untested_faults(summary):
+        named = first_few(f"{fault.kind}{_who_and_when(summary, fault)}" for fault in faults)
+        yield Row("untested", f"{listed(named)} {UNTESTED}", "warning", "warning")
+    if titles := first_few(line.title for line in summary.expectations if line.untested):
+        text = f"the limit on {listed(titles)}: {UNTESTED_LIMIT}"
+        yield Row("untested", text, "warning", "warning")
+
+
+def _who_and_when(summary: RunSummary, fault: FaultLine) -> str:
+    who = f" of {fit_names(fault.places or fault.nodes, NAME_CELLS)}" if fault.nodes else ""
+    return who + (f" at {moment(summary, fault.from_us)}" if fault.began else "")
+
+
+def _lost_service(summary: RunSummary) -> Iterator[Row]:
+    """The time that parties lost while the network served the others, the longest first."""
+    service = summary.service
+    by_entry = [client for client in service.clients if (client.entry_us or 0) >= NOTABLE_ENTRY_US]
+    served = ~service.spans(*OUTAGE_STATES)
+    alike: dict[tuple[int, str, str], list[str]] = {}
+    idle = {fault.index for fault in idle_faults(summary)}
+    for client in service.clients:
+        # A fault that touched no message has a warning instead of a lane, and cost no time.
+        absences = client.absences or ()
+        felt = [it for it in absences if not (it.began_by and it.began_by.fault in idle)]
+        if absences and not felt:
+            continue
+        absent = spans_of(felt)
+        lost_us = (absent & served).within(0, service.length_us)
+        if lost_us < MIN_DELAY_US and client not in by_entry:
+            continue
+        # A party that always had some entry node was still served, but late.
+        label, length_us = ("no service", lost_us) if lost_us else ("waited", client.entry_us or 0)
+        words = long_duration(length_us)
+        if lost_us < absent.within(0, service.length_us):
+            words += " while others had service"
+        if client in by_entry:  # no lane shows why
+            entry_us, cause = client.entry_us or 0, entry_failure(client.entry_nodes or {})
+            is_part = length_us > entry_us and long_duration(entry_us) != long_duration(length_us)
+            words += f"; {cause}" + (f" for {long_duration(entry_us)}" if is_part else "")
+        alike.setdefault((length_us, label, words), []).append(shown_node(client.id))
+    for (_, label, words), ids in sorted(alike.items(), reverse=True):
+        yield Row(label, f"{fit_names(ids, NAME_CELLS, ' and {} more')}: {words}", "warning")
+
+
+def _losses(summary: RunSummary) -> Iterator[Row]:
+    money = summary.money
+    if escaped := wording.escaped_value(money):
+        yield Row("escaped", on_branch(summary, escaped), "amount", "warning")
+    columns: list[Literal[Breach, "open"]] = ["failed", "late", "open"]
+    if not any(it.caused("failed") for it in money.totals):  # what the faults cost comes first
+        columns.sort(key=lambda it: it != "late" or not money.has_harm_by_faults)
+    for column in columns:
+        if count := money.count(column):
+            worth = wording.values(money, column, wording.MAX_ASSETS)
+            text = f"{worth} ({plural(count, 'settlement')})"
+            if column != "open" and money.is_compared and summary.effective_faults:
+                text = wording.attributed(money, text, column, ", due to the faults")
+            if column == "failed" and money.blocked:
+                text += f"; of the total, {wording.blocked(money)}"
+            text += _planned(summary, column)
+            yield Row(wording.heading(money, column, summary.is_cut_short), text, "amount")
+    if money.count("extra"):  # it offsets what failed because of the faults
+        yield Row("extra", wording.extra(money), "amount", "warning")
+    for firm in (summary.highlights or Highlights()).custody or ():
+        if firm.is_stranded:
+            decimals = money.details.decimals
+            amounts = (spoken(it.amount, it.asset, it.unit, decimals) for it in firm.holdings)
+            text = on_branch(summary, f"{listed(first_few(amounts))} at {firm.custodian}")
+            yield Row("stranded", text, "amount", "warning")
+
+
+def _holder_limits(summary: RunSummary) -> Iterator[Row]:
+    """The limits that the run ends above, and the first refusal or lapse at each limit."""
+    highlights = summary.highlights or Highlights()
+    for limit in highlights.above_limits or ():
+        yield Row("limit", on_branch(summary, excess(limit)), "amount", "warning")
+    by_limit: dict[object, list[Act]] = {}
+    for act in sorted(highlights.all_acts, key=lambda act: act.first_us or 0):
+        if act.detail and act.kind != "ruling":
+            by_limit.setdefault((act.series, act.code), []).append(act)
+    for first, *others in by_limit.values():
+        text = str(first.detail)
+        if (count := first.count + sum(act.count for act in others)) > 1:
+            text += f" (the first of {count:,} refusals)"
+        yield Row("limit", on_branch(summary, text), "refusal")
+
+
+def _planned(summary: RunSummary, column: Literal[Breach, "open"]) -> str:
+    """The end of a row that says when its settlements were planned or, without a plan, were due.
+    It is empty if the summary doesn't list them all."""
+    rows = [row for row in summary.money.details.worst if COLUMN_OF.get(row.outcome) == column]
+    if len(rows) != summary.money.count(column):
+        return ""
+    times_us = [row.planned_us for row in rows if row.planned_us is not None]
+    if len(times_us) == len(rows):
+        first, last = (clock_time(summary, at_us) for at_us in (min(times_us), max(times_us)))
+        return f"; planned for {first}" if first == last else f"; planned for {first} to {last}"
+    days = {row.due_date for row in rows}
+    return f"; due on {days.pop()}" if len(days) == 1 and None not in days else ""
+
+
+def _warnings(summary: RunSummary, told: Container[str]) -> Iterator[str]:
+    for phrase in warnings(summary):
+        if phrase.topic not in SHOWN_ELSEWHERE and phrase.topic not in told:
+            yield phrase.text
+    yield from verb_warnings(summary)
+    yield from still_waiting(summary)
+    yield from (line.note for line in summary.expectations if line.note)
+    yield wording.queue_overflow(summary.money)
+    yield wording.SOURCES[summary.money.source] if summary.money.totals else ""
+    for watcher in summary.watchers:
+        if watcher.stopped:
+            yield f"observer {watcher.id} stopped: {watcher.stopped}"
+
+
+def figure_rows(summary: RunSummary, gap: str = GAP) -> dict[str, str]:
+    """Groups the summary's figures by display row; returns each row's text by its label."""
+    rows: dict[str, list[str]] = {}
+    for figure in summary.shown("row"):
+        text = labelled(figure, summary.service, summary.virtual_time_us)
+        rows.setdefault(figure.metric.row, []).append(text)
+    if summary.service.unknown_us:
+        rows["service"] = [f"availability unknown for {seconds(summary.service.unknown_us)}"]
+    if hours := summary.service.hours:
+        rows["opening hours"] = [f"{hours.text}; rates, up and down count only these"]
+    return {row: gap.join(words) for row, words in rows.items()}
+
+
+def _finality(summary: RunSummary) -> str:
+    repeated = PERCENTILES if _is_all_load(summary) else ()
+    words = GAP.join(
+        f"{PERCENTILES.get(figure.name, figure.metric.label)} {figure}"
+        for figure in summary.shown("row")
+        if figure.metric.row == "finality" and figure.name not in repeated
+    )
+    wait, outage = summary.load.waits_us.get("earlier-steps"), summary.service.longest_outage()
+    # Delays add up along a chain of steps, which is how a wait can outlast the outage. With an
+    # absent client, the same figure includes the wait for that, which finality leaves out.
+    is_counted = wait and not summary.service.clients and wait.max <= (summary.finality_us.max or 0)
+    if wait and outage and is_counted and wait.max > outage.length_us:
+        words += f",\nincluding up to {seconds(wait.max)} that a step waited for earlier steps"
+    return ";\n".join(filter(None, (words, *uncounted_wait(summary))))
+
+
+def _blocks(summary: RunSummary) -> str:
+    work = summary.transactions
+    final = plural(work.final, "transaction")
+    if (due := max(work.offered, work.submitted)) > work.final:
+        final = f"{work.final:,} of {plural(due, 'transaction')} final"
+    # A rate means little for business that follows a calendar or a list of steps.
+    is_planned = summary.clock.is_real or any(it.subject == "verb" for it in summary.expectations)
+    figures = summary.measured
+    if not is_planned and LOAD_THROUGHPUT not in figures and (rate := figures.get("final_rate")):
+        final += f" at {rate}"
+    words = f"{summary.height:,}, with {final}"
+    changes, attempted = summary.view_changes, summary.view_changes_attempted
+    if changes or attempted:
+        words += f" and {known(summary.protocol).say(plural(changes, 'view change'))}"
+    return words + (f" ({attempted} attempted)" if attempted > changes else "")
+
+
+def _settled(summary: RunSummary) -> str:
+    money = summary.money
+    if not money.totals:
+        return ""
+    timing, settled = money.details.timing, money.count("on_time")
+    undated = money.details.without_deadline
+    words = f"{settled:,} of {money.count('due'):,}"
+    if timing and timing.deadlines:
+        deadline = row_wording.deadline(timing, summary.service.hours or None)
+        words = f"{settled - undated:,} of {money.count('due'):,} on time ({deadline})"
+        words += f" and {undated:,} more" if undated else ""
+    elif money.count("late"):  # Up to release 0.15.0, a run didn't record its deadlines.
+        words += " not late"
+    cash = {line.asset: line.on_time for line in money.totals if line.asset not in money.units}
+    if worth := wording.in_assets(money, cash):
+        words += f", for {worth}" + (" in cash" if len(cash) < len(money.totals) else "")
+    if timing and undated:
+        # What has not settled may have had a deadline, or waited for longer.
+        is_all = undated == money.count("due")
+        words += "; no deadline" if is_all else f"; {undated:,} had no deadline"
+        if timing.longest_delay_us is not None:
+            delay = long_duration(timing.longest_delay_us)
+            words += f", longest delay {delay}" if is_all else f", their longest delay {delay}"
+    return f"{words}, measured {scope(summary.fork)}" if summary.fork else words
+
+
+def _refused(summary: RunSummary) -> str:
+    """Counts the refused transactions. They are called steps if the scenario expects them all."""
+    verbs = (it for it in summary.expectations if it.subject == "verb" and it.applicable)
+    expected = sum(it.is_met and it.asked and it.got != OK for it in verbs)
+    words = [f"{plural(expected, 'step')}, as expected"] if expected else []
+    if summary.transactions.failed > expected:
+        count = plural(summary.transactions.failed, "transaction")
+        words.append(f"{count} in all" if expected else count)
+    return GAP.join(words)
+
+
+def _states(summary: RunSummary, nodes: Sequence[NodeLine]) -> Iterator[str]:
+    """Names the nodes that did not end in good order, by their state."""
+    top = max((node.height for node in summary.nodes), default=0)
+    states: dict[str, list[str]] = {}
+    for node in nodes:
+        is_behind = node.height < top and not side(summary, node)  # a fork's drawing has the sides
+        state = "down" if not node.up else "behind" if is_behind else ""
+        if node.up and summary.is_muted(node):
+            state = "no longer voting"
+        state = "unknown" if node.untraced else node.standing or state
+        if state := "removed" if node.removed else state:
+            states.setdefault(state, []).append(node.id)
+    for state, ids in states.items():
+        is_all = len(ids) == len(nodes) > 1
+        who = f"all {len(ids)}" if is_all else fit_names(ids, NAME_CELLS, " and {} more")
+        yield f"{who} {state}"
+
+
+def verb_warnings(summary: RunSummary) -> list[str]:
+    """The warnings among the verbs' remarks; what moves left behind comes first."""
+    left_behind, others = [], []
+    for line in summary.expectations:
+        for remark in line.warnings:
+            if remark.kind == "left-behind":
+                left_behind.append(f"{line.name}: {remark.text}")
+            elif not line.step:  # or else the row of the unexpected step has the remark
+                others.append(f"{line.name}: {remark.text}")
+    return left_behind + others

@@ -1,0 +1,161 @@
+"""The rows on why service stopped, and on the validators that cheated, censored or diverged."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
+
+from chainsim.report.wording.business import counted, noun_of
+from chainsim.report.wording.network.faults import moment
+from chainsim.report.wording.outcome.recovery import interruptions
+from chainsim.report.wording.summary.table import Row
+from chainsim.results.judging.outcome import gravely_censored, outcome_of
+from chainsim.results.judging.tolerance import shielding, voters_of, worst_coalition
+from chainsim.results.values.service.periods import Outage, Period
+from chainsim.results.values.spans import NEVER_US
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording.changes import entry_failure
+from chainsim.support.text.names import names
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import long_duration, plural
+from chainsim.trace.inability import Inability
+from nodes.byzantine import traits_of
+from scenarios.schema import Scenario, conduct
+
+
+def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]:
+    """Yield the cause of the longest outage, unless that is an ordinary change of the leader."""
+    outages, violation = interruptions(summary), summary.first_violation
+    # Validators halt after a violation of safety, so that outages only follow from it.
+    if not outages or "safety" in outcome_of(summary).violated:
+        return
+    outage = max(outages, key=lambda outage: outage.length_us)
+    if violation and violation.stall and not outage.is_over and not summary.fork:
+        return  # The failed check of liveness gives the cause, unless a fork takes its place.
+    origin = outage.origin
+    which = "in the longest stop, " if outages[1:] else ""
+    if origin.state == "no-quorum":
+        yield Row("no quorum", which + _shortage(summary, origin, scenario))
+    elif origin.state == "stalled":
+        yield Row("stalled", which + (cut_off_by(outage) or origin.cause))
+    waits = [outage.doubled for outage in outages if outage.doubled]
+    if doubled := max(waits, key=lambda period: period.length_us, default=None):
+        timeout = long_duration(doubled.reason.timeout_us)
+        text = f"doubled to {timeout}, which prolonged a stop by {long_duration(doubled.length_us)}"
+        if doubled.reason.cap:
+            text += f"; {doubled.reason.cap} would cap it"
+        yield Row("time-out", text)
+
+
+def _shortage(summary: RunSummary, period: Period, scenario: Scenario | None) -> str:
+    """Compares the validators that could vote in a period without a quorum with those needed."""
+    voters = voters_of(summary)
+    if voters.spare_at(period.from_us) >= 0:  # Older releases recorded only the period's cause.
+        return period.cause
+    validators, unable = voters.set_at(period.from_us), voters.out_at(period.from_us)
+    by_reason: dict[str, list[str]] = {}
+    for node, inability in unable.items():
+        reason = "on the other side" if inability is Inability.SPLIT else inability.words
+        by_reason.setdefault(reason, []).append(node)
+    reasons = "; ".join(f"{names(nodes)} {reason}" for reason, nodes in by_reason.items())
+    size = len(validators.members)
+    text = f"{size - len(unable)} of {size} could vote, {validators.quorum} needed"
+    if scenario and scenario.consensus.quorum:
+        text += f" by consensus.quorum = {json.dumps(scenario.consensus.quorum)}"
+    return f"{text} ({reasons})"
+
+
+def cut_off_by(outage: Outage, name: Callable[[str], str] = str) -> str:
+    """The cause of an outage in which no party could reach the ledger; empty for any other."""
+    reason = outage.origin.reason
+    if reason.kind != "clients-cut-off":
+        return ""
+    entry = entry_failure(dict(zip(map(name, reason.nodes), reason.states, strict=True)))
+    return "no party could reach the ledger" + (f" while the {entry}" if reason.nodes else "")
+
+
+class Faulty(NamedTuple):
+    """The most validators that could not be relied on at one time, and the size of their set."""
+
+    nodes: list[str]
+    members: int
+    tolerated: int
+
+    @property
+    def exceeds_tolerance(self) -> bool:
+        return len(self.nodes) > self.tolerated
+
+    @property
+    def row(self) -> Row:
+        text = f"{len(self.nodes)} of {plural(self.members, 'validator')} ({names(self.nodes)})"
+        text += f"; the network tolerates {self.tolerated or 'none'}"
+        return Row("faulty", text if self.nodes else "")
+
+
+def faulty_validators(summary: RunSummary, scenario: Scenario | None) -> Faulty:
+    """Counts the validators that cheated, shielded a censor or, if a rule broke, lost votes."""
+    violated = outcome_of(summary).violated
+    began = [fault for fault in summary.effective_faults if fault.began]
+    faults = [fault for fault in began if fault.behaviour or (violated and fault.hostile)]
+    faults += shielding(summary)
+    if "safety" in violated and not faults and scenario and not conduct(scenario).remembers_votes:
+        # With these settings, a restart makes a validator forget its votes.
+        faults = [fault for fault in began if fault.kind in ("crash", "restart")]
+    # What happens after a violation of safety can't be its cause.
+    violation = summary.first_violation if "safety" in violated else None
+    until_us = violation.at_us if violation else NEVER_US
+    # Unless a rule broke, attacks that follow one another may each have been tolerated.
+    nodes, validators = worst_coalition(
+        voters_of(summary), faults, lasting=bool(violated), until_us=until_us
+    )
+    return Faulty(nodes, len(validators.members), validators.tolerated)
+
+
+def censorship_rows(summary: RunSummary) -> Iterator[Row]:
+    """Yield what became of the censored requests. The lanes count them for each censor; no row adds
+    them up, because several leaders may have censored the same request."""
+    faults = summary.effective_faults
+    entries = [entry for fault in faults for entry in fault.censored or ()]
+    # After a fork, each branch has its own answer. Releases up to 0.7.0 recorded none.
+    if summary.fork or not entries or any(entry.accepted is None for entry in entries):
+        return
+    noun, is_one = noun_of(entry.type for entry in entries), sum(e.count for e in entries) == 1
+    if deceived := [entry for entry in entries if entry.faked or entry.deceived]:
+        who = listed(first_few(entry.party for entry in deceived))
+        what = counted(1, noun) if is_one else f"{noun}s"
+        is_never_executed = all((entry.faked or 0) >= (entry.deceived or 0) for entry in deceived)
+        fate = "no block contains" if is_never_executed else "had not been executed"
+        yield Row("censored", f"{who} accepted a false confirmation of {what} that {fate}")
+        return
+    length = long_duration(max(entry.waited_us for entry in entries))
+    if is_one and entries[0].unexecuted:
+        text = f"the {noun} was still not in the ledger at the end, after {length}"
+    elif is_one and entries[0].unexecuted == 0 and not entries[0].accepted:
+        text = f"the {noun} reached the ledger after {length}, and was refused"
+    elif all(entry.accepted == entry.count for entry in entries):
+        text = f"the ledger accepted {'the' if is_one else 'every'} {noun} in the end"
+        if not any(map(gravely_censored, faults)):  # or else a warning has the wait
+            text += f", after {length}" if is_one else f", after up to {length}"
+    else:
+        share = "only some" if any(entry.accepted for entry in entries) else "none"
+        text = f"by the end, the ledger had accepted {share} of the {noun}s"
+    if any(fault.censored and traits_of(fault.behaviour).ONLY_DECEIVES_CLIENTS for fault in faults):
+        text += "; no client accepted a false confirmation"
+    yield Row("censored", text)
+
+
+def divergence_rows(summary: RunSummary) -> Iterator[Row]:
+    """Yield a row for each validator that miscalculated: where, and what became of it."""
+    for line in summary.divergences:
+        if line.noticed_us is not None:
+            until = "for good" if line.node in summary.muted else "until its data was replaced"
+            end = f"noticed at {moment(summary, line.noticed_us)}, and stopped voting {until}"
+        elif line.replaced_us is not None:
+            end = f"had the correct ledger again at {moment(summary, line.replaced_us)}, unnoticed"
+        else:
+            end = "never noticed"
+        error = f"wrong balance of {line.account} in block {line.height:,}"
+        error += f", at {moment(summary, line.at_us)}"
+        finals = f"{plural(line.finals, 'transaction')} became final meanwhile"
+        yield Row("diverged", f"{line.node}: {error}; {end}; {finals}", "divergence")

@@ -1,0 +1,1 @@
+"""Words the settings of a scenario, and the verdict on a change to them."""
