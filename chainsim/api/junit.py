@@ -10,7 +10,8 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
-from chainsim.report.wording.outcome.verdict import UNTESTED_LIMIT, full_verdict
+from chainsim.report.wording.outcome.concerns import UNTESTED_LIMIT
+from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.report.wording.settlements import money as wording
 from chainsim.results.judging.expectations import tolerated
 from chainsim.results.values.money.totals import Settlements

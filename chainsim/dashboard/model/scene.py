@@ -23,7 +23,9 @@ from chainsim.dashboard.model.prompt import Prompt
 from chainsim.dashboard.model.readings import Reading
 from chainsim.dashboard.model.view_model import ViewModel
 from chainsim.report.wording.network.fork import ForkAccount, account_of
-from chainsim.report.wording.outcome import verdict
+from chainsim.report.wording.outcome import harms, verdict
+from chainsim.report.wording.outcome.concerns import concerns as concern_phrases
+from chainsim.report.wording.outcome.remarks import missed_aside
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.service.censors import KeptOut
 from chainsim.results.judging.outcome import outcome_of
@@ -287,10 +289,10 @@ def statements(result: RunResult) -> list[Statement]:
     outcome, code = outcome_of(result), int(result.exit_code)
     closing = f"{verdict.conclusion(outcome, code)}, exit code {code}; digest {result.digest[:8]}"
     closing += "; settled" if result.ended == "settled" else "; time is up"
-    phrases = [phrase.text for phrase in verdict.concerns(result)]
-    phrases += verdict.missed_aside(result)
+    phrases = [phrase.text for phrase in concern_phrases(result)]
+    phrases += missed_aside(result)
     concerns = "; ".join(
-        (*verdict.failures(result), *verdict.money(result), *phrases, *verdict.proof(result))
+        (*verdict.failures(result), *harms.money(result), *phrases, *verdict.proof(result))
     )
     first, *rest = filter(None, (closing, concerns) if code or result.fork else (concerns, closing))
     return [

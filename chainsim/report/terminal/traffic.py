@@ -13,7 +13,7 @@ from chainsim.report.terminal.layout import (
     Marks,
     grid,
 )
-from chainsim.report.wording.outcome.verdict import RESOURCES
+from chainsim.report.wording.outcome.remarks import RESOURCES
 from chainsim.report.wording.summary.queues import queue_rows
 from chainsim.report.wording.summary.rows import figure_rows
 from chainsim.results.figures.measures import REASONS

@@ -7,7 +7,7 @@ from typing import Final, Literal
 
 import msgspec
 
-from chainsim.report.wording.outcome import verdict
+from chainsim.report.wording.outcome import harms
 from chainsim.report.wording.settlements import money as wording
 from chainsim.results.figures.harm.overrun import Overrun, overruns
 from chainsim.results.figures.harm.queued import Queued, queued
@@ -194,7 +194,7 @@ def money_of(result: RunResult, valuation: Valuation) -> Money:
     table, baseline = result.measures.tables.settlements, result.measures.tables.baseline
     return Money(
         harms=tuple(dict.fromkeys(_HARMS[it] for it in concerns if it in _HARMS)),
-        text="; ".join(verdict.money(result)),
+        text="; ".join(harms.money(result)),
         totals=found.totals,
         units=found.units,
         decimals=found.details.decimals,

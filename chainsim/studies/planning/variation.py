@@ -18,7 +18,8 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.report.wording.outcome.complaints import complaints
-from chainsim.report.wording.outcome.verdict import concerns, missed_aside
+from chainsim.report.wording.outcome.concerns import concerns
+from chainsim.report.wording.outcome.remarks import missed_aside
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.measured import Measured

@@ -7,7 +7,7 @@ from itertools import pairwise
 import pytest
 
 from chainsim.explore.generate.budget import Usage
-from chainsim.report.wording.outcome.verdict import concerns
+from chainsim.report.wording.outcome.concerns import concerns
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
 from consensus.qbft.schedule import BlockSchedule

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.report.wording.outcome.verdict import full_windows, lag
+from chainsim.report.wording.outcome.remarks import full_windows, lag
 from chainsim.results.values.summary import FaultLine, NodeLine, Term
 from chainsim.runs.bottleneck import identify
 from chainsim.runs.build import build

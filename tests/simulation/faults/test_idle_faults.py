@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from chainsim.report.wording.outcome.verdict import verdict, without_effect
+from chainsim.report.wording.outcome.concerns import without_effect
+from chainsim.report.wording.outcome.verdict import verdict
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import FaultLine, RunSummary
 from chainsim.runs.build import build

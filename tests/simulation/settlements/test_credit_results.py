@@ -9,7 +9,7 @@ import pytest
 
 import chainsim
 from chainsim.dashboard.app import App
-from chainsim.report.wording.outcome import verdict as closing
+from chainsim.report.wording.outcome import harms
 from chainsim.report.wording.variants import remedy as remedy_wording
 from chainsim.results.judging import remedy
 from chainsim.results.values.money.totals import TotalHarm
@@ -88,17 +88,17 @@ def test_a_bank_that_is_down_at_the_end_lacks_no_cash_even_if_it_used_credit_ear
     )
     down = run(faults)
     assert credit(down) == [(720, 592, 720)]
-    assert UNBOOKED in closing.money(down.summary)
+    assert UNBOOKED in harms.money(down.summary)
 
 
 def test_a_debt_for_lack_of_cash_says_what_stays_without_faults():
     caused = "642.00 million EUR of credit stayed overnight for lack of cash"
-    assert caused in closing.money(run(NEVER_BACK, GATE).summary)
+    assert caused in harms.money(run(NEVER_BACK, GATE).summary)
     anyway = run("workload[2].rows[3].amount=500000000.00 EUR")
     assert (
         "312.00 million EUR of credit stayed overnight for lack of cash "
         "(without faults: 312.00 million EUR)"
-    ) in closing.money(anyway.summary)
+    ) in harms.money(anyway.summary)
 
 
 def test_the_summary_names_a_borrower_whose_line_was_too_small():

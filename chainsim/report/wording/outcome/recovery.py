@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from chainsim.report.wording.outcome.verdict import while_closed
+from chainsim.report.wording.outcome.concerns import while_closed
 from chainsim.results.figures.legacy import recorded_completion
 from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.service.periods import Outage, Period, State

@@ -12,9 +12,10 @@ from typing import Final
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.network.faults import moment
 from chainsim.report.wording.network.permissions import stranded_by_faults
+from chainsim.report.wording.outcome.concerns import Phrase, business_wait, concerns
+from chainsim.report.wording.outcome.harms import on_branch
 from chainsim.report.wording.outcome.recovery import Recovery, interruptions
 from chainsim.report.wording.outcome.steps import step_clauses
-from chainsim.report.wording.outcome.verdict import Phrase, business_wait, concerns, on_branch
 from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.story import cost

@@ -6,14 +6,10 @@ from typing import Final
 
 from chainsim.report.wording.network.quorum import quorum_verdict
 from chainsim.report.wording.outcome.alarms import violations
+from chainsim.report.wording.outcome.concerns import concerns
+from chainsim.report.wording.outcome.harms import default
 from chainsim.report.wording.outcome.recovery import interruptions
-from chainsim.report.wording.outcome.verdict import (
-    concerns,
-    counted,
-    default,
-    failed_expectation,
-    result_of,
-)
+from chainsim.report.wording.outcome.verdict import counted, failed_expectation, result_of
 from chainsim.results.judging.outcome import outcome_of, untested_faults
 from chainsim.results.values.outcome import Concern
 from chainsim.results.values.summary import RunSummary

@@ -9,7 +9,8 @@ from msgspec import UNSET
 
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.network.faults import moment
-from chainsim.report.wording.outcome.verdict import Phrase, on_branch
+from chainsim.report.wording.outcome.concerns import Phrase
+from chainsim.report.wording.outcome.harms import on_branch
 from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.settlements.obligations import still_due

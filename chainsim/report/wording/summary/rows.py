@@ -9,17 +9,11 @@ from chainsim.report.wording.names import Names
 from chainsim.report.wording.network.faults import moment
 from chainsim.report.wording.network.fork import side
 from chainsim.report.wording.network.steady_load import load_text
+from chainsim.report.wording.outcome.concerns import UNTESTED, UNTESTED_LIMIT, business_wait
+from chainsim.report.wording.outcome.harms import on_branch
+from chainsim.report.wording.outcome.remarks import missed_aside, remarks, uncounted_wait
 from chainsim.report.wording.outcome.steps import failed_steps
-from chainsim.report.wording.outcome.verdict import (
-    UNTESTED,
-    UNTESTED_LIMIT,
-    business_wait,
-    missed_aside,
-    on_branch,
-    remarks,
-    still_waiting,
-    uncounted_wait,
-)
+from chainsim.report.wording.outcome.verdict import still_waiting
 from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.settlements import obligations as row_wording

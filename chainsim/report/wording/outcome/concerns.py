@@ -1,0 +1,148 @@
+"""Words each concern of a run's outcome, other than money."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final, Literal, NamedTuple
+
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.judging.outcome import (
+    gravely_censored,
+    idle_faults,
+    outcome_of,
+    untested_faults,
+)
+from chainsim.results.values.highlights import Unserved
+from chainsim.results.values.outcome import Concern
+from chainsim.results.values.service.periods import LONG_OUTAGE_US, OUTAGE_STATES, Outage, Service
+from chainsim.results.values.summary import FaultLine, RunSummary
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import long_duration, plural
+
+UNTESTED: Final = "met no request and caused no outage"
+"""The reason why a fault is untested."""
+UNTESTED_LIMIT: Final = "no fault put it to the test"
+"""The reason why a limit on outages is untested."""
+
+MAX_REASONS: Final = 2
+"""The closing line gives at most this many reasons why faults did nothing."""
+
+
+class Phrase(NamedTuple):
+    """A concern in words. Its ``topic`` tells an output which concern it has shown already."""
+
+    topic: Concern | Literal["alarm", "default", "blocked", "money", "stranded", "repair"]
+    text: str
+
+
+def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
+    """A phrase for each concern of a run's outcome other than money, the most serious first."""
+    service, work = run.service, run.transactions
+    for concern in outcome_of(run).concerns:
+        if concern == "diverged":
+            yield from coming_stop(run)
+            if not run.fork:  # or else the result says it
+                who = listed(first_few(line.node for line in run.divergences))
+                is_noticed = any(line.noticed_us is not None for line in run.divergences)
+                ending = "" if is_noticed else ", and never noticed"
+                yield Phrase(concern, f"{who} miscalculated a balance{ending}")
+        elif concern == "censored":
+            yield _censorship(run.faults)
+        elif concern == "untested-order":
+            yield Phrase(concern, "the run can't show what might have escaped a delayed order")
+        elif concern == "resisted":
+            yield Phrase(concern, "a coalition blocked the removal of a member")
+        elif concern == "unserved":
+            who = listed(first_few(line.party for line in run.unserved))
+            yield Phrase(concern, f"{who} had no service, and {business_wait(run.unserved)}")
+        elif concern == "outage":
+            worst = service.worst_outage(LONG_OUTAGE_US)
+            assert worst is not None
+            since = run.clock.at(worst.from_us) + while_closed(service, worst)
+            outage = f"no service for {worst.length} from {since}{service.rank_of(worst)}"
+            yield Phrase(concern, f"{outage} ({worst.explanation})")
+        elif concern == "liveness-not-judged":
+            details = (check.detail for check in run.checks if check.name == "liveness")
+            yield Phrase(concern, f"liveness is not judged: {next(details)}")
+        elif concern == "short-outages":
+            length, count = long_duration(service.time_us(*OUTAGE_STATES)), len(service.outages())
+            yield Phrase(concern, f"no service for {length} in {count:,} short outages")
+        elif concern == "unmet":
+            yield unmet(run)
+        elif concern == "doubt":
+            yield from (Phrase(concern, check.doubt) for check in run.checks if check.doubt)
+            yield from (Phrase(concern, line.doubt) for line in run.expectations if line.doubt)
+        elif concern == "dropped":
+            lost, why = plural(work.dropped, "transaction"), ", ".join(work.without_result)
+            yield Phrase(concern, f"{lost} got no result ({why})")
+        elif concern == "held":
+            steps = plural(work.held, "later transaction")
+            yield Phrase(concern, f"{steps} still waited for an earlier one")
+        elif concern == "idle-faults":
+            yield from without_effect(idle_faults(run), MAX_REASONS)
+        elif concern == "untested-faults":
+            kinds = listed(first_few(fault.kind for fault in untested_faults(run)))
+            faults = plural(len(untested_faults(run)), "fault")
+            yield Phrase(concern, f"untested: {faults} ({kinds}) {UNTESTED}")
+        elif concern == "stuck":
+            yield Phrase(concern, "not every honest validator decided a new index after the steps")
+
+
+def unmet(run: RunResult | RunSummary) -> Phrase:
+    """Count the missed expectations that don't fail the run, and name the first few."""
+    missed = [line.title for line in run.expectations if line.missed]
+    count = plural(len(missed), "expectation")
+    return Phrase("unmet", f"the run misses {count}: {listed(first_few(missed))}")
+
+
+def _censorship(faults: Sequence[FaultLine]) -> Phrase:
+    """Say whose requests were kept out. Faults may share a request, so the phrase counts none."""
+    entries = [entry for fault in faults for entry in gravely_censored(fault)]
+    entries.sort(key=lambda entry: -entry.waited_us)  # only the first few are named
+    faked = [entry for entry in entries if entry.faked]
+    types = listed(first_few(entry.type for entry in faked or entries))
+    parties = listed(first_few(entry.party for entry in faked or entries))
+    if faked:
+        return Phrase("censored", f"validators faked the success of {types} of {parties}")
+    length = long_duration(max(entry.waited_us for entry in entries))
+    if sum(entry.count for entry in entries) > 1:
+        length = f"up to {length}"
+    return Phrase("censored", f"validators censored {types} of {parties}, which waited {length}")
+
+
+def business_wait(parties: Sequence[Unserved]) -> str:
+    """A clause on the longest wait of some parties that have just been named."""
+    business = "their business" if parties[1:] else "its business"
+    length = long_duration(max(party.longest_wait_us for party in parties))
+    if all(party.still_waits for party in parties):
+        return f"{business} had waited up to {length} when the run ended"
+    return f"{business} waited up to {length}"
+
+
+def coming_stop(run: RunResult | RunSummary) -> Iterator[Phrase]:
+    """Warns if a run ended in service only because its window of blocks was not full yet."""
+    signers = run.fork and run.fork.too_few_signers
+    if signers and not any(it.state == "no-quorum" for it in run.service.periods[-1:]):
+        why = (
+            f" once its window of blocks is full: {plural(signers.able, 'validator')} can sign a "
+            f"correct checkpoint, but a stable one needs {signers.needed}"
+        )
+        yield Phrase("diverged", f"the chain will stop{why}")
+
+
+def while_closed(service: Service, outage: Outage) -> str:
+    """A clause for an outage that began and ended outside the opening hours; otherwise empty."""
+    is_outside = outage.is_over and not service.counted_us(outage.from_us, outage.until_us)
+    return ", while the market was closed" if is_outside else ""
+
+
+def without_effect(faults: Iterable[FaultLine], max_reasons: int) -> Iterator[Phrase]:
+    """A phrase for each kind and reason of faults without effect, up to ``max_reasons``. The
+    remaining faults are only counted."""
+    idle = Counter((fault.kind, fault.no_effect) for fault in faults if fault.no_effect)
+    named = idle.most_common(max_reasons)
+    for (kind, reason), count in named:
+        yield Phrase("idle-faults", f"{plural(count, f'{kind} fault')} did nothing: {reason}")
+    if others := idle.total() - sum(count for _, count in named):
+        yield Phrase("idle-faults", f"{plural(others, 'other fault')} did nothing")

@@ -1,0 +1,74 @@
+"""Words the harm to a run's money for its closing line, the most serious first."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from chainsim.report.wording.outcome.concerns import Phrase
+from chainsim.report.wording.settlements import credit as credit_wording
+from chainsim.report.wording.settlements import money as wording
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.judging.outcome import (
+    outcome_of,
+)
+from chainsim.results.values.summary import RunSummary
+from chainsim.results.wording import branches as fork_wording
+from chainsim.results.wording.changes import outage_of
+from chainsim.support.exit_codes import ExitCode
+
+
+def default(summary: RunSummary) -> Iterator[str]:
+    """The phrase on an issuer's default, if there is one."""
+    return (phrase.text for phrase in money_phrases(summary) if phrase.topic == "default")
+
+
+def money(run: RunResult | RunSummary) -> Iterator[str]:
+    """Phrases on the money that failed, was late or went elsewhere, and on the cause."""
+    return (phrase.text for phrase in money_phrases(run))
+
+
+def on_branch(run: RunResult | RunSummary, words: str) -> str:
+    """After a fork, a statement on money is true only of the blocks that were measured."""
+    return f"{fork_wording.scope(run.fork)}, {words}" if run.fork and words else words
+
+
+def money_phrases(run: RunResult | RunSummary) -> Iterator[Phrase]:
+    """The phrases of ``money``, each with its topic."""
+    for phrase in _harms(run):
+        yield phrase._replace(text=on_branch(run, phrase.text))
+
+
+def _harms(run: RunResult | RunSummary) -> Iterator[Phrase]:
+    found, totals = outcome_of(run).concerns, run.money
+    is_cut_short = run.ended in ("interrupted", "failed")
+    failed = wording.failed(totals, is_cut_short=is_cut_short)
+    harms = [failed, wording.late(totals) if "late" in found else ""]
+    waiting = wording.still_open(totals) if "open" in found else ""
+    harms_lead = any(harms) and totals.has_harm_by_faults
+    changed = wording.changed(run.changes, with_party=not harms_lead) if run.changes else ""
+    others = wording.missed_bids(totals), wording.extra(totals)
+    if escaped := wording.escaped(totals):
+        yield Phrase("money", escaped)
+    # A default or an order may explain the other failures, and so stands before them.
+    if not is_cut_short and (default := wording.defaulted(totals)):
+        yield Phrase("default", default)
+        if wording.is_only_default(totals):
+            harms.remove(failed)
+    if totals.blocked and (run.exit_code == ExitCode.EXPECTATION or totals.extension):
+        yield Phrase("blocked", wording.blocked(totals))
+    if harms_lead:
+        before, causes, after = [*harms, waiting], totals.causes, [changed, *others]
+    else:
+        balances = run.changes.balances if run.changes else ()
+        causes = tuple(balance.causes[0] for balance in balances if balance.causes)
+        before, after = [changed], [*harms, waiting, *others]
+    yield from (Phrase("money", words) for words in before if words)
+    if causes:
+        yield Phrase("money", wording.main_cause(causes) + outage_of(causes[0]))
+    if owed := credit_wording.overnight_explained(totals):
+        yield Phrase("money", owed)
+    if overflow := wording.queue_overflow(totals):
+        yield Phrase("money", overflow)
+    yield from (Phrase("money", words) for words in after if words)
+    if totals.extension:
+        yield Phrase("money", wording.extension(totals))

@@ -1,0 +1,125 @@
+"""Words the notes on a run that decide nothing: losses, waits, saturation and lag."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from chainsim.results.figures.run_result import RunResult
+from chainsim.results.values.money.orders import ORDER_NOUNS
+from chainsim.results.values.service.periods import LONG_OUTAGE_US, Service
+from chainsim.results.values.summary import IGNORED, FaultLine, NodeLine, RunSummary
+from chainsim.simulation.meter import ResourceUse
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import long_duration, plural
+from chainsim.support.text.scales import spoken
+
+RESOURCES: Final = {"cpu": "CPU", "link": "link", "downlink": "downlink", "disk": "disk"}
+
+MIN_LAG: Final = 3
+"""The lag, in blocks, from which the closing line names a validator as behind."""
+
+
+def missed_aside(run: RunResult | RunSummary) -> Iterator[str]:
+    """Name the missed expectations about the network that a change by hand has set aside."""
+    for line in run.expectations:
+        if line.missed_keys:
+            yield f"missed, but not required after your changes: {listed(list(line.missed_keys))}"
+
+
+def remarks(summary: RunSummary) -> Iterator[str]:
+    """The notes that are neither about settlements nor a concern of the outcome."""
+    yield from losses(summary)
+    yield from summary.notes
+    yield from expected_wait(summary)
+    yield from (fault.note for fault in summary.faults if fault.note)
+    yield from full_windows(summary.service)
+    yield from saturation(summary.resources)
+    yield from laggards(summary)
+
+
+def uncounted_wait(summary: RunSummary) -> Iterator[str]:
+    """Explain why the longest wait exceeds the slowest finality, if it does by much."""
+    waited, counted_us = summary.measured.get("longest_wait"), summary.finality_us.max or 0
+    if waited and waited.value - counted_us >= LONG_OUTAGE_US and summary.service.clients:
+        yield f"the longest wait was {waited}: finality leaves out users' own downtime"
+
+
+def losses(summary: RunSummary) -> Iterator[str]:
+    """Notes on harm to users that no check, obligation or figure of finality shows."""
+    if unsent := summary.figures.get("transactions_never_sent"):
+        yield f"{plural(unsent, 'transaction')} could never be sent"
+    if summary.settlements is None:
+        yield from recorded_losses(summary)
+    yield from map(str, summary.settlement.extended_offers or ())
+    for auction in summary.settlement.auctions:
+        yield from auction.remarks()
+        if auction.unsold:
+            unsold = spoken(auction.unsold, auction.currency, decimals=summary.obligations.decimals)
+            yield (
+                f"the auction of {auction.series} left {unsold} "
+                "of accepted bids unsold, because pro-rata shares are rounded (pro_rata_step)"
+            )
+    if any(line.subject == "refusals" and line.wanted == IGNORED for line in summary.expectations):
+        yield f"the ledger refused {plural(summary.transactions.failed, 'transaction')}"
+
+
+def recorded_losses(summary: RunSummary) -> Iterator[str]:
+    """What a run up to release 0.5.0 recorded beside its obligations; it may overlap with them."""
+    if (missed := summary.settlement.value_date.missed_close) and missed.count:
+        sums = [spoken(n, code, decimals=missed.decimals) for code, n in missed.amounts.items()]
+        cash = f" ({' and '.join(sums)})" if sums else ""
+        yield f"{missed.count:,} of {plural(missed.requested, 'payment')}{cash} missed the close"
+    if expired := summary.settlement.dvp.get("expired"):
+        yield f"{plural(expired, 'trade')} expired"
+
+
+def expected_wait(summary: RunSummary) -> Iterator[str]:
+    """Say that a step had no chance to overtake the order that was expected to block it."""
+    step = summary.highlights and summary.highlights.held_back
+    if step and step.is_expected:
+        order = ORDER_NOUNS[step.censored_type]
+        others = f" ({step.count - 1:,} more waited likewise)" if step.count > 1 else ""
+        yield f"a step of {step.party} waited for the {order} that then blocked it{others}"
+
+
+def full_windows(service: Service) -> Iterator[str]:
+    """Say for how long the clients' request windows limited the throughput, if they did."""
+    if limited := [period for period in service.periods if period.reason.kind == "windows-full"]:
+        length = long_duration(sum(period.length_us for period in limited))
+        yield f"throughput was limited for {length} because {limited[0].cause}"
+
+
+def laggards(summary: RunSummary) -> Iterator[str]:
+    """The run's ``lag``. It has none after a fork: a shorter branch is not behind a longer one.
+    Nor has a run of the protocol alone, which ends without waiting for anyone to catch up."""
+    if not (summary.fork or summary.has_unrecorded_fork or summary.schedule):
+        yield from lag(summary.nodes, summary.faults, summary.observers)
+
+
+def lag(
+    nodes: Sequence[NodeLine], faults: Sequence[FaultLine] = (), observers: Sequence[NodeLine] = ()
+) -> Iterator[str]:
+    """Name the running validator, and the observer, that ends furthest behind the others.
+
+    A validator with a Byzantine behaviour is never named, since it need not follow the chain.
+    """
+    byzantine = {id_ for fault in faults if fault.behaviour and fault.began for id_ in fault.nodes}
+    top = max((node.height for node in nodes), default=0)
+    for kind, group in (("", nodes), ("observer ", observers)):
+        following = (it for it in group if it.up and not it.removed and it.id not in byzantine)
+        if behind := [it for it in following if top - it.height >= MIN_LAG and not it.standing]:
+            last = min(behind, key=lambda node: node.height)
+            others = f" ({plural(len(behind) - 1, 'other')} behind too)" if behind[1:] else ""
+            yield f"{kind}{last.id} ends {top - last.height:,} blocks behind{others}"
+
+
+def saturation(resources: Sequence[ResourceUse]) -> Iterator[str]:
+    """Names, for each kind of resource, the node at which it was saturated for longest."""
+    for resource, label in RESOURCES.items():
+        uses = [use for use in resources if use.resource == resource and use.saturated_us]
+        if uses:
+            worst = max(uses, key=lambda use: use.saturated_us)
+            others = f" (also at {plural(len(uses) - 1, 'other node')})" if uses[1:] else ""
+            length = long_duration(worst.saturated_us)
+            yield f"the {label} of {worst.node} was saturated for {length}{others}"
