@@ -1,0 +1,282 @@
+"""The records that only subscribers get. No file holds them, and the digest omits them."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+import msgspec
+
+from chainsim.trace.inability import Inability
+from chainsim.trace.records.stored import MessageMoved, Record
+from consensus.effects import Claim, Effect
+from consensus.events import Event
+from consensus.messages import CertifiedState, Message, Proposal
+from consensus.promises import Promises
+from consensus.types import NodeId, Sequence, View
+from nodes.block import Block
+from nodes.ledger.values.receipts import Posting
+from nodes.touched import Deeds
+
+
+class Diverged(Record, frozen=True, tag="diverged"):
+    """A validator holds a wrong ``block`` that the fault ``diverge`` explains. Its next record,
+    ``Executed`` or ``Installed``, is of the ``correct`` one."""
+
+    block: Block
+    correct: Block
+    error: Posting | None
+    """The miscalculation in this very block, which no receipt shows."""
+    since: Sequence
+    account: str
+    """The height and the account of the ledger's first miscalculation."""
+
+
+class Disqualified(Record, frozen=True, tag="disqualified"):
+    """A diverged validator can't help to decide further blocks: it has stopped voting, or no block
+    can follow without a checkpoint that it disputes."""
+
+    state: Inability | None
+    """``MUTED`` or ``DISPUTING``; None once a fetched state or a new disk has ended that."""
+
+
+class FaultTouched(Record, frozen=True, tag="touched"):
+    """The effects of fault ``index`` since ``since_us``. Sent when the fault
+    ends, and again at the end of the run if there were more."""
+
+    index: int
+    kind: str
+    since_us: int | None
+    """When the fault started; None if it never did."""
+    touched: dict[str, int]
+    """Counts of effects by kind (``nodes.touched``)."""
+    nothing: str = ""
+    """The reason why the fault had no effect."""
+    deeds: tuple[Deeds, ...] = ()
+    """The number and times of the acts of each validator that the fault made Byzantine."""
+
+
+class VotesLost(Record, frozen=True, tag="votes-lost"):
+    """A node boots from a disk whose vote log a fault damaged or erased."""
+
+
+class KeyReplaced(Record, frozen=True, tag="key-replaced"):
+    """A validator is about to boot with an empty disk and only a new key."""
+
+    public_key: bytes
+
+
+class Recovered(Record, frozen=True, tag="recovered"):
+    """The state that a validator has rebuilt from its disk."""
+
+    executed: Sequence
+    stable: Sequence
+    epoch: int
+    changing: bool
+    """Whether the replica expects a change of the validator set."""
+    halted: bool
+    """Whether the replica has stopped voting permanently."""
+    ledger_epoch: int
+    ledger_changing: bool
+    """Whether the ledger has scheduled a change of the validator set."""
+
+
+class Rebooted(Record, frozen=True, tag="rebooted"):
+    """A replica's commitments before a crash and after the next boot."""
+
+    before: Promises
+    after: Promises
+
+
+class Inconsistent(Record, frozen=True, tag="inconsistent"):
+    """A replica breaks one of its protocol's invariants."""
+
+    what: str
+
+
+class Claimed(Record, frozen=True, tag="claimed"):
+    """A value that a node's protocol stated (a claim) took effect."""
+
+    claim: Claim
+
+
+class InvariantTested(Record, frozen=True, tag="invariant"):
+    """A ``Node`` class's invariant was tested after an event at ``node``."""
+
+    violation: str
+    """The author's message; empty if the invariant held."""
+
+
+class Proposed(Record, frozen=True, tag="proposed"):
+    """A Byzantine validator sent a proposal of its own."""
+
+    proposal: Proposal
+
+
+class CertificatesShown(Record, frozen=True, tag="certificates"):
+    """The prepared certificates in a VIEW-CHANGE that a validator sent."""
+
+    epoch: int
+    view: View
+    stable: Sequence
+    prepared: tuple[tuple[Sequence, View], ...]
+    """(sequence, view) of each certificate."""
+
+
+class Certified(Record, frozen=True, tag="certified"):
+    """The signatures that made a checkpoint stable at a node."""
+
+    checkpoint: CertifiedState
+
+
+class Sent(Record, frozen=True, tag="sent"):
+    """A message leaves the node for the network, its own or another's: once per send or broadcast,
+    after its ``Signed`` record."""
+
+    to: tuple[NodeId, ...]
+    message: Message
+
+
+class Arrived(Record, frozen=True, tag="arrived"):
+    """The node starts to process a message, after any wait for its CPU."""
+
+    message: Message
+    clock_us: int = 0
+    written: int = 0
+    """Disk writes that the node has started so far."""
+    durable: int = 0
+    """Disk writes that an fsync has covered so far."""
+
+
+class Handled(Record, frozen=True, tag="handled"):
+    """A validator handled an event, before any Byzantine behaviour changed its effects. Only
+    for those who subscribe before the run is built."""
+
+    is_twin: bool
+    """Whether the second copy of a twinned validator handled the event."""
+    event: Event | None
+    """The event that was handled; None at the end of the process."""
+    effects: list[Effect]
+    exchanges: tuple[Any, ...] | None
+    """An external protocol's ``Exchange`` values for this event; None for other protocols."""
+
+    @property
+    def lane(self) -> str:
+        """The node's name, with a prime mark for the second copy of a twinned validator."""
+        return self.node + "'" * self.is_twin
+
+
+class Withheld(Record, frozen=True, tag="withheld"):
+    """A record of the node is buffered until its fsync. Buffered records are emitted in order, or
+    discarded by a crash."""
+
+
+class FlappingLinks(msgspec.Struct, frozen=True):
+    """Links that alternate between down and up, starting down at ``since_us``."""
+
+    links: tuple[tuple[NodeId, NodeId], ...]
+    since_us: int
+    down_us: int
+    up_us: int
+
+    def is_down(self, at_us: int) -> bool:
+        return self._phase_us(at_us) < self.down_us
+
+    def last_change_us(self, at_us: int) -> int:
+        """When the links last went down or came up, at or before ``at_us``."""
+        return at_us - self._phase_us(at_us) + (0 if self.is_down(at_us) else self.down_us)
+
+    def next_change_us(self, at_us: int) -> int:
+        return self.last_change_us(at_us) + (self.down_us if self.is_down(at_us) else self.up_us)
+
+    def _phase_us(self, at_us: int) -> int:
+        return (at_us - self.since_us) % (self.down_us + self.up_us)
+
+
+class Hindered(Record, frozen=True, tag="hindered"):
+    """The impairments that active faults cause from now on."""
+
+    machines: tuple[NodeId, ...]
+    """Nodes whose CPU or disk is slowed down."""
+    lines: tuple[tuple[NodeId, NodeId], ...]
+    """(sender, receiver) of unreliable links."""
+    latency_us: int
+    """The highest latency that faults cause on any other link; 0 if none."""
+    loss_ppm: int
+    """The highest loss rate that faults cause on any other link."""
+    cut: tuple[tuple[NodeId, NodeId], ...] = ()
+    """Links that carry nothing at all, even if no message has tried them yet."""
+    flapping: tuple[FlappingLinks, ...] = ()
+    by_fault: dict[int, tuple[tuple[NodeId, NodeId], ...]] = msgspec.field(default_factory=dict)
+    """The links on which each fault acts, by its index; only for faults that select a client."""
+    filtered: tuple[tuple[NodeId, NodeId], ...] = ()
+    """Links of clients on which every request or reply is dropped or corrupted."""
+    degraded: tuple[tuple[NodeId, NodeId], ...] = ()
+    """Links on which a fault that selects their client may lose or delay requests or replies."""
+    shared: tuple[int, int] = (0, 0)
+    """``latency_us`` and ``loss_ppm`` without the links of clients that the faults select."""
+    dropped: tuple[tuple[tuple[str, ...], tuple[tuple[NodeId, NodeId], ...]], ...] = ()
+    """(message types, links) wherever every message of these types is dropped, or held until
+    the fault ends; none means all."""
+    selective: tuple[tuple[NodeId, NodeId, tuple[str, ...]], ...] = ()
+    """(sender, receiver, message types) of the ``lines`` that are reliable for all other types."""
+    losses: tuple[tuple[int, tuple[str, ...], tuple[tuple[NodeId, NodeId], ...]], ...] = ()
+    """(fault's index, message types, links) wherever a fault stops every message of these types,
+    if only while it flaps; none means all."""
+
+    def dead(self) -> frozenset[tuple[NodeId, NodeId]]:
+        """The links that are cut, or on which every message is dropped."""
+        return frozenset(self.cut).union(*(links for types, links in self.dropped if not types))
+
+    def dead_at(self, at_us: int) -> frozenset[tuple[NodeId, NodeId]]:
+        """The dead links, and the flapping ones that are down at a time."""
+        return self.dead().union(*(each.links for each in self.flapping if each.is_down(at_us)))
+
+
+Queue = Literal["cpu", "requests", "link", "downlink", "disk"]
+"""``requests`` is the CPU's low-priority queue for messages from clients."""
+DELAY_RESOLUTION = 128
+"""Delays below the shortest configured time-out divided by this are not recorded."""
+
+
+class Delayed(Record, frozen=True, tag="delayed"):
+    """Between the two times, work in one of the node's queues is delayed by up to ``delay_us``.
+    Without a node, the delay is that of messages on some ordered link, which wait for a
+    retransmission or for earlier messages."""
+
+    queue: Queue
+    since_us: int
+    until_us: int
+    delay_us: int
+
+
+class Lost(Record, frozen=True, tag="lost"):
+    """A message was dropped by ``network.loss`` or a full queue."""
+
+    share_ppm: int
+    """The share of all messages so far that was lost in this way."""
+
+
+class Worked(Record, frozen=True, tag="work"):
+    """A node's CPU starts work of ``busy_us``, barring a crash or pause. With several cores, that
+    is the time if all were busy."""
+
+    busy_us: int
+    signatures: int
+    verifications: int
+    transactions: int
+
+
+class Agreed(Record, frozen=True, tag="agreed"):
+    """All validators vote for the empty block ``sequence``, but the votes are not simulated and
+    have no ``Signed`` records."""
+
+    sequence: int
+
+
+class Repeated(Record, frozen=True, tag="repeated"):
+    """In the skipped time since ``since_us``, the messages and work of ``records`` would have
+    occurred ``times`` times. For subscribers to those record types only."""
+
+    since_us: int
+    times: int
+    records: tuple[MessageMoved | Worked, ...]
