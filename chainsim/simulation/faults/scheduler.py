@@ -1,4 +1,7 @@
-"""Schedules the start and end of faults; ``interpreter`` and ``processes`` apply them."""
+"""Schedules the start and end of faults.
+
+``triggers`` matches the events that faults wait for; ``interpreter`` and ``processes`` apply them.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +21,7 @@ from chainsim.simulation.faults.processes import ENDS_PROCESSES, ProcessFaults
 from chainsim.simulation.faults.selectors import Selection
 from chainsim.simulation.faults.stages import CUES, ActiveStage, Cues
 from chainsim.simulation.faults.standby import Standbys
+from chainsim.simulation.faults.triggers import Triggers
 from chainsim.simulation.faults.windows import Planned, Window
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.mangling import Chooser, Picker
@@ -66,8 +70,7 @@ class FaultScheduler:
         )
         self.miscalculations: Final = Miscalculations(world)
         self._outsiders: Final = Outsiders(world, self._announce)
-        self.awaited: Final[dict[str, list[Planned]]] = {}
-        """The faults that wait for each trigger event."""
+        self._triggers: Final = Triggers(world)
         self._duplicates: dict[bytes, int] = {}
         self._windows: Final[list[Window]] = []
         self._cues: Final = Cues()
@@ -79,6 +82,7 @@ class FaultScheduler:
         self.handler, self.freeze = self.interpreter.handler, self.interpreter.freeze
         self.writes, self.reaches = self.processes.writes, self.processes.reaches
         self.executed, self.in_force = self.orders.executed, self.orders.in_force
+        self.awaited: Final = self._triggers.awaited
         self.ahead = 0
         """The number of pending fault starts and ends, plus hosts still finishing slowed work."""
         self._beginnings = self._closed_us = 0
@@ -105,8 +109,7 @@ class FaultScheduler:
             self._last_stage = planned
             network = self._world.network
             network.gates = network.gates or Gates(network.transmission.touch)
-            for event in (STEPPED, *CUES):
-                self.awaited.setdefault(event, [])
+            self._triggers.listen_for((STEPPED, *CUES))
 
     def withdraw(self) -> None:
         """Forget all faults, before the run starts. None of them may wait for an event."""
@@ -123,8 +126,7 @@ class FaultScheduler:
         matched no message so far. A scenario that lists the added faults then gives the same run.
         """
         self.watcher = watcher
-        for event in events:
-            self.awaited.setdefault(event, [])
+        self._triggers.listen_for(events)
 
     def _inject(self, now_us: int, fault: Fault) -> None:
         planned = self._plan(fault)
@@ -146,12 +148,12 @@ class FaultScheduler:
         Selection(self._world, planned.name).hosts(fixed)
         self._planned.append(planned)
         if any(isinstance(action, Hold) and action.until_types for action in planned.primitives):
-            self.awaited.setdefault(SENT, [])
+            self._triggers.listen_for([SENT])
         return planned
 
     def _await(self, planned: Planned, event: str) -> None:
         if event != STAGE_ENDED:
-            self.awaited.setdefault(event, []).append(planned)
+            self._triggers.add(planned, event)
         elif self._last_stage is None:
             self._schedule(planned, 0)
         else:
@@ -243,12 +245,12 @@ class FaultScheduler:
         if self._world.settings.may_estimate(self._world.now_us):
             return True
         return not any(it.disguises or it.is_random for it in self.active) and not any(
-            planned.is_waiting for planned in self._awaiting_idle_events()
+            planned.is_waiting for planned in self._triggers.on_idle_events()
         )
 
     def spares_messages(self) -> bool:
         """Whether no fault acts on the messages and timers of running nodes, or counts them."""
-        if self.watcher is not None or self._world.network.gates or self._awaiting_idle_events():
+        if self.watcher is not None or self._world.network.gates or self._triggers.on_idle_events():
             return False
         if any(host.paused for host in self._world.hosts[1:]):  # it collects its messages
             return False
@@ -256,17 +258,13 @@ class FaultScheduler:
 
     def is_dormant(self) -> bool:
         """Whether no fault is active, and none waits for a trigger."""
-        waiting = (planned for each in self.awaited.values() for planned in each)
-        return not (self.watcher or self.active or any(it.is_waiting for it in waiting))
+        return not (self.watcher or self.active or self._triggers.is_waiting())
 
     def irregularities(self) -> int:
         """Count the active faults' irregular acts, and the messages and timers that triggers have
         counted. A period with any of these is not a sample of idle time."""
         acts = sum(window.irregularities() for window in self.active)
-        return acts + sum(planned.matches for planned in self._awaiting_idle_events())
-
-    def _awaiting_idle_events(self) -> list[Planned]:
-        return [*self.awaited.get(SENT, ()), *self.awaited.get("timer-fired", ())]
+        return acts + sum(planned.matches for planned in self._triggers.on_idle_events())
 
     def discard(self) -> None:
         for planned in self._planned:
@@ -459,18 +457,7 @@ class FaultScheduler:
             cue = self._cues.of(event, view, sequence)
             if self._stage is not None:
                 self._stage.happened(now_us, cue or event, host)
-        for planned in self.awaited.get(event, ()):
-            when = planned.fault.when
-            assert when is not None
-            if planned.matches == when.count or not self._matches(planned, host, view, sequence):
-                continue
-            if message is not None and when.type and not message.is_of((when.type,)):
-                continue
-            if when.since is not None and now_us < when.since:
-                continue
-            planned.matches += 1
-            if planned.matches < when.count:
-                continue
+        for planned in self._triggers.fired(now_us, event, host, view, sequence, message):
             if planned.fault.ENDS_THEN:
                 for window in [each for each in self.active if each.planned is planned]:
                     self._end(now_us, window)
@@ -482,21 +469,6 @@ class FaultScheduler:
             self._schedule(planned, now_us + 1)
         else:
             self._begin(now_us, planned)
-
-    def _matches(
-        self, planned: Planned, host: SimHost, view: int | None, sequence: int | None
-    ) -> bool:
-        when = planned.fault.when
-        assert when is not None
-        if when.view is not None and view != when.view:
-            return False
-        if when.sequence is not None and sequence != when.sequence:
-            below = sequence is None or sequence < when.sequence
-            if below or when.event != "height":
-                return False
-        if when.node is None:
-            return True
-        return host in Selection(self._world, planned.name).one(when.node)
 
 
 def _max_windows(fault: Fault, until_us: int) -> int:
