@@ -21,7 +21,8 @@ from chainsim.support.text.quantities import long_duration, per_second, seconds
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting
-from scenarios.tables.metrics import METRICS, shown
+from scenarios.tables.metric_text import shown
+from scenarios.tables.metrics import METRICS
 
 
 class SearchInterrupted(KeyboardInterrupt):

@@ -8,7 +8,8 @@ from typing import Any, Final
 
 from scenarios.errors import ScenarioError, quoted
 from scenarios.syntax.raw import array_at
-from scenarios.tables.metrics import METRICS, figure_named
+from scenarios.tables.metric_text import figure_named
+from scenarios.tables.metrics import METRICS
 
 EXAMPLE: Final = '"longest outage <= 3s"'
 _LIMIT: Final = re.compile(r"([\w ]++)\s*+(<=|>=|<|>|==|!=)\s*+(.+)")

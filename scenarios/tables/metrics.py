@@ -6,12 +6,10 @@
 from __future__ import annotations
 
 import operator
-import re
 from collections.abc import Callable
 from typing import Final, Literal, NamedTuple
 
-from scenarios.errors import nearest, quoted
-from scenarios.values.units import UNITS, UnitError, parse_percentage, show_duration, show_rate
+from scenarios.values.units import UNITS
 
 Unit = Literal["count", "duration", "rate", "share", "money"]
 """Values are integers: durations in microseconds, rates per hour, shares in millionths, and money
@@ -489,45 +487,3 @@ OVERNIGHT: Final = "overnight_credit"
 ESCAPED: Final = "value_escaped"
 URGENT_FIGURES: Final = ("urgent_unsettled", "urgent_delay")
 """The figures that tables show only if a run has urgent payments."""
-
-
-def figure_named(text: str) -> str:
-    """The name of the figure that ``text`` names or labels. Raises ``ValueError``."""
-    # The screens of QBFT and Raft have their own terms for a view change.
-    words = re.sub("^(round|leader) change", "view change", " ".join(text.lower().split()))
-    if words in LOAD_PERCENTILES:
-        return LOAD_PERCENTILES[words]
-    for name, metric in METRICS.items():
-        if words.replace(" ", "_") == name or words == metric.label:
-            return name
-    raise ValueError(unknown_figure(text))
-
-
-def unknown_figure(text: str) -> str:
-    """The error message for a text that is no figure's name or label."""
-    # Other tools call the time to finality "latency", and put the percentile first.
-    words = re.split("[ _]+", text.lower().replace("latency", "finality").replace("median", "p50"))
-    meant = (it.label for name, it in METRICS.items() if {*name.split("_")} == {*words})
-    hint = nearest(next(meant, text), [*METRICS, *(metric.label for metric in METRICS.values())])
-    return f"unknown figure {quoted(text)}{hint or '; docs/reference/figures.md lists all'}"
-
-
-def comparable(name: str, value: int | str) -> int | None:
-    """Convert an expected value to the metric's integer unit; None if its format is wrong.
-    An amount also names its currency, so ``parse_amount`` reads it instead."""
-    unit = METRICS[name].unit
-    assert unit != "money"
-    if unit in ("count", "share") and isinstance(value, int):
-        return value
-    if unit == "count":
-        return None
-    try:
-        return parse_percentage(value) if unit == "share" else int(UNITS[unit].parse(value))
-    except UnitError:
-        return None
-
-
-def shown(name: str, value: int) -> str:
-    """Format a measured value exactly, as a scenario would write it."""
-    show = {"duration": show_duration, "rate": show_rate}.get(METRICS[name].unit, str)
-    return show(value)

@@ -28,7 +28,8 @@ from scenarios.tables.expect_spec import (
     ExpectMetric,
     ExpectReceipts,
 )
-from scenarios.tables.metrics import LOAD_FIGURES, METRICS, OPERATORS, comparable, unknown_figure
+from scenarios.tables.metric_text import comparable, unknown_figure
+from scenarios.tables.metrics import LOAD_FIGURES, METRICS, OPERATORS
 from scenarios.user_code.users_checks import reads_consensus
 from scenarios.values.money import parse_amount
 from scenarios.values.units import UnitError, show_duration

@@ -43,7 +43,8 @@ from scenarios.converting.limits import read_limit
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_setting
 from scenarios.tables.expect_spec import ExpectMetric
-from scenarios.tables.metrics import METRICS, MONEY_FIGURES, comparable, shown
+from scenarios.tables.metric_text import comparable, shown
+from scenarios.tables.metrics import METRICS, MONEY_FIGURES
 
 Point = tuple[str, ...]
 """One combination of overrides, such as ``("network.loss=0.05",)``."""

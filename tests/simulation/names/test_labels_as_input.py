@@ -12,7 +12,8 @@ from chainsim.support.exit_codes import Refused
 from chainsim.testing import CheckFailed, NoVerdict, WrongUse, cluster
 from scenarios.converting.limits import read_limit
 from scenarios.loader import load, load_text, resolved_toml
-from scenarios.tables.metrics import METRICS, figure_named
+from scenarios.tables.metric_text import figure_named
+from scenarios.tables.metrics import METRICS
 from tests.unit.cli.conftest import chainsim
 from tests.unit.dashboard.support import TEXT, finish, in_view, live, screen
 

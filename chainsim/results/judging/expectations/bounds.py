@@ -18,7 +18,8 @@ from chainsim.results.values.summary import ExpectationLine, Shown
 from scenarios.market.genesis import decimals_of
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
-from scenarios.tables.metrics import ESCAPED, METRICS, Unit, comparable, shown
+from scenarios.tables.metric_text import comparable, shown
+from scenarios.tables.metrics import ESCAPED, METRICS, Unit
 from scenarios.values.money import parse_amount
 from scenarios.values.units import show_duration
 

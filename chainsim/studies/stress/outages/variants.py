@@ -26,7 +26,8 @@ from scenarios.plan.submissions import plan_of
 from scenarios.reading.by_hand import as_option
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_setting
-from scenarios.tables.metrics import MONEY_FIGURES, figure_named
+from scenarios.tables.metric_text import figure_named
+from scenarios.tables.metrics import MONEY_FIGURES
 from scenarios.values.units import MINUTE_US
 
 Varied = Sequence[tuple[str, Sequence[str]]]
