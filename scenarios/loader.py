@@ -16,6 +16,7 @@ from pathlib import Path
 import msgspec
 
 from nodes.ledger.versions import RULES_V1
+from scenarios.checking.stage import Checked, Valid, accept, check
 from scenarios.converting import older_schemas
 from scenarios.converting.stage import convert, expand
 from scenarios.errors import ScenarioError, ScenarioErrors, printable
@@ -27,14 +28,13 @@ from scenarios.plan import needed_days
 from scenarios.reading.saved_by import is_saved, states_defaults
 from scenarios.reading.sources import Source, read_text
 from scenarios.reading.stage import LoadRequest, read_file
+from scenarios.rewriting.scenario_toml import brief_toml, resolved_toml
 from scenarios.schema import Scenario, declared
 from scenarios.support.data_files import shipped, shipped_text
 from scenarios.syntax.overrides import apply, parse_setting
 from scenarios.syntax.raw import Raw, tables
 from scenarios.tables.meanings import Meanings
-from scenarios.validation.stage import Checked, Valid, accept, check
 from scenarios.warning.stage import warn
-from scenarios.writing.scenario_toml import brief_toml, resolved_toml
 
 __all__ = [
     "ScenarioError",

@@ -22,12 +22,12 @@ from chainsim.processes.deployed.turns import NoTurn, turns_of
 from chainsim.support.advisories import warn
 from chainsim.support.exit_codes import Refused, require_real_nodes
 from chainsim.support.text.hints import GivesHints, refuse_unknown
+from scenarios.rewriting.verb_amounts import amounts_of, plain_amount
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.values.units import UnitError, parse_duration
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import travel_hash
 from scenarios.verbs.spec import VERB_NAMES, VerbError
-from scenarios.verbs.typed import amounts_of, plain_amount
 
 T = TypeVar("T")
 Place = str | os.PathLike[str]

@@ -31,8 +31,8 @@ from nodes.byzantine import is_users
 from scenarios.errors import did_you_mean
 from scenarios.market.genesis import cheap_genesis, has_assets
 from scenarios.schema import Scenario, declared
+from scenarios.support.users_classes import find_attack
 from scenarios.user_code.users_checks import reads_consensus
-from scenarios.user_code.users_classes import find_attack
 
 MAX_VALIDATORS: Final = 512
 TRIAL_SEEDS: Final = 200

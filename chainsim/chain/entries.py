@@ -15,7 +15,7 @@ from chainsim.chain.origin import read_origin
 from chainsim.chain.queries import decoded_body
 from chainsim.support.text.transactions import stored_transaction
 from nodes.ledger.outcomes.custody import is_move
-from scenarios.market.party_names import obscured_names
+from scenarios.syntax.party_names import obscured_names
 
 
 class ChainEntry(msgspec.Struct, frozen=True):

@@ -12,7 +12,7 @@ from chainsim.cli import output
 def command() -> None:
     """Print the JSON Schema of scenario files."""
 
-    from scenarios.writing.json_schema import json_schema
+    from scenarios.json_schema import json_schema
 
     encoded = msgspec.json.encode(json_schema())
     output.write_file(msgspec.json.format(encoded, indent=2).decode() + "\n")

@@ -35,10 +35,10 @@ from consensus.protocol import declaration_of
 from nodes.ledger.memo import ExecutionMemo, Memo
 from scenarios import loader
 from scenarios.faults.process import Crash
-from scenarios.market.genesis_spec import AccountSpec, GenesisSpec, PartySpec
 from scenarios.places.sites import NEAREST, entry_nodes
 from scenarios.plan.openings import business_year, hours_of, planned_days
 from scenarios.schema import Scenario, Validator, conduct, configured_bound, followers
+from scenarios.tables.genesis_spec import AccountSpec, GenesisSpec, PartySpec
 from scenarios.tables.reliability_spec import Reliability
 from scenarios.values.units import HOUR_US
 from scenarios.workload.transfers import Transfers

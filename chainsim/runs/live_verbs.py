@@ -17,13 +17,13 @@ from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.trace import records
 from nodes.ledger.values.receipts import Receipt
-from scenarios.market.implied import with_workloads
+from scenarios.checking.implied import with_workloads
 from scenarios.plan.opposition import as_signed
 from scenarios.plan.submissions import context_of, price_days
+from scenarios.rewriting.verb_amounts import amounts_of, plain_verb, price_warning
 from scenarios.verbs.outcome import MAY_LAPSE, VerbOutcome, judge, with_changes, with_seat
 from scenarios.verbs.spec import PlannedVerb, Verb, VerbError
 from scenarios.verbs.table import VERBS
-from scenarios.verbs.typed import amounts_of, plain_verb, price_warning
 from scenarios.verbs.upgrades import upgrade_warning
 from scenarios.workload.base import Submission
 from scenarios.workload.verbs import Verbs, planner_after, submissions_of

@@ -14,9 +14,9 @@ from msgspec.structs import replace
 from chainsim.runs.live_verbs import LiveVerbs, NeedsNewPlan, SentVerb
 from chainsim.runs.setup import Setup
 from nodes.ledger.transactions import Transaction
+from scenarios.checking.implied import with_workloads
 from scenarios.faults import Fault, When
 from scenarios.faults.clock import ClockFault
-from scenarios.market.implied import with_workloads
 from scenarios.plan.attackers import hostile_parties
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario, is_long, last_planned_us

@@ -23,8 +23,8 @@ from chainsim.runs.stored_tables import (
 from nodes.ledger.execution import Ledger
 from nodes.validator import Validator
 from scenarios.market.genesis_merge import merged
-from scenarios.market.party_names import obscured_names
 from scenarios.schema import Scenario
+from scenarios.syntax.party_names import obscured_names
 
 
 def write_database(

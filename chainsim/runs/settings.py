@@ -14,10 +14,10 @@ from nodes.chain_spec import ChainSpec, Clients
 from nodes.client_retries import max_retry_us
 from nodes.ledger.genesis import Genesis
 from scenarios import schema
-from scenarios.converting.tuning import tuning
 from scenarios.places.sites import entry_nodes
 from scenarios.schema import Scenario
-from scenarios.syntax.settings import settings_of
+from scenarios.syntax.tuning import tuning
+from scenarios.tables.settings import settings_of
 
 
 def chain_spec(scenario: Scenario, genesis: Genesis, verifier: Verifier) -> ChainSpec:

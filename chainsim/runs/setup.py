@@ -48,7 +48,7 @@ from scenarios.plan.order import Place, places
 from scenarios.plan.submissions import price_days, submissions
 from scenarios.schema import Scenario, configured_bound
 from scenarios.support.keys import Keys
-from scenarios.user_code.users_classes import find_attack
+from scenarios.support.users_classes import find_attack
 from scenarios.workload.base import Submission
 
 NO_SIMULATION: Final = (

@@ -8,7 +8,7 @@ from consensus.leader_timeout import leader_timeout
 from consensus.parameters import Parameters
 from consensus.types import quorum_size
 from scenarios.schema import Scenario, configured_bound, declared
-from scenarios.syntax.settings import settings_of
+from scenarios.tables.settings import settings_of
 
 
 def quorum_round_trip_us(scenario: Scenario) -> int:

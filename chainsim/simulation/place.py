@@ -23,8 +23,8 @@ from consensus.types import NodeId
 from nodes.durable import FORMATS, Format
 from nodes.node import Node
 from nodes.touched import Touched
-from scenarios.places.standby_spec import Standby
 from scenarios.support.rng import PPM
+from scenarios.tables.standby_spec import Standby
 
 Kind = Literal["validator", "client", "observer"]
 

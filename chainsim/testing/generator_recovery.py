@@ -16,9 +16,9 @@ from chainsim.testing.generator_faults import end_us, spread
 from chainsim.testing.generator_machines import MESSAGE_BITS
 from consensus.parameters import DEFAULT_LIMITS
 from scenarios.faults import FAULTS
-from scenarios.market.genesis_spec import CrowdSpec
 from scenarios.schema import ConsensusLimits, Scenario, conduct, declared
 from scenarios.support.rng import Stream
+from scenarios.tables.genesis_spec import CrowdSpec
 from scenarios.validation.latencies import largest_round_trip_us
 from scenarios.values.units import HOUR_US, MILLISECOND_US, SECOND_US
 from scenarios.workload.transfers import Transfers

@@ -1,1 +1,1 @@
-"""A scenario's calendar: business days, weekends and opening hours, and their virtual times."""
+"""Business days, weekends and opening hours, and their virtual times."""

@@ -8,9 +8,9 @@ from typing import Any
 from msgspec.structs import replace
 
 from nodes.ledger.conventions.calendar import is_business_day
-from scenarios.calendar.timetable import timetable_of
 from scenarios.faults import FAULTS, Fault
 from scenarios.plan.selectors import with_owners_resolved
+from scenarios.plan.timetable import timetable_of
 from scenarios.schema import Scenario
 from scenarios.syntax import overrides
 from scenarios.syntax.conversion import Converter

@@ -15,10 +15,10 @@ from itertools import islice
 from typing import Final
 
 from scenarios.market import genesis_merge
-from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.schema import Calendar, Scenario
 from scenarios.syntax.conversion import whole
 from scenarios.syntax.raw import Raw, tables
+from scenarios.tables.genesis_spec import GenesisSpec
 from scenarios.values.units import show_duration
 
 SHORT_DAY: Final = show_duration(Calendar().day)

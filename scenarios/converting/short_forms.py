@@ -17,13 +17,6 @@ from scenarios.converting import older_schemas
 from scenarios.errors import ScenarioError, typing_hint, unknown
 from scenarios.market.genesis import first_business_day
 from scenarios.market.genesis_merge import holders_without_account, merged
-from scenarios.market.genesis_spec import (
-    PARTY_ROLES,
-    AccountSpec,
-    PartySpec,
-    SeriesSpec,
-    plain_role,
-)
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.plan.needed_days import opens_days
 from scenarios.reading.sources import Source
@@ -33,6 +26,13 @@ from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.raw import Raw, named_tables, placed_tables, tables
 from scenarios.syntax.shorthands import NAMED_BY_PARTY
+from scenarios.tables.genesis_spec import (
+    PARTY_ROLES,
+    AccountSpec,
+    PartySpec,
+    SeriesSpec,
+    plain_role,
+)
 from scenarios.tables.table import ROLES
 from scenarios.values.derived_ids import account_id
 from scenarios.values.money import Amount, plain_words, show_amount

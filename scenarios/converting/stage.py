@@ -9,10 +9,8 @@ from typing import Final
 import msgspec
 
 from scenarios import files
-from scenarios.calendar import default_times
 from scenarios.converting import lengthening, load_options, older_schemas
 from scenarios.converting.limits import expand_limits
-from scenarios.converting.notation import Notation, rewrite_early
 from scenarios.converting.run_length import length_problem
 from scenarios.converting.short_forms import ShortForms
 from scenarios.converting.written_amounts import written_texts
@@ -28,6 +26,8 @@ from scenarios.programmes.expansion import Programmes
 from scenarios.reading.by_hand import OPEN_ENDED
 from scenarios.reading.sources import Source, check_depth
 from scenarios.reading.stage import Read
+from scenarios.rewriting import default_times
+from scenarios.rewriting.notation import Notation, rewrite_early
 from scenarios.schema import Scenario
 from scenarios.syntax import shorthands
 from scenarios.syntax.conversion import Converter, Families, struct_type

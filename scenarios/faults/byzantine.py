@@ -13,8 +13,8 @@ from nodes.ledger.transactions import BODIES
 from scenarios.errors import did_you_mean
 from scenarios.faults.base import NodeFault, Selector, Whole
 from scenarios.faults.primitives import Hostile, HostileInRound, Primitive
-from scenarios.market.genesis_spec import PartyId
-from scenarios.user_code.users_classes import find_attack
+from scenarios.support.users_classes import find_attack
+from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.units import Duration, Probability
 
 ALTER: Final = "alter-messages"

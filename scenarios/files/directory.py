@@ -15,13 +15,13 @@ from typing import Any, Final
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
 from scenarios.errors import quoted
 from scenarios.files.sheets import FileError, Remedy
-from scenarios.market.genesis_spec import ACCOUNT_ID, PARTY_ROLES
-from scenarios.market.party_names import NameIndex, are_alike, derived_id, letters, name_key
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.places.city_names import shipped_cities, spellings
 from scenarios.support.short_lists import MAX_LISTED
+from scenarios.syntax.party_names import NameIndex, are_alike, derived_id, letters, name_key
 from scenarios.syntax.raw import Raw, array_at, named_tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
+from scenarios.tables.genesis_spec import ACCOUNT_ID, PARTY_ROLES
 
 _MAX_STEM_WORDS: Final = 20
 """The longest beginning of a name, in words, that is compared with the names of other parties."""

@@ -39,13 +39,13 @@ from scenarios.files.sheets import WORKBOOK, FileError, Remedy, decoded, file_by
 from scenarios.files.summary import FileSummary, Report, Shift
 from scenarios.files.worksheets import read_chosen
 from scenarios.market.genesis import USUAL_START
-from scenarios.market.party_names import matches_note
 from scenarios.support.data_files import shipped_calendars, shipped_holidays
 from scenarios.support.paths import is_file, with_slashes
 from scenarios.support.short_lists import listed
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
+from scenarios.syntax.party_names import matches_note
 from scenarios.syntax.raw import table_at, tables
 from scenarios.syntax.toml_writer import inline
 from scenarios.tables.meanings import Meanings

@@ -1,1 +1,1 @@
-"""The market with which a scenario begins: its ``[genesis]`` table, and what follows from that."""
+"""The market with which a scenario begins: what follows from its ``[genesis]`` table."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from scenarios.market.genesis_spec import AccountSpec
+from scenarios.tables.genesis_spec import AccountSpec
 from scenarios.values.derived_ids import account_id
 from scenarios.workload import Workload
 from scenarios.workload.auction import Auction

@@ -7,7 +7,7 @@ from typing import Final
 
 from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.genesis import Genesis
-from scenarios.market.genesis_spec import rates_per_usd
+from scenarios.tables.genesis_spec import rates_per_usd
 from scenarios.values.units import ten_thousandths
 from scenarios.workload.base import Workload
 from scenarios.workload.days import Days

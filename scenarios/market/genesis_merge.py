@@ -15,7 +15,10 @@ from typing import Any, Final, TypeVar
 import msgspec
 from msgspec.structs import asdict, replace
 
-from scenarios.market.genesis_spec import (
+from scenarios.schema import Scenario
+from scenarios.support.data_files import data_names, data_text
+from scenarios.syntax.conversion import FAILED, Converter, whole
+from scenarios.tables.genesis_spec import (
     HOLDER_ROLES,
     PARTY_ROLES,
     AccountSpec,
@@ -23,9 +26,6 @@ from scenarios.market.genesis_spec import (
     CrowdSpec,
     GenesisSpec,
 )
-from scenarios.schema import Scenario
-from scenarios.support.data_files import data_names, data_text
-from scenarios.syntax.conversion import FAILED, Converter, whole
 from scenarios.values.derived_ids import account_id
 
 NOTHING: Final = "none"

@@ -10,10 +10,10 @@ from functools import cache
 from typing import Final
 
 from nodes.ledger.conventions.currencies import CURRENCIES, OUNCES, PKR, commodity_unit
-from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.support.data_files import data_names, data_text, shipped_calendars, shipped_holidays
 from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.raw import Raw, named_tables, table_at, tables
+from scenarios.tables.genesis_spec import GenesisSpec
 from scenarios.values.commodity_units import unit_named
 from scenarios.values.money import places_of
 

@@ -17,12 +17,12 @@ from typing import Final
 import msgspec
 
 from scenarios.market.genesis_merge import investors, merged
-from scenarios.market.genesis_spec import PartySpec
 from scenarios.schema import MatrixLatency, Scenario, ledger_nodes
 from scenarios.support.data_files import data_names, data_text
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
 from scenarios.syntax.toml_writer import inline
+from scenarios.tables.genesis_spec import PartySpec
 from scenarios.values.units import UnitError, microseconds
 
 DEFAULT_CITY: Final = "karachi"

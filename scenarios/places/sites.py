@@ -8,12 +8,12 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from nodes.chain_spec import EntryNodes
-from scenarios.market.genesis_spec import PartySpec
 from scenarios.places.cities import client_cities
-from scenarios.places.standby_spec import Standby
 from scenarios.schema import ClientSettings, Scenario, Validator, ledger_nodes
 from scenarios.support.short_lists import listed
 from scenarios.syntax.conversion import entries, whole
+from scenarios.tables.genesis_spec import PartySpec
+from scenarios.tables.standby_spec import Standby
 from scenarios.values.client_ids import party_of
 from scenarios.verbs.spec import Verb
 from scenarios.workload.script import Script, Step

@@ -13,13 +13,13 @@ from nodes.ledger.transactions import ValidatorUpdate
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import CommitteeChange, MembershipFault, RevokeLicence
 from scenarios.market.genesis import cheap_keys, make_genesis, registration_country
-from scenarios.market.genesis_spec import SeriesSpec
 from scenarios.places.cities import latency_cities
 from scenarios.places.sites import entry_nodes
 from scenarios.plan.openings import hours_of, planned_timetable, real_weeks_of
 from scenarios.schema import Scenario, declared, ledger_nodes, light_observers
 from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import entries, whole
+from scenarios.tables.genesis_spec import SeriesSpec
 from scenarios.values.client_ids import party_of
 from scenarios.verbs.names import Names
 from scenarios.verbs.register import PlannedChange, withdrawal

@@ -18,7 +18,6 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_DATE, E_FX_STALE, E_LATE, E_STALE_ATTEST, OK
-from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.plan.context import cheap_context
 from scenarios.plan.openings import planned_timetable
@@ -26,6 +25,7 @@ from scenarios.plan.order import body_of
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.raw import Raw, expectations, tables
+from scenarios.tables.genesis_spec import PARTY_ROLES
 from scenarios.values.units import CLOCK_DAY_US, show_duration
 from scenarios.verbs.spec import Verb
 from scenarios.workload.base import Context, Submission, Workload

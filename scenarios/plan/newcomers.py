@@ -17,11 +17,11 @@ from typing import Final, NamedTuple, cast
 from msgspec.structs import replace
 
 from scenarios.market.genesis_merge import merged
-from scenarios.market.genesis_spec import PARTY_ROLES, plain_role
 from scenarios.places.cities import client_cities, default_city, latency_cities, party_cities
 from scenarios.schema import Scenario, Validator, ledger_nodes, seats
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import city_key
+from scenarios.tables.genesis_spec import PARTY_ROLES, plain_role
 from scenarios.tables.table import ROLES, Role
 from scenarios.verbs.spec import Verb
 from scenarios.verbs.table import GOVERNANCE

@@ -17,7 +17,6 @@ from nodes.ledger.transactions import DvpPropose, LicenceSet
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.faults.membership import RevokeLicence
 from scenarios.market.genesis import cheap_keys, make_genesis
-from scenarios.market.genesis_spec import plain_role
 from scenarios.plan.context import context_of as context_of  # noqa: PLC0414
 from scenarios.plan.context import fault_changes
 from scenarios.plan.easing import with_easings_announced
@@ -30,6 +29,7 @@ from scenarios.plan.unordered import earlier_ordering
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import entries, whole
+from scenarios.tables.genesis_spec import plain_role
 from scenarios.workload.auction import Auction
 from scenarios.workload.base import Submission, Workload
 from scenarios.workload.script import Script

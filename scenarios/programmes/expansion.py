@@ -14,16 +14,16 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger.instruments.validation import LATEST_YEAR
-from scenarios.calendar.timetable import timetable_of
 from scenarios.errors import ScenarioError
 from scenarios.market.genesis import cheap_keys
 from scenarios.market.genesis_merge import merged, overlay
-from scenarios.market.genesis_spec import GenesisSpec, SeriesSpec
 from scenarios.market.raw_genesis import RawGenesis
+from scenarios.plan.timetable import timetable_of
 from scenarios.programmes.schedule import TIMES, AuctionSchedule, copy_of, numbered
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.raw import Raw, table_at, tables
+from scenarios.tables.genesis_spec import GenesisSpec, SeriesSpec
 from scenarios.validation.genesis import checked_genesis
 from scenarios.workload.auction import MAX_ID, MAX_REPEATS, Auction
 from scenarios.workload.base import Workload

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import date, timedelta
 
 from nodes.ledger.conventions.closed_days import ClosedDays
-from scenarios.calendar.timetable import timetable_of
+from scenarios.plan.timetable import timetable_of
 from scenarios.programmes.schedule import settlement_day
 from scenarios.schema import Scenario
 from scenarios.workload.auction import Auction

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from nodes.ledger.transactions import Redeem
-from scenarios.calendar.timetable import timetable_of
 from scenarios.market.genesis import cheap_keys, make_genesis
 from scenarios.plan.order import body_of
 from scenarios.plan.submissions import of_workload
+from scenarios.plan.timetable import timetable_of
 from scenarios.schema import Scenario
 from scenarios.workload.auction import Auction
 from scenarios.workload.coupons import Coupons

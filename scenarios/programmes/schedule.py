@@ -18,7 +18,7 @@ from nodes.ledger.instruments.periods import shift_months
 from nodes.ledger.instruments.schedule import payment_day
 from scenarios.calendar.business_days import Timetable
 from scenarios.market.genesis_series import RULE_AMOUNTS
-from scenarios.market.genesis_spec import SeriesSpec
+from scenarios.tables.genesis_spec import SeriesSpec
 from scenarios.values.money import Amount, parse_amount, show_amount
 from scenarios.workload.auction import Auction, Repeat
 

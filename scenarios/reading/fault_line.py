@@ -13,13 +13,14 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.byzantine import BEHAVIOURS
-from scenarios.converting.notation import Notation
 from scenarios.errors import ScenarioError, ScenarioErrors, by_group, quoted, typing_hint
 from scenarios.faults import FAULTS, Fault, client
 from scenarios.plan.newcomers import without_business
 from scenarios.plan.node_names import KEYWORDS, SELECTING, NodeNames
 from scenarios.plan.owners import ALL_VALIDATORS
 from scenarios.plan.selectors import with_owners_resolved
+from scenarios.rewriting.notation import Notation
+from scenarios.rewriting.scenario_toml import written
 from scenarios.schema import Scenario, declared
 from scenarios.syntax.conversion import Converter, Plain
 from scenarios.syntax.field_remedies import for_kind
@@ -27,7 +28,6 @@ from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.typed_line import STRING, split_line
 from scenarios.validation.placement import occupied_cities
 from scenarios.validation.rules import problems
-from scenarios.writing.scenario_toml import written
 
 EXAMPLES: Final = {
     **dict.fromkeys(FAULTS, "node=exchange-a at=5s for=10s"),

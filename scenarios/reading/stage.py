@@ -10,11 +10,11 @@ import msgspec
 from scenarios.errors import ScenarioError
 from scenarios.files.summary import Report
 from scenarios.reading.by_hand import HandChanges
+from scenarios.reading.overridden import lost_city_warnings
 from scenarios.reading.sources import Source
 from scenarios.syntax import shorthands
 from scenarios.syntax.overrides import Setting, apply
 from scenarios.syntax.raw import Raw
-from scenarios.warning.overridden import lost_city_warnings
 
 
 class LoadRequest(msgspec.Struct, frozen=True):

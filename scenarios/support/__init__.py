@@ -1,1 +1,1 @@
-"""Utilities for shipped data, seeded randomness and keys, users' files, and shell quoting."""
+"""Utilities for shipped data, seeded randomness and keys, users' files and classes, and shells."""

@@ -11,7 +11,7 @@ import sys
 from collections.abc import Mapping
 from functools import cache
 
-from scenarios.syntax.settings import written
+from scenarios.tables.settings import written
 
 
 def descriptions(cls: type) -> dict[str, str]:

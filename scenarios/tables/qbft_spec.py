@@ -10,7 +10,7 @@ import msgspec
 from consensus.limits import MAX_BLOCK_BYTES
 from consensus.protocol import PROTOCOLS, QbftOptions
 from scenarios.errors import ScenarioError
-from scenarios.syntax.settings import with_settings
+from scenarios.tables.settings import with_settings
 from scenarios.tables.table import Table
 from scenarios.values.units import UnitError, parse_duration
 

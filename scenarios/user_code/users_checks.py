@@ -14,8 +14,8 @@ from consensus.errors import ConfigurationError
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import PARTITIONS, Party
 from scenarios.errors import did_you_mean
-from scenarios.market.genesis_spec import PARTY_ROLES
-from scenarios.user_code.users_classes import find_subclass
+from scenarios.support.users_classes import find_subclass
+from scenarios.tables.genesis_spec import PARTY_ROLES
 
 HOOKS: Final = ("on_block", "on_vote", "on_view_change")
 

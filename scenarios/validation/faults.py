@@ -22,8 +22,8 @@ from scenarios.plan.newcomers import all_ledger_nodes, newcomers
 from scenarios.plan.seats import has_seat_verbs, register_for_faults
 from scenarios.plan.selectors import corruptible
 from scenarios.schema import Scenario, declared, followers, light_observers, seats
+from scenarios.support.users_classes import find_attack
 from scenarios.syntax.conversion import entries, whole
-from scenarios.user_code.users_classes import find_attack
 from scenarios.validation.fault_budget import budget_problems, selected_count
 
 

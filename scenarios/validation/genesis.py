@@ -16,7 +16,11 @@ from scenarios.market.cash_scale import with_scaled_cash
 from scenarios.market.genesis import POLICY_AMOUNTS, home_currency, stated_genesis
 from scenarios.market.genesis_merge import KEYS, NOTHING, merged, shipped_geneses, unlisted
 from scenarios.market.genesis_series import RULE_AMOUNTS, RULE_SHARES, series_currency
-from scenarios.market.genesis_spec import (
+from scenarios.schema import Scenario
+from scenarios.support.data_files import shipped_calendars
+from scenarios.support.keys import Keys
+from scenarios.syntax.conversion import entries, whole
+from scenarios.tables.genesis_spec import (
     PARTY_ROLES,
     AccountSpec,
     CountryRateSpec,
@@ -30,10 +34,6 @@ from scenarios.market.genesis_spec import (
     TaxSpec,
     TermsSpec,
 )
-from scenarios.schema import Scenario
-from scenarios.support.data_files import shipped_calendars
-from scenarios.support.keys import Keys
-from scenarios.syntax.conversion import entries, whole
 from scenarios.tables.table import REGULATORS, means_regulator
 from scenarios.values.commodity_units import unit_named
 from scenarios.values.money import as_written, parse_amount

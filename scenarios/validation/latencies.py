@@ -14,7 +14,6 @@ from scenarios.errors import (
     quoted,
     typing_hint,
 )
-from scenarios.market.genesis_spec import CrowdSpec, PartySpec
 from scenarios.places.cities import (
     CityMatrix,
     city_matrix,
@@ -31,6 +30,7 @@ from scenarios.support.short_lists import listed
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import inline
+from scenarios.tables.genesis_spec import CrowdSpec, PartySpec
 from scenarios.values.units import PPM, UnitError
 
 MAX_CITIES: Final = 50

@@ -20,7 +20,7 @@ from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.instruments.schedule import ex_coupons
 from nodes.ledger.request_checks.access import row_for
 from nodes.ledger.values.records import Account, Series
-from scenarios.market.genesis_spec import plain_role
+from scenarios.tables.genesis_spec import plain_role
 from scenarios.values.units import UnitError, show_duration, ten_thousandths
 from scenarios.verbs.cash_accounts import CashAccounts
 from scenarios.verbs.names import Names

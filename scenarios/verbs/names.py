@@ -15,9 +15,9 @@ from nodes.ledger.transactions import TYPES, Money
 from nodes.ledger.values.bodies import OneLeg
 from nodes.ledger.values.records import MAX_AMOUNT, Account, Role, Series
 from scenarios.errors import did_you_mean, quoted
-from scenarios.market.genesis_spec import plain_role
-from scenarios.market.party_names import name_key
 from scenarios.support.short_lists import listed
+from scenarios.syntax.party_names import name_key
+from scenarios.tables.genesis_spec import plain_role
 from scenarios.values.derived_ids import account_id, opening_ids
 from scenarios.values.money import resolve_amount
 from scenarios.values.units import UnitError
@@ -164,7 +164,7 @@ class Names:
         return all(id_ == usual and id_ in self._new_accounts for id_ in self._owned[party])
 
     def money(self, text: str, field: str) -> Money:
-        """An amount in plain notation; ``scenarios.verbs.typed`` rewrites the others."""
+        """An amount in plain notation; ``scenarios.rewriting.verb_amounts`` rewrites the others."""
         try:
             amount = resolve_amount(text, self.tokens, self.units)
         except UnitError as error:

@@ -7,8 +7,8 @@ from itertools import islice
 
 from nodes.ledger.conventions.calendar import ONE_DAY
 from scenarios.calendar.business_days import Timetable
-from scenarios.calendar.default_times import SENDING_TIMES
 from scenarios.calendar.real_weeks import RealWeeks
+from scenarios.rewriting.default_times import SENDING_TIMES
 from scenarios.schema import Scenario
 from scenarios.workload.script import Script
 from scenarios.workload.verbs import Verbs

@@ -15,10 +15,10 @@ from nodes.ledger.values.records import UNKNOWN_COUNTRY, Party, Series
 from scenarios.errors import Advisory
 from scenarios.market.genesis import rules_version
 from scenarios.market.genesis_merge import merged
-from scenarios.market.genesis_spec import HOLDER_ROLES
 from scenarios.plan.context import cheap_context
 from scenarios.schema import Scenario
 from scenarios.support.short_lists import listed
+from scenarios.tables.genesis_spec import HOLDER_ROLES
 from scenarios.validation.planned_issues import outline
 from scenarios.workload.base import Context
 

@@ -5,33 +5,33 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
-from scenarios.calendar.calendar_gaps import warn_of_calendar_gaps
-from scenarios.calendar.timetable import timetable_of
+from scenarios.checking.misleading import price_warnings
+from scenarios.checking.stage import Valid
 from scenarios.converting import lengthening, older_schemas
 from scenarios.errors import Advisory
 from scenarios.faults.network import Link
 from scenarios.files.summary import FileSummary, Report
-from scenarios.market.market_warnings import market_warnings
-from scenarios.market.party_names import matches_note
 from scenarios.plan.context import cheap_context
+from scenarios.plan.timetable import timetable_of
 from scenarios.programmes.first_week import first_week_warnings
 from scenarios.programmes.rollover import rollover_warnings
 from scenarios.reading.by_hand import FAULT, Note
+from scenarios.reading.overridden import override_warnings
 from scenarios.schema import Calendar, Network, Scenario, is_long
+from scenarios.syntax.party_names import matches_note
 from scenarios.validation.expect import limit_warnings, placement_warnings
 from scenarios.validation.placement import city_warnings
-from scenarios.validation.stage import Valid
 from scenarios.warning.backlog import backlog_warnings
 from scenarios.warning.behaviours import behaviour_warnings
+from scenarios.warning.calendar_gaps import warn_of_calendar_gaps
 from scenarios.warning.closed_days import closed_day_warnings
 from scenarios.warning.collateral import collateral_warnings
 from scenarios.warning.country_codes import code_warnings
 from scenarios.warning.even_load import lock_warnings
 from scenarios.warning.issue_rates import rate_warnings, verb_warnings
-from scenarios.warning.misleading import price_warnings
+from scenarios.warning.market_warnings import market_warnings
 from scenarios.warning.old_rules import upgrade_warnings
 from scenarios.warning.opening_holdings import holding_warnings, unknown_country_warnings
-from scenarios.warning.overridden import override_warnings
 from scenarios.warning.permissions import permission_warnings
 from scenarios.warning.replaced_keys import replaced_key_warnings
 from scenarios.warning.scripted_rates import scripted_rate_warnings

@@ -19,9 +19,9 @@ from nodes.ledger.request_checks.access import row_for
 from nodes.ledger.values.records import Role
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.errors import Advisory
-from scenarios.market.genesis_spec import plain_role
 from scenarios.plan.order import body_of
 from scenarios.support.short_lists import listed
+from scenarios.tables.genesis_spec import plain_role
 from scenarios.validation.planned_issues import outline
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import PlannedVerb

@@ -23,9 +23,9 @@ from nodes.ledger.issuance.allotment import Offer, non_competitive_ceiling
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.bodies import MIN_YIELD_E4
 from scenarios.errors import ScenarioError, unknown
-from scenarios.market.genesis_spec import AccountId, PartyId
 from scenarios.support.data_files import data_names, data_text
 from scenarios.syntax.conversion import entries, whole
+from scenarios.tables.genesis_spec import AccountId, PartyId
 from scenarios.values.derived_ids import MAX_ID_LENGTH, account_id
 from scenarios.values.money import Decimals, parse_amount
 from scenarios.values.units import (

@@ -21,9 +21,9 @@ from scenarios.calendar.business_days import Timetable
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.errors import ScenarioError, did_you_mean, unknown
-from scenarios.market.genesis_spec import PartySpec, plain_role
 from scenarios.support.keys import Keys
 from scenarios.support.rng import Stream
+from scenarios.tables.genesis_spec import PartySpec, plain_role
 from scenarios.tables.meanings import KeptRelease, Meanings
 from scenarios.values.derived_ids import account_id
 from scenarios.values.units import HOUR_US, show_duration

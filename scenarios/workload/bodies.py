@@ -32,11 +32,11 @@ from nodes.ledger.transactions import (
 from nodes.ledger.values import codes
 from nodes.ledger.values.records import LIMITS, MAX_AMOUNT
 from scenarios.errors import did_you_mean, join, kind_of, quoted
-from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import date_of, struct_type
 from scenarios.syntax.field_remedies import for_choice
 from scenarios.syntax.type_names import wanted
+from scenarios.tables.genesis_spec import PARTY_ROLES
 from scenarios.values.money import Amount, Decimals, parse_amount, show_amount
 from scenarios.values.units import (
     LIFTED,

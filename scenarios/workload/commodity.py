@@ -12,8 +12,8 @@ import msgspec
 from consensus.limits import MAX_OPERATION_BYTES
 from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
-from scenarios.market.genesis_spec import AccountId
 from scenarios.syntax.conversion import whole
+from scenarios.tables.genesis_spec import AccountId
 from scenarios.values.derived_ids import fitted_id
 from scenarios.values.units import Quantity, Time, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload, size_problems

@@ -15,8 +15,8 @@ from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.transactions import DayOpen, FxFixing
 from nodes.ledger.values.codes import OK
 from scenarios.errors import ScenarioError, unknown
-from scenarios.market.genesis_spec import foreign, rates_per_usd
 from scenarios.syntax.conversion import entries, whole
+from scenarios.tables.genesis_spec import foreign, rates_per_usd
 from scenarios.tables.table import Table
 from scenarios.values.units import Duration, Time, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload

@@ -11,8 +11,8 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.pricing import PER_100_E4
 from nodes.ledger.values.records import Series
 from scenarios.errors import ScenarioError
-from scenarios.market.genesis_spec import PartyId
 from scenarios.support.rng import Stream
+from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.derived_ids import account_id, fitted_id
 from scenarios.values.units import Duration, Price, UnitError, ten_thousandths
 from scenarios.verbs.price_day import with_price_day

@@ -9,7 +9,7 @@ import msgspec
 from consensus.limits import MAX_COSIGNATURES
 from nodes.ledger.request_checks.approvals import approved_digest
 from nodes.ledger.transactions import Approval, Approvals, KeyRotate, Transaction
-from scenarios.market.genesis_spec import PartyId
+from scenarios.tables.genesis_spec import PartyId
 from scenarios.tables.table import Table
 from scenarios.values.units import Time
 from scenarios.workload.base import Context

@@ -15,7 +15,7 @@ from consensus.misbehaviour import Misbehaviour
 from consensus.types import NodeId
 from nodes.ledger.transactions import Evidence, Transaction
 from scenarios.errors import ScenarioError, unknown
-from scenarios.market.genesis_spec import PartyId
+from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.units import Duration
 from scenarios.workload.base import Context, Submission, Workload
 

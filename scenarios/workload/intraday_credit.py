@@ -23,8 +23,8 @@ from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.credit import MAX_RELEASES
 from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.errors import ScenarioError, unknown
-from scenarios.market.genesis_spec import PartyId
 from scenarios.syntax.conversion import whole
+from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.units import Percent, Price, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days

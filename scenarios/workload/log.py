@@ -14,9 +14,9 @@ from msgspec.structs import replace
 from nodes.ledger import transactions as tx
 from nodes.ledger.rules import RuleSet
 from scenarios.errors import ScenarioError
-from scenarios.market.party_names import matches_note
 from scenarios.support.short_lists import listed
 from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.party_names import matches_note
 from scenarios.tables.table import Table
 from scenarios.values.units import CLOCK_DAY_US, Duration, Money, Price, show_duration, takes_file
 from scenarios.workload.base import Context, Ordering, Submission, Workload

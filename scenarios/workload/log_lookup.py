@@ -15,7 +15,7 @@ from nodes.ledger.instruments.schedule import ex_coupons
 from nodes.ledger.transactions import Money
 from nodes.ledger.values.records import MAX_AMOUNT, Account
 from scenarios.errors import ScenarioError, WithRemedy, did_you_mean, nearest, option_advice, quoted
-from scenarios.market.party_names import NameIndex
+from scenarios.syntax.party_names import NameIndex
 from scenarios.values.derived_ids import account_id
 from scenarios.values.money import parse_amount
 from scenarios.values.units import CLOCK_DAY_US, show_duration

@@ -16,8 +16,8 @@ from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.records import MAX_AMOUNT, Account, Series
 from scenarios.calendar.opening_hours import placed, total_us
 from scenarios.errors import ScenarioError, unknown
-from scenarios.market.genesis_spec import PartyId
 from scenarios.syntax.conversion import whole
+from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.money import parse_amount
 from scenarios.values.units import Duration, Money, Price, Time, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload

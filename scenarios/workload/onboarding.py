@@ -9,8 +9,8 @@ import msgspec
 
 from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
-from scenarios.market.genesis_spec import PartyId
 from scenarios.syntax.conversion import whole
+from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.derived_ids import MAX_ID_LENGTH, fitted_id
 from scenarios.values.units import Duration, Time
 from scenarios.verbs.register import PlannedChange, licensing

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import Noop
 from scenarios.errors import ScenarioError, unknown
-from scenarios.market.genesis_spec import PartyId
+from scenarios.tables.genesis_spec import PartyId
 from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.steady import Steady
 

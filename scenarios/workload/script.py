@@ -12,9 +12,9 @@ from nodes.ledger.issuance.series import SeriesDefine, from_body
 from nodes.ledger.transactions import Body, Reference, Transaction, decode
 from nodes.ledger.values.codes import E_SCHEMA, OK
 from scenarios.errors import ScenarioError, unknown
-from scenarios.market.genesis_spec import PartyId
 from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import entries, whole
+from scenarios.tables.genesis_spec import PartyId
 from scenarios.tables.table import Name, Table
 from scenarios.values.units import Time, takes_file
 from scenarios.verbs.register import REGISTERED_TYPES, PlannedChange

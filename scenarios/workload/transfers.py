@@ -16,8 +16,8 @@ from nodes.ledger.transactions import Money as Quantity
 from nodes.ledger.transactions import PaymentQueue, Transfer
 from nodes.ledger.values.records import Account
 from scenarios.errors import ScenarioError, unknown
-from scenarios.market.genesis_spec import AccountId
 from scenarios.support.rng import Stream
+from scenarios.tables.genesis_spec import AccountId
 from scenarios.values.money import Amount, parse_amount
 from scenarios.values.units import Duration, Money
 from scenarios.workload.base import Context, Ordering, Submission

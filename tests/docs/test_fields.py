@@ -10,7 +10,7 @@ import msgspec
 import pytest
 
 from scenarios import loader
-from scenarios.writing.json_schema import json_schema
+from scenarios.json_schema import json_schema
 from tests.docs.fields import members, section
 from tests.docs.pages import ROOT, rows
 

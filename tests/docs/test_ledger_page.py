@@ -13,7 +13,7 @@ from nodes.ledger.genesis import Policies
 from nodes.ledger.values import codes
 from scenarios.loader import load
 from scenarios.market.genesis import _POLICY_NAMES, cheap_keys, make_genesis
-from scenarios.market.genesis_spec import PolicySpec
+from scenarios.tables.genesis_spec import PolicySpec
 from scenarios.tables.metrics import METRICS
 from tests.docs.code_examples import EXAMPLES
 from tests.docs.pages import ROOT

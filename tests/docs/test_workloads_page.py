@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from scenarios.files.options import FileTable
+from scenarios.json_schema import json_schema
 from scenarios.verbs.table import VERBS
 from scenarios.workload import WORKLOADS
-from scenarios.writing.json_schema import json_schema
 from tests.docs.pages import ROOT, rows
 
 pytestmark = pytest.mark.slow

@@ -15,8 +15,8 @@ from nodes.ledger.conventions.terms import Terms
 from nodes.ledger.request_checks import access
 from nodes.ledger.transactions import BODIES, Money
 from nodes.ledger.values.records import OPEN_ENDED
-from scenarios.market.genesis_spec import plain_role
 from scenarios.syntax.descriptions import as_text, descriptions
+from scenarios.tables.genesis_spec import plain_role
 from scenarios.workload.bodies import KEY_OWNERS, _core, _fields_of, _is_amount
 
 E4_UNITS = {

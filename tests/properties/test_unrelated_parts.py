@@ -9,8 +9,8 @@ from datetime import date
 import pytest
 
 import chainsim
-from scenarios.calendar.timetable import timetable_of
 from scenarios.plan.submissions import plan_of
+from scenarios.plan.timetable import timetable_of
 from scenarios.support.rng import Stream
 from tests.cases import sized
 

@@ -17,7 +17,7 @@ import chainsim as api
 from chainsim.trace.recorder import read_trace
 from chainsim.trace.records import Final, Moved, Routed
 from scenarios.loader import load
-from scenarios.places.standby_spec import Standby
+from scenarios.tables.standby_spec import Standby
 from tests.stored.runs import BOTH_SITES, RUNS, STANDBY
 
 pytestmark = pytest.mark.slow

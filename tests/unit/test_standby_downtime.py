@@ -7,9 +7,9 @@ import pytest
 
 from chainsim.results.figures.downtime.model import YEAR_HOURS, units_of
 from chainsim.results.figures.downtime.yearly import entry_downtime, no_quorum, standbys_of
-from scenarios.places.standby_spec import Standby
 from scenarios.schema import Validator
 from scenarios.tables.reliability_spec import FailureTimes, Reliability
+from scenarios.tables.standby_spec import Standby
 from scenarios.values.units import HOUR_US
 
 TIMES = FailureTimes(mtbf=90 * HOUR_US, mttr=10 * HOUR_US)

@@ -36,8 +36,8 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.issuance.series import from_body
 from nodes.ledger.store import kinds
 from nodes.ledger.values.records import Party, Series
-from scenarios.market.genesis_spec import plain_role
-from scenarios.market.party_names import name_key
+from scenarios.syntax.party_names import name_key
+from scenarios.tables.genesis_spec import plain_role
 from scenarios.values.units import CLOCK_DAY_US
 
 _DAMAGE: Final = (msgspec.MsgspecError, LookupError, TypeError, ValueError, OverflowError)

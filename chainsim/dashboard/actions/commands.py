@@ -23,10 +23,10 @@ from chainsim.support.text.verbs import remark, shortfall, stop_reason, unfinish
 from nodes.byzantine import BEHAVIOURS
 from nodes.ledger.transactions import decode_body
 from nodes.ledger.values.codes import E_DUP
+from scenarios.checking.implied import with_workloads
 from scenarios.errors import ScenarioErrors
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF, verb_table
-from scenarios.market.implied import with_workloads
 from scenarios.plan.node_names import NodeNames
 from scenarios.reading.by_hand import changed_by_hand
 from scenarios.reading.fault_line import read_fault_line, stated_table

@@ -21,9 +21,9 @@ from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
-from scenarios.market.party_names import distinct_names, obscured_names
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.schema import LONG_RUN_US, Validator
+from scenarios.syntax.party_names import distinct_names, obscured_names
 
 MAX_NAME_CELLS: Final = 24
 """A validator with a longer name is shown by its id, because the table has no room for it."""

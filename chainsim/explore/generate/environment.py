@@ -16,11 +16,11 @@ from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
 from scenarios.market.genesis import has_assets, home_currency, plain_clients
 from scenarios.market.genesis_merge import merged
-from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.schema import Scenario, UniformLatency, declared
 from scenarios.support.rng import Stream
 from scenarios.tables.expect_spec import Expect
 from scenarios.tables.explore_spec import Policy
+from scenarios.tables.genesis_spec import GenesisSpec
 from scenarios.validation.rules import problems
 from scenarios.values.money import parse_amount
 from scenarios.values.units import HOUR_US

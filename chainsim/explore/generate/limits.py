@@ -16,11 +16,11 @@ from nodes.ledger.genesis import Policies
 from nodes.snapshots import STABLE_KEPT
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
-from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.places.cities import investor_cities
 from scenarios.schema import ConsensusLimits, Scenario, declared
 from scenarios.support.rng import PPM, Stream
-from scenarios.syntax.settings import settings_of
+from scenarios.tables.genesis_spec import GenesisSpec
+from scenarios.tables.settings import settings_of
 from scenarios.workload.requests import Requests
 from scenarios.workload.script import Script
 from scenarios.workload.transfers import Transfers

@@ -18,11 +18,11 @@ from nodes.byzantine import BEHAVIOURS, traits_of
 from nodes.byzantine.sampling import Drawn
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
-from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.places.sites import without_lost_entry_nodes
 from scenarios.plan.selectors import selected
 from scenarios.schema import Scenario, UniformLatency, Validator, declared
 from scenarios.tables.explore_spec import Explore
+from scenarios.tables.genesis_spec import PARTY_ROLES
 
 BYZANTINE: Final = "byzantine"
 

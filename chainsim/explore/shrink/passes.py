@@ -17,9 +17,9 @@ from chainsim.explore.generate.faults.rare_faults import without_idle_intruder
 from chainsim.explore.generate.faults.reconfiguration import without_idle_observers
 from consensus.types import max_faulty
 from nodes.byzantine import traits_of
+from scenarios.checking.implied import with_workloads
 from scenarios.faults import Fault
 from scenarios.market.genesis import has_assets, make_genesis
-from scenarios.market.implied import with_workloads
 from scenarios.places.sites import without_lost_entry_nodes
 from scenarios.plan.submissions import of_workload, plan_of
 from scenarios.schema import (

@@ -24,10 +24,10 @@ from chainsim.support.text.transactions import transaction_line
 from nodes.ledger import transactions as tx
 from scenarios.errors import printable
 from scenarios.market.genesis_merge import merged
-from scenarios.market.party_names import obscured_names
 from scenarios.places.cities import own_matrix
 from scenarios.plan.context import cheap_context
 from scenarios.schema import MatrixLatency, Scenario
+from scenarios.syntax.party_names import obscured_names
 from scenarios.values.derived_ids import account_id
 from scenarios.workload.auction import Auction
 from scenarios.workload.log import Log

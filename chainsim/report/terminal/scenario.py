@@ -21,11 +21,11 @@ from chainsim.support.text.parties import labelled
 from consensus.external import command_of
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
-from scenarios.market.party_names import obscured_names
 from scenarios.places.sites import NEAREST, entry_nodes, party_standbys
 from scenarios.schema import Scenario, Validator
 from scenarios.support import shell
 from scenarios.support.short_lists import listed
+from scenarios.syntax.party_names import obscured_names
 from scenarios.tables.expect_spec import stated
 from scenarios.tables.metrics import METRICS
 from scenarios.tables.table import ROLES

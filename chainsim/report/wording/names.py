@@ -17,8 +17,8 @@ from chainsim.support.text.parties import labelled
 from chainsim.support.text.prose import first_few, listed
 from scenarios.faults import traits_of
 from scenarios.market.genesis_merge import merged
-from scenarios.market.party_names import distinct_names
 from scenarios.schema import Scenario
+from scenarios.syntax.party_names import distinct_names
 from scenarios.values.client_ids import party_of
 
 ROLES: Final = {

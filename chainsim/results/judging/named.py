@@ -15,12 +15,12 @@ from chainsim.support.exit_codes import Refused
 from scenarios.converting.limits import EXAMPLE, read_limit
 from scenarios.errors import nearest
 from scenarios.market.genesis import cheap_genesis
+from scenarios.rewriting.verb_amounts import amounts_of
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
 from scenarios.tables.metrics import METRICS
 from scenarios.validation.expect import limit_problems
 from scenarios.verbs.names import Names
-from scenarios.verbs.typed import amounts_of
 
 
 def named_complaints(

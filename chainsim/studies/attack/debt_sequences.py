@@ -16,7 +16,7 @@ from nodes.ledger.store import kinds
 from nodes.ledger.store.state import latest_fx_key
 from nodes.ledger.values.codes import E_FROZEN
 from nodes.ledger.values.records import MAX_AMOUNT, MAX_RATE_E4, Series
-from scenarios.market.genesis_spec import foreign
+from scenarios.tables.genesis_spec import foreign
 from scenarios.values.derived_ids import opening_ids
 
 BILL: Final = "TRIAL-BILL"

@@ -34,13 +34,13 @@ from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import Account
 from scenarios.market.genesis import make_genesis, rules_version, under_rules
 from scenarios.market.genesis_merge import merged
-from scenarios.market.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec
-from scenarios.market.party_names import distinct_names
 from scenarios.plan.order import phase_of
 from scenarios.plan.submissions import of_workload
 from scenarios.schema import Scenario, conduct, ledger_nodes, seats
 from scenarios.support.keys import Keys
+from scenarios.syntax.party_names import distinct_names
 from scenarios.tables.expect_spec import Expect
+from scenarios.tables.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec
 from scenarios.values.units import SECOND_US
 from scenarios.verbs.spec import ANY_CODE, PlannedVerb, Verb
 from scenarios.workload.base import Submission

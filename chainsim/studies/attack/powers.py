@@ -16,7 +16,7 @@ from chainsim.support.text.transactions import transaction_line
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.codes import OK
-from scenarios.market.genesis_spec import plain_role
+from scenarios.tables.genesis_spec import plain_role
 from scenarios.workload.base import Submission
 
 SET_UP: Final = frozenset(

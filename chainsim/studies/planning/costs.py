@@ -37,7 +37,7 @@ from nodes.block import Block
 from nodes.state_tree import StateTree
 from nodes.store_file import SnapshotRecord
 from nodes.validator import Validator
-from scenarios.calendar.timetable import Timetable, timetable_of
+from scenarios.plan.timetable import Timetable, timetable_of
 from scenarios.schema import Scenario, conduct
 from scenarios.values.units import CLOCK_DAY_US, HOUR_US
 

@@ -26,8 +26,8 @@ from chainsim.studies.stress.selection import critical_institutions
 from chainsim.support.exit_codes import Refused
 from chainsim.support.stopping import POLL_S, checkpoint
 from consensus.types import max_byzantine
+from scenarios.rewriting.scenario_toml import written
 from scenarios.schema import Scenario, declared, seats
-from scenarios.writing.scenario_toml import written
 
 T = TypeVar("T")
 Progress = Callable[[int, int], None]

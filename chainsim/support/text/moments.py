@@ -11,7 +11,7 @@ from chainsim.support.text.quantities import seconds
 from consensus.lazy import lazy
 from nodes.ledger.conventions.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
 from scenarios.calendar.real_weeks import RealWeeks
-from scenarios.calendar.timetable import Timetable, timetable_of
+from scenarios.plan.timetable import Timetable, timetable_of
 from scenarios.values.units import (
     CLOCK_DAY_US,
     HOUR_US,

@@ -26,9 +26,9 @@ from nodes.ledger.values.role_refusals import (
 )
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.market.genesis import make_genesis, rules_version
-from scenarios.market.genesis_spec import plain_role
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
+from scenarios.tables.genesis_spec import plain_role
 from scenarios.workload import Submission
 
 

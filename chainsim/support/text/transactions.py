@@ -26,7 +26,7 @@ from nodes.ledger.outcomes.custody import is_move
 from nodes.ledger.request_checks.references import shown_code
 from nodes.ledger.values import receipts
 from nodes.ledger.values.codes import OK
-from scenarios.market.genesis_spec import plain_role
+from scenarios.tables.genesis_spec import plain_role
 
 _DELIVERY: Final = "transfer {amount}[ from {source:foreign}] to {target:owner}"
 """The template of a TRANSFER of securities."""

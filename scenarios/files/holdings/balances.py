@@ -28,9 +28,9 @@ from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.unused import account_for, refuse_contradictions
-from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.support.short_lists import listed
 from scenarios.syntax.raw import Raw
+from scenarios.tables.genesis_spec import PARTY_ROLES
 from scenarios.values.derived_ids import account_id
 from scenarios.values.money import CURRENCIES, parse_amount, places_of
 from scenarios.values.units import UnitError

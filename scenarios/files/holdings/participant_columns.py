@@ -28,8 +28,8 @@ from scenarios.files.quantities.money_words import MONEY, is_unit, unit_of, with
 from scenarios.files.records import HARMLESS, NIL, Column, is_placeholder
 from scenarios.files.sheets import FileError, Remedy, Sheet, same, words
 from scenarios.files.table import lines_of_other_groups
-from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.syntax.shorthands import city_key
+from scenarios.tables.genesis_spec import PARTY_ROLES
 
 AMOUNT: Final = next(column for column in balances.COLUMNS if column.key == "amount")
 FIELDS: Final = (

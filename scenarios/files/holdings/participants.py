@@ -40,10 +40,10 @@ from scenarios.files.records import SECTION, Record, Table
 from scenarios.files.remedies import converted, skipping
 from scenarios.files.sheets import FileError, Remedy, Sheet
 from scenarios.files.unused import account_for, refuse_contradictions
-from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.support.short_lists import listed
 from scenarios.syntax.raw import Raw
 from scenarios.syntax.toml_writer import inline
+from scenarios.tables.genesis_spec import PARTY_ROLES
 from scenarios.values.derived_ids import account_id
 
 _ROLES: Final = (

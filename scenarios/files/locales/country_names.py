@@ -25,7 +25,7 @@ from functools import cache
 from typing import Final, NamedTuple
 
 from scenarios.files.locales.cldr import official_languages, territory_names
-from scenarios.market.party_names import letters, name_key
+from scenarios.syntax.party_names import letters, name_key
 
 _ABBREVIATIONS: Final = {
     "BVI": "VG", "DRC": "CD", "GB": "GB", "HK": "HK", "KSA": "SA", "NZ": "NZ", "PNG": "PG",

@@ -7,7 +7,7 @@ from typing import Final
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.parties import CUSTODIANS
 from scenarios.errors import quoted
-from scenarios.market.genesis_spec import plain_role
+from scenarios.tables.genesis_spec import plain_role
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
 from scenarios.verbs.parts import Part, first_account
 from scenarios.verbs.spec import NEW_ROLES, VerbError

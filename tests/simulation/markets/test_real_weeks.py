@@ -13,10 +13,10 @@ from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.report.wording.settlements import obligations as wording
 from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.calendar.real_weeks import RealWeeks
-from scenarios.calendar.timetable import timetable_of
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.market.genesis import cheap_keys, make_genesis
 from scenarios.plan.submissions import submissions
+from scenarios.plan.timetable import timetable_of
 from tests.simulation.markets.euro_market import AUCTION, MARKET
 
 HOUR_US = 3_600_000_000

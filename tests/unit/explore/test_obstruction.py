@@ -14,8 +14,8 @@ from nodes.ledger.issuance import offer_settlement
 from nodes.ledger.settlement import dvp, queue
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
-from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.support.keys import Keys
+from scenarios.tables.genesis_spec import GenesisSpec
 
 pytestmark = pytest.mark.slow
 

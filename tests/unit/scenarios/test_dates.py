@@ -12,10 +12,10 @@ from hypothesis import strategies as st
 
 from chainsim.runs.build import build
 from nodes.ledger.store.kinds import DAY
-from scenarios.calendar.timetable import Timetable, timetable_of
+from scenarios.json_schema import json_schema
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
+from scenarios.plan.timetable import Timetable, timetable_of
 from scenarios.values.units import CLOCK_DAY_US, UnitError, parse_duration, parse_signed_duration
-from scenarios.writing.json_schema import json_schema
 
 EASTER = """
 name = "easter"

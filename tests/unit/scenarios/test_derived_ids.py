@@ -7,7 +7,7 @@ import msgspec
 import pytest
 
 from nodes.ledger.values.bodies import NewName
-from scenarios.market.genesis_spec import ACCOUNT_ID
+from scenarios.tables.genesis_spec import ACCOUNT_ID
 from scenarios.values.derived_ids import MAX_ID_LENGTH, account_id, fitted_id, opening_ids
 
 pytestmark = pytest.mark.slow

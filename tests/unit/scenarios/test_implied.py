@@ -1,8 +1,8 @@
 """A scenario keeps its genesis when a tool replaces its workloads and saves it."""
 
+from scenarios.checking.implied import with_workloads
 from scenarios.loader import load_text, resolved_toml
 from scenarios.market.genesis import cheap_keys, make_genesis
-from scenarios.market.implied import with_workloads
 from tests.simulation.markets.euro_market import AUCTION, MARKET
 
 CUSTODY = "".join(f'{{ id = "{it}/b", owner = "{it}" }},' for it in ("alder", "birch"))

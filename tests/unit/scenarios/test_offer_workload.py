@@ -9,10 +9,10 @@ from chainsim.runs.build import build
 from nodes.ledger.issuance import offer_settlement
 from scenarios import loader
 from scenarios.market.genesis import make_genesis
-from scenarios.market.genesis_spec import CrowdSpec
 from scenarios.plan.submissions import submissions
 from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import Converter
+from scenarios.tables.genesis_spec import CrowdSpec
 
 EURO = "euro-retail-bond"
 SALE = "workload[2]"

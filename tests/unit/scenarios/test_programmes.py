@@ -4,8 +4,8 @@ from datetime import date
 
 import pytest
 
-from scenarios.calendar.timetable import timetable_of
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
+from scenarios.plan.timetable import timetable_of
 from scenarios.workload.auction import Auction
 from tests.unit.scenarios.bill_programme import TEXT
 

@@ -8,9 +8,9 @@ from msgspec.structs import replace
 from nodes.ledger.transactions import PartyRegister, decode
 from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml, shipped
 from scenarios.market.genesis import make_genesis
-from scenarios.market.genesis_spec import PartySpec
 from scenarios.plan.submissions import plan_of
 from scenarios.support.keys import Keys
+from scenarios.tables.genesis_spec import PartySpec
 from tests.unit.scenarios.brief_market import DAY, SECOND, market, text
 
 ISSUE = 'steps = [{ issue = "1000 USD BOND", to = "ash" }]'

@@ -26,9 +26,9 @@ from scenarios.schema import (
 )
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.descriptions import descriptions
-from scenarios.syntax.settings import settable, settings_of, with_settings
 from scenarios.syntax.toml_writer import to_document
 from scenarios.tables.qbft_spec import Qbft
+from scenarios.tables.settings import settable, settings_of, with_settings
 from scenarios.tables.table import Table
 from tests.sources import SOURCES
 

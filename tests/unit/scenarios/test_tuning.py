@@ -9,8 +9,8 @@ import pytest
 from chainsim.examples.one_leader import OneLeader
 from chainsim.runs.settings import own_tuning
 from consensus import protocol
+from scenarios.json_schema import json_schema
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
-from scenarios.writing.json_schema import json_schema
 
 OWN = 'consensus.protocol="chainsim.examples.one_leader:OneLeader"'
 

@@ -23,9 +23,9 @@ from scenarios.faults.outsider import FORMER_KEYS, Outsider
 from scenarios.faults.process import Diverge
 from scenarios.market.genesis import home_currency
 from scenarios.market.genesis_merge import merged
-from scenarios.market.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec
 from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
+from scenarios.tables.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec
 from scenarios.values.money import Amount, show_amount
 from scenarios.values.units import HOUR_US
 from scenarios.workload.script import Script, Step

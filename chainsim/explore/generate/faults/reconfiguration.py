@@ -16,10 +16,10 @@ from consensus.types import max_faulty
 from nodes.ledger.governance.validators import FEWEST
 from scenarios.faults.membership import AddValidator, RevokeLicence
 from scenarios.market.genesis_merge import merged
-from scenarios.market.genesis_spec import PARTY_ROLES, PartySpec
 from scenarios.places.sites import addressed_steps, stated_routes
 from scenarios.plan.submissions import LICENSOR
 from scenarios.schema import Observer, Scenario
+from scenarios.tables.genesis_spec import PARTY_ROLES, PartySpec
 
 JOINER: Final = "joiner"
 """Id of the observer that a drawn ``add-validator`` promotes."""

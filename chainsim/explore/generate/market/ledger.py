@@ -21,9 +21,15 @@ from chainsim.explore.generate.model import resized
 from nodes.ledger.conventions.currencies import MAX_DECIMALS
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.versions import RULES_V1, RULES_V4
+from scenarios.checking.implied import uncounted_series, with_workloads
 from scenarios.market.genesis import make_genesis
 from scenarios.market.genesis_merge import by_key, merged
-from scenarios.market.genesis_spec import (
+from scenarios.plan.submissions import context_of, of_workload
+from scenarios.schema import Scenario, declared
+from scenarios.support.keys import Keys
+from scenarios.support.rng import PPM, Stream
+from scenarios.tables.expect_spec import Expect
+from scenarios.tables.genesis_spec import (
     PARTY_ROLES,
     BalanceSpec,
     GenesisSpec,
@@ -31,12 +37,6 @@ from scenarios.market.genesis_spec import (
     TaxSpec,
     TermsSpec,
 )
-from scenarios.market.implied import uncounted_series, with_workloads
-from scenarios.plan.submissions import context_of, of_workload
-from scenarios.schema import Scenario, declared
-from scenarios.support.keys import Keys
-from scenarios.support.rng import PPM, Stream
-from scenarios.tables.expect_spec import Expect
 from scenarios.user_code.users_checks import reads_consensus
 from scenarios.validation.rules import problems
 from scenarios.workload.base import Submission

@@ -10,9 +10,9 @@ from nodes.ledger.versions import LATEST_RULES
 from scenarios.calendar.weekdays import WEEKDAYS, Weekday
 from scenarios.market.genesis import first_business_day
 from scenarios.market.genesis_merge import NOTHING, merged
-from scenarios.market.genesis_spec import AccountSpec
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
+from scenarios.tables.genesis_spec import AccountSpec
 from scenarios.tables.meanings import SCHEMAS
 
 WEEKENDS: Final[tuple[tuple[Weekday, ...], ...]] = (

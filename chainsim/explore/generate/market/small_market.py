@@ -16,7 +16,9 @@ from nodes.ledger.values.records import Rules
 from nodes.ledger.versions import RULES_V1, RULES_V3, RULES_V5
 from scenarios.market.genesis import cheap_keys, first_business_day, rules_version, under_rules
 from scenarios.market.genesis_merge import merged
-from scenarios.market.genesis_spec import (
+from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
+from scenarios.tables.genesis_spec import (
     PARTY_ROLES,
     GenesisSpec,
     PartySpec,
@@ -25,8 +27,6 @@ from scenarios.market.genesis_spec import (
     TaxSpec,
     TermsSpec,
 )
-from scenarios.schema import Scenario
-from scenarios.support.rng import Stream
 from scenarios.validation.genesis import checked_genesis
 from scenarios.values.money import Amount, parse_amount, show_amount
 from scenarios.workload.market import Market

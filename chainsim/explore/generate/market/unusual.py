@@ -16,7 +16,9 @@ from nodes.ledger.instruments.schedule import payment_day
 from nodes.ledger.rules import RuleSet
 from scenarios.market.genesis import cheap_keys, closed_days, rules_version
 from scenarios.market.genesis_merge import merged
-from scenarios.market.genesis_spec import (
+from scenarios.schema import Scenario
+from scenarios.support.rng import Stream
+from scenarios.tables.genesis_spec import (
     PARTY_ROLES,
     AccountSpec,
     GenesisSpec,
@@ -25,8 +27,6 @@ from scenarios.market.genesis_spec import (
     SeriesSpec,
     TermsSpec,
 )
-from scenarios.schema import Scenario
-from scenarios.support.rng import Stream
 from scenarios.validation.genesis import checked_genesis
 from scenarios.values.money import Amount, parse_amount, show_amount
 

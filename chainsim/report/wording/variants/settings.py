@@ -11,10 +11,10 @@ from chainsim.support.text.moments import Clock
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import spoken
-from scenarios.market.party_names import distinct_names
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.overrides import parse_path
+from scenarios.syntax.party_names import distinct_names
 from scenarios.syntax.raw import Raw, named_tables
 from scenarios.values.client_ids import party_of
 from scenarios.values.money import parse_amount, parse_face, show_amount

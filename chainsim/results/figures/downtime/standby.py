@@ -16,7 +16,7 @@ from math import expm1
 from typing import Final, NamedTuple
 
 from chainsim.results.figures.downtime.model import Outage, Unit
-from scenarios.places.standby_spec import Standby
+from scenarios.tables.standby_spec import Standby
 
 NEGLIGIBLE: Final = 1e-13
 """Cases below this probability are left out; each is worth at most 3 microseconds a year."""

@@ -15,9 +15,9 @@ from chainsim.results.figures.downtime.model import STEP, YEAR_HOURS, Layout, Ou
 from chainsim.results.figures.downtime.standby import Case, cases
 from chainsim.results.figures.validators.coalitions import to_halt
 from consensus.types import Bound
-from scenarios.places.standby_spec import Standby
 from scenarios.schema import Validator
 from scenarios.tables.reliability_spec import Kind, Reliability
+from scenarios.tables.standby_spec import Standby
 
 MAX_CONTRIBUTORS: Final = 10
 RECOVERY_PER_OUTAGE: Final = 1 / log(2)

@@ -12,10 +12,10 @@ from chainsim.studies.stress.findings.reasons import MAX_NAMES
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios.places.sites import NEAREST, entry_nodes, party_standbys
-from scenarios.places.standby_spec import Standby
 from scenarios.plan.clients import active_parties
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario, ledger_nodes
+from scenarios.tables.standby_spec import Standby
 
 MAX_CLAUSES: Final = 2
 """The number of different standby sites, and of routes, that the first sheet describes."""

@@ -6,8 +6,8 @@ import pytest
 
 from chainsim.report.wording.variants.settings import Settings
 from scenarios.loader import ScenarioErrors, load_text
+from scenarios.rewriting.scenario_toml import written
 from scenarios.syntax.toml_writer import inline
-from scenarios.writing.scenario_toml import written
 from tests.unit.scenarios.workbook import write_workbook
 
 MARKET = """

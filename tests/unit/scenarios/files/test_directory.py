@@ -16,8 +16,8 @@ from scenarios.files.logs.log_parties import resolve_parties
 from scenarios.files.options import Reading
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.market.genesis_merge import merged
-from scenarios.market.party_names import name_key
 from scenarios.schema import Scenario
+from scenarios.syntax.party_names import name_key
 from tests.unit.scenarios.files.samples import HEADER, NEW, PAY, STEPS, write
 from tests.unit.scenarios.registers import AUCTION, MARKET, holdings
 

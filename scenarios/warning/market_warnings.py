@@ -16,6 +16,7 @@ from nodes.ledger.instruments.pricing import UNIT_E4, locked_value_cents
 from nodes.ledger.issuance.allotment import non_competitive_ceiling
 from nodes.ledger.values.codes import E_CAP
 from nodes.ledger.versions import RULES_V5
+from scenarios.checking.implied import uncounted_series
 from scenarios.market.cash_accounts import paying_accounts, usual_cash_accounts
 from scenarios.market.genesis import (
     has_new_defaults,
@@ -24,14 +25,13 @@ from scenarios.market.genesis import (
     under_rules,
 )
 from scenarios.market.genesis_merge import NOTHING, merged
-from scenarios.market.implied import uncounted_series
-from scenarios.market.unequal_coupons import unequal_coupon_warnings
 from scenarios.plan.context import cheap_context
 from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
 from scenarios.support.short_lists import listed
 from scenarios.validation.planned_issues import issues, outline
 from scenarios.values.derived_ids import account_id
+from scenarios.warning.unequal_coupons import unequal_coupon_warnings
 from scenarios.workload.base import Context
 from scenarios.workload.dvp import Dvp
 from scenarios.workload.script import Script

@@ -15,7 +15,7 @@ from typing import Final
 
 from nodes.ledger.values.records import Party
 from scenarios.errors import quoted
-from scenarios.market.genesis_spec import PartySpec
+from scenarios.tables.genesis_spec import PartySpec
 
 _LONGEST_ID: Final = 48
 """The maximum length of a derived id, which leaves room for a number and an account's name."""

@@ -20,9 +20,9 @@ from scenarios.errors import ScenarioError
 from scenarios.market.cash_accounts import paying_accounts, usual_cash_accounts
 from scenarios.market.genesis import cheap_genesis, cheap_keys, has_new_defaults, make_genesis
 from scenarios.market.genesis_merge import by_key, merged
-from scenarios.market.genesis_spec import AccountSpec, SeriesSpec
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario
+from scenarios.tables.genesis_spec import AccountSpec, SeriesSpec
 from scenarios.validation.genesis import checked_genesis
 from scenarios.validation.planned_issues import outline
 from scenarios.workload import Workload

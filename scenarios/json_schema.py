@@ -16,7 +16,7 @@ from scenarios.reading.extension import BY_ID
 from scenarios.schema import Consensus, Scenario
 from scenarios.syntax.conversion import struct_type
 from scenarios.syntax.descriptions import as_text, descriptions
-from scenarios.syntax.settings import with_settings
+from scenarios.tables.settings import with_settings
 from scenarios.tables.table import Table
 from scenarios.values.units import UNITS
 from scenarios.workload.steady import Steady

@@ -17,7 +17,7 @@ from nodes.ledger.values.records import MAX_INVESTORS, InstrumentName, Licence
 from nodes.ledger.values.records import Role as LedgerRole
 from nodes.ledger.versions import LATEST_RULES, RULES_V1
 from scenarios.calendar.weekdays import Weekday
-from scenarios.places.standby_spec import Standby
+from scenarios.tables.standby_spec import Standby
 from scenarios.tables.table import Name, Table
 from scenarios.values.units import Factor, HoldDays, Money, Percent, Price, takes_file
 

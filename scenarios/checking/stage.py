@@ -7,19 +7,19 @@ from collections.abc import Iterator
 import msgspec
 from msgspec.structs import replace
 
-from scenarios.converting.notation import Notation
+from scenarios.checking.implied import with_implied
+from scenarios.checking.misleading import judge_amounts
 from scenarios.converting.stage import Converted, Expanded
 from scenarios.converting.written_amounts import with_written_amount
 from scenarios.errors import ScenarioError, ScenarioErrors, printable
 from scenarios.files.summary import FileSummary
-from scenarios.market.implied import with_implied
 from scenarios.plan import needed_days
 from scenarios.reading.sources import Source
 from scenarios.reading.stage import Read, is_within
+from scenarios.rewriting.notation import Notation
 from scenarios.schema import Scenario
 from scenarios.tables.meanings import Meanings
 from scenarios.validation.rules import problems
-from scenarios.warning.misleading import judge_amounts
 
 
 class Checked(msgspec.Struct, frozen=True):

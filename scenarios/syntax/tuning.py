@@ -13,7 +13,7 @@ from msgspec import inspect
 from consensus.declaration import Declaration
 from scenarios.errors import ScenarioError, did_you_mean, join
 from scenarios.syntax.conversion import Converter
-from scenarios.syntax.settings import settable, written
+from scenarios.tables.settings import settable, written
 
 PATH: Final = "consensus.tuning"
 

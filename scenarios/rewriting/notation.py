@@ -22,15 +22,16 @@ from nodes.ledger.conventions.calendar import is_business_day
 from nodes.ledger.instruments.validation import LATEST_YEAR
 from nodes.ledger.transactions import BODIES
 from nodes.ledger.values.codes import E_CURRENCY, OK
-from scenarios.calendar import default_times
 from scenarios.calendar.business_days import LAST_DAY
 from scenarios.calendar.real_weeks import RealWeeks
-from scenarios.calendar.timetable import Timetable, timetable_of
 from scenarios.errors import ScenarioError, quoted, unknown
 from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.market.genesis import first_business_day
 from scenarios.market.genesis_merge import merged
 from scenarios.market.raw_genesis import RawGenesis
+from scenarios.plan.timetable import Timetable, timetable_of
+from scenarios.rewriting import default_times
+from scenarios.rewriting.verb_amounts import plain_amount
 from scenarios.schema import Scenario
 from scenarios.support.data_files import shipped_calendars
 from scenarios.syntax.conversion import Converter, entries, whole
@@ -60,7 +61,6 @@ from scenarios.values.units import (
 )
 from scenarios.verbs.spec import VerbError
 from scenarios.verbs.table import VERBS
-from scenarios.verbs.typed import plain_amount
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.bodies import convert_fields, unit_of
 from scenarios.workload.script import Script

@@ -8,9 +8,9 @@ from typing import Any
 import msgspec
 
 from nodes.ledger.transactions import BODIES
-from scenarios.converting.notation import amounts_of
 from scenarios.market.genesis import USUAL_START, decimals_of, has_assets, rules_version
 from scenarios.market.genesis_merge import holders_without_account, merged
+from scenarios.rewriting.notation import amounts_of
 from scenarios.schema import Calendar, Scenario
 from scenarios.syntax.minor_units import minor_codes, to_minor
 from scenarios.syntax.raw import Raw, placed_steps, tables

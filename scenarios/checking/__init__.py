@@ -1,0 +1,1 @@
+"""The third stage of loading: it completes a converted scenario, and applies ``validation``."""

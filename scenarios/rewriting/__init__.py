@@ -1,0 +1,1 @@
+"""Rewrites amounts, dates and times from the notation of users to plain values, and back."""

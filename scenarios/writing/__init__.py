@@ -1,1 +1,0 @@
-"""Writes a scenario as TOML, and its schema as JSON Schema."""
