@@ -22,23 +22,23 @@ from nodes.ledger.store.kinds import Parts, ReadKey, Value
 from nodes.ledger.store.tally import running_lockups
 from nodes.ledger.succession import first_state, opening_balances
 from nodes.ledger.values.receipts import Posting
-from nodes.ledger.values.records import UNKNOWN_COUNTRY, Account, Lockup, Party, Series
+from nodes.ledger.values.records import (
+    LIMITS,
+    UNKNOWN_COUNTRY,
+    Account,
+    LimitName,
+    Lockup,
+    Party,
+    Series,
+)
 
 A = TypeVar("A")
-LimitName = Literal["max_abroad", "max_share", "max_investors", "hold_days"]
 ExcessReason = Literal[
     "opening-balances", "lowered-limit", "seizure", "buy-back", "redemption", "incomplete-sale"
 ]
 """``lowered-limit`` includes a new one. A sale is incomplete if allotments that counted towards
 100 % have lapsed, or have not settled yet."""
 
-NAMES: Final[dict[str, LimitName]] = {
-    "max_abroad_e4": "max_abroad",
-    "max_share_e4": "max_share",
-    "max_investors": "max_investors",
-    "hold_days": "hold_days",
-}
-"""The name that scenarios and outputs use for each limit in ``Rules``."""
 _REASONS: Final[dict[str, ExcessReason]] = {
     "SERIES_RESTRICT": "lowered-limit",
     "FORCED_TRANSFER": "seizure",
@@ -181,14 +181,16 @@ def sale_dates(state: StateReader, investor: str, series: str, held: int) -> tup
 
 def stated_limit(field: str, value: int) -> Decimal:
     """The value of a field of ``Rules`` in percent, investors or days."""
-    return Decimal(value) / 10_000 if field.endswith("_e4") else Decimal(value)
+    return Decimal(value) / 10_000 if LIMITS[field].unit == "percent" else Decimal(value)
 
 
 def _measured(
     holdings: _Holdings, field: str, amount: Callable[[int], A], locked: int
 ) -> HolderLimit[A]:
     stated = stated_limit(field, holdings.limits[field])
-    limit: HolderLimit[A] = HolderLimit(series=holdings.series.id, name=NAMES[field], limit=stated)
+    limit: HolderLimit[A] = HolderLimit(
+        series=holdings.series.id, name=LIMITS[field].name, limit=stated
+    )
     if field == "hold_days":
         return replace(limit, held=amount(locked))
     used, allowed = max(holdings.uses(field), default=0), holdings.allowed(field)
@@ -248,11 +250,4 @@ def _limits_after(body: tx.Body | None, series: str, limits: dict[str, int]) -> 
         return body.rules.limits
     if not isinstance(body, tx.SeriesRestrict) or body.series != series:
         return limits
-    changed = dict(limits)
-    for field in NAMES:
-        value = getattr(body, field)
-        if value is None:
-            changed.pop(field, None)
-        elif value is not msgspec.UNSET:
-            changed[field] = value
-    return changed
+    return {field: value for field, value in (limits | body.changes).items() if value is not None}

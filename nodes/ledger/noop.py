@@ -15,6 +15,8 @@ class Noop(Body, frozen=True, kw_only=True, tag="NOOP"):
     DEAL = None
     LINE = "use up a request number"
     SINCE = RuleSet.noop.since
+    TRAITS = ("routine", "neutral")
+    NOUN = RESTRAINT = None
 
 
 def accept(ctx: TxContext, body: Noop) -> None:

@@ -7,11 +7,11 @@ from typing import Final
 
 from consensus.types import NodeId
 from nodes.byzantine.coalition import removed_by
+from nodes.ledger.transactions import types_with
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.workload.base import Submission
 
-ROUTINE: Final = ("DAY_OPEN", "FX_FIX", "NOOP")
-"""The transactions that keep the ledger going, and are no party's business."""
+ROUTINE: Final = types_with("routine")
 
 
 def opposes(

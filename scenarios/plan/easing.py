@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from msgspec import UNSET
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
@@ -36,12 +35,11 @@ def with_easings_announced(plan: Iterable[Submission], genesis: Genesis) -> Iter
 def _apply(order: tx.SeriesRestrict, limits: dict[str, int]) -> bool:
     """Change the limits of a series, and return whether the order eases any of them."""
     is_easing = False
-    for name in LIMITS:
-        new = getattr(order, name)
+    for name, new in order.changes.items():
         if new is None:
             is_easing |= limits.pop(name, None) is not None
-        elif new is not UNSET:
+        else:
             old = limits.get(name, new)
-            is_easing |= new < old if name == "hold_days" else new > old
+            is_easing |= new < old if LIMITS[name].eased_by == "less" else new > old
             limits[name] = new
     return is_easing

@@ -35,31 +35,13 @@ Holding = tuple[str, str]
 Debit = tuple[Holding, int]
 """A holding, and the minor units that a step takes from its free balance."""
 
-OPERATOR_TYPES: Final = frozenset({
-    "ACCOUNT_OPEN", "ASSET_REGISTER", "AUCTION_ALLOT", "AUCTION_CLOSE", "AUCTION_OPEN",
-    "AUCTION_SETTLE", "CLAIM_ADD", "CLAIM_REVOKE", "COLLATERAL_SET", "COMMODITY_MINT",
-    "COMMODITY_REDEEM", "COUPON_DECLARE", "COUPON_PAY", "CREDIT_REPAY", "DAY_OPEN", "EVIDENCE",
-    "FORCED_TRANSFER", "FREEZE", "FX_FIX", "GOAML_ATTEST", "HOLIDAYS_ADD", "KEY_RECOVER",
-    "KEY_ROTATE", "LICENCE_SET", "MINTER_AUTHORISE", "MINTER_REVOKE", "OFFER_CLOSE", "OFFER_OPEN",
-    "OFFER_SETTLE", "PARTY_BAR", "PARTY_READMIT", "PARTY_REGISTER", "PAUSE", "PRICE_FIX",
-    "RATE_FIX", "REDEEM", "REGULATIONS_COMMENCE", "RULES_UPGRADE", "SECP_INCORPORATE",
-    "SECURITIES_CANCEL", "SERIES_DEFINE", "SERIES_RESTRICT", "TAX_RATE_SET", "UNFREEZE", "UNPAUSE",
-    "VALIDATOR_UPDATE", "VAULT_ATTEST",
-})  # fmt: skip
-"""The types of operators' steps, for which all later steps wait. Every other type is business, and
-has legs or a case in ``subjects_of``. A repayment is here because it frees securities in accounts
-that it doesn't name."""
+OPERATOR_TYPES: Final = tx.types_with("operator")
+"""Every other type is business, and has legs or a case in ``subjects_of``."""
 
-_UNDOES: Final = {
-    "CLAIM_ADD": "CLAIM_REVOKE",
-    "LICENCE_SET": "LICENCE_SET",
-    "MINTER_AUTHORISE": "MINTER_REVOKE",
-    "PARTY_READMIT": "PARTY_BAR",
-    "UNFREEZE": "FREEZE",
-    "UNPAUSE": "PAUSE",
-}
+_UNDOES: Final = {order.lifted_by: name for name, order in tx.RESTRAINTS.items() if order.lifted_by}
 """The type of restrictive order that each of these types may undo."""
-_RESTRICTIONS: Final = frozenset({*_UNDOES.values(), "FORCED_TRANSFER", "SERIES_RESTRICT"})
+_RESTRICTIONS: Final = tx.RESTRAINTS.keys() - tx.types_with("sets key")
+"""The orders that come unannounced. Later steps wait for a new key, since they may need it."""
 ALL_ORDERS: Final = "all orders"
 """The group to which every unannounced order belongs."""
 ALL_MOVES: Final = "all moves"
@@ -109,7 +91,7 @@ def restricts(step: Submission) -> bool:
     if step.type not in _RESTRICTIONS or step.ordering == "round" or step.is_move:
         return False
     body = body_of(step)
-    return not isinstance(body, tx.LicenceSet) or body.state in ("SUSPENDED", "REVOKED", "LAPSED")
+    return body is None or tx.restraint_of(body) is not None
 
 
 def subjects_of(party: str, body: tx.Body | None) -> Subjects | None:
@@ -137,7 +119,7 @@ def subjects_of(party: str, body: tx.Body | None) -> Subjects | None:
             return Subjects((body.cash_account, body.securities_account))
         case tx.Noop():
             return Subjects()
-    assert body.legs(), f"declare the order of {type(body).__name__} here or in OPERATOR_TYPES"
+    assert body.legs(), f"declare the order of {type(body).__name__} here, or by a trait"
     return Subjects(_accounts(body))
 
 

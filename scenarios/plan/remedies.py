@@ -15,6 +15,7 @@ import msgspec
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import CURRENCIES
 from nodes.ledger.values import codes
+from nodes.ledger.values.records import LIMITS
 from scenarios.plan.order import Place, body_of
 from scenarios.workload.base import Submission
 
@@ -24,7 +25,7 @@ transaction type)."""
 
 UNFUNDED: Final = (codes.E_FREE_BAL, codes.E_FUNDS)
 """The receipt codes of a step that lacked money or securities."""
-OVER_LIMIT: Final = (codes.E_ABROAD, codes.E_MAXBAL, codes.E_HOLDERS, codes.E_LOCKED)
+OVER_LIMIT: Final = tuple(limit.code for limit in LIMITS.values())
 """The receipt codes of a step that a limit on holders forbade."""
 REMEDIES: Final = {
     **dict.fromkeys(UNFUNDED, tuple(sorted(tx.types_with("meets obligations")))),

@@ -22,6 +22,7 @@ from nodes.ledger.conventions.calendar import is_business_day
 from nodes.ledger.instruments.validation import LATEST_YEAR
 from nodes.ledger.transactions import BODIES
 from nodes.ledger.values.codes import E_CURRENCY, OK
+from nodes.ledger.values.records import SHARE_LIMITS
 from scenarios.calendar.business_days import LAST_DAY
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.errors import ScenarioError, quoted, unknown
@@ -66,14 +67,7 @@ from scenarios.workload.bodies import convert_fields, unit_of
 from scenarios.workload.script import Script
 from scenarios.workload.verbs import Verbs
 
-_IN_PERCENT: Final = (
-    "coupon_e4",
-    "spread_e4",
-    "rate_e4",
-    "cutoff_e4",
-    "max_abroad_e4",
-    "max_share_e4",
-)
+_IN_PERCENT: Final = ("coupon_e4", "spread_e4", "rate_e4", "cutoff_e4", *SHARE_LIMITS)
 """The fields of transactions that are in percent, except for the exchange rate of FX_FIX."""
 _BEGINNINGS: Final = ("at", "start", "opens")
 """The fields in which a date alone means that day's opening."""
@@ -440,7 +434,7 @@ def _is_duration(text: str) -> bool:
 
 def _smallest_usual_percent(path: str) -> Decimal:
     """The percentage below which the field at ``path`` more likely contains a fraction."""
-    if ".tax." in path or path.endswith((".max_abroad", ".max_share")):
+    if ".tax." in path or path.endswith(tuple(f".{name}" for name in SHARE_LIMITS.values())):
         return Decimal(1)
     return Decimal("0.05" if path.endswith((".spread", ".ncb_share")) else "0.25")
 

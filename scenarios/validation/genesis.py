@@ -10,12 +10,13 @@ from typing import Any, Final
 
 from nodes.ledger.conventions.currencies import CURRENCIES, PKR, UNIT_PLURALS
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.values.records import SHARE_LIMITS
 from scenarios.calendar.weekdays import WEEKDAYS
 from scenarios.errors import ScenarioError, join, quoted, unknown
 from scenarios.market.cash_scale import with_scaled_cash
 from scenarios.market.genesis import POLICY_AMOUNTS, home_currency, stated_genesis
 from scenarios.market.genesis_merge import KEYS, NOTHING, merged, shipped_geneses, unlisted
-from scenarios.market.genesis_series import RULE_AMOUNTS, RULE_SHARES, series_currency
+from scenarios.market.genesis_series import RULE_AMOUNTS, series_currency
 from scenarios.schema import Scenario
 from scenarios.support.data_files import shipped_calendars
 from scenarios.support.keys import Keys
@@ -107,7 +108,10 @@ def _number_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
         numbers.append((f"{path}.per_usd", series.per_usd))
         highest = MAX_COMMODITY_PRICE if series.metal else MAX_DEBT_PRICE
         yield from _outside({f"{path}.price": series.price}, "a price", Decimal("0.0001"), highest)
-        shares = {f"{path}.rules.{name}": getattr(series.rules, name, None) for name in RULE_SHARES}
+        shares = {
+            f"{path}.rules.{name}": getattr(series.rules, name, None)
+            for name in SHARE_LIMITS.values()
+        }
         yield from _outside(shares, "a percentage", 0, 100)
         if isinstance(series.terms, TermsSpec):
             yield from _rate_problems(f"{path}.terms", series.terms)

@@ -180,6 +180,7 @@ class CashAccounts:
             # A fault that names no sender acts through the licensor.
             if planned.fault is not None or self._names.roles.get(planned.sender) == "pvara":
                 register.enter(planned.body)
+        # Not ``LOST_LICENCES``: a lapse would change the accounts that released scenarios use.
         return register.licence(custodian) in ("SUSPENDED", "REVOKED")
 
     def _orders_until(self, subject: str, at_us: int) -> list[PlannedChange]:

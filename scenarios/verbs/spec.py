@@ -7,7 +7,7 @@ from typing import Annotated, Final, Literal, NamedTuple
 import msgspec
 
 from nodes.ledger.transactions import Reference
-from nodes.ledger.values.records import MAX_INVESTORS, Role
+from nodes.ledger.values.records import LIMITS_BY_NAME, MAX_INVESTORS, Role
 from scenarios.tables.table import Name, Table
 from scenarios.values.units import HoldDays, Percent, Price, ShareLimit, Time
 
@@ -39,8 +39,6 @@ has not caught up; it is ``kept`` against the verb's aim, and ``untouched`` by t
 no-objection certificate. It is ``withdrawn``, for both verbs, if an ``expel`` has ended an
 ``admit`` before the vote."""
 
-LIMIT_FIELDS: Final = ("max_abroad", "max_share", "max_investors", "hold_days")
-"""The fields of ``restrict`` that are limits on holders."""
 
 Country = Annotated[
     str, msgspec.Meta(pattern="^[A-Z]{2}$", description='two capital letters, like "AE"')
@@ -170,8 +168,8 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
 
     @property
     def limits(self) -> dict[str, str | int]:
-        """The ``LIMIT_FIELDS`` that are given, with their values."""
-        values = {field: getattr(self, field) for field in LIMIT_FIELDS}
+        """The limits on holders that are given, with their values."""
+        values = {field: getattr(self, field) for field in LIMITS_BY_NAME}
         return {field: value for field, value in values.items() if value is not None}
 
     def __str__(self) -> str:

@@ -30,7 +30,7 @@ from nodes.ledger.transactions import (
     body_of,
 )
 from nodes.ledger.values import codes
-from nodes.ledger.values.records import LIMITS, MAX_AMOUNT
+from nodes.ledger.values.records import LIMITS, MAX_AMOUNT, SHARE_LIMITS
 from scenarios.errors import did_you_mean, join, kind_of, quoted
 from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import date_of, struct_type
@@ -343,7 +343,7 @@ def _core(type_: inspect.Type) -> inspect.Type:
 
 
 def _integer(type_: inspect.IntType, name: str, value: Any) -> Any:
-    if name in LIMITS and name.endswith(_E4):
+    if name in SHARE_LIMITS:
         value = without_percent_sign(value)
     if name.endswith(_E4) and isinstance(value, str | int | Decimal) and value is not True:
         return ten_thousandths(value)

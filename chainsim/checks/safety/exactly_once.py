@@ -14,9 +14,9 @@ from chainsim.checks.results import ENVELOPE_CODES, ChainProperty, Numbers, body
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from nodes.block import Block
-from nodes.ledger.transactions import KeyRecover, KeyRotate, PartyRegister
+from nodes.ledger.transactions import KeyRecover, KeyRotate, PartyRegister, types_with
 
-KEYS_CHANGE: Final = ("PARTY_REGISTER", "KEY_ROTATE", "KEY_RECOVER")
+KEYS_CHANGE: Final = types_with("sets key")
 
 
 class ExactlyOnce(ChainProperty):

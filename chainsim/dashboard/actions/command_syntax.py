@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from chainsim.support.exit_codes import Refused
 from nodes.byzantine import BEHAVIOURS
+from nodes.ledger.values.records import LIMITS_BY_NAME
 from scenarios.converting.stage import FAMILIES
 from scenarios.errors import by_group, quoted, typing_hint
 from scenarios.faults import FAULTS
@@ -15,7 +16,7 @@ from scenarios.syntax.conversion import Converter
 from scenarios.syntax.field_remedies import for_kind
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.typed_line import split_line, unquoted
-from scenarios.verbs.spec import LIMIT_FIELDS, OWN_FIELDS, Verb
+from scenarios.verbs.spec import OWN_FIELDS, Verb
 from scenarios.verbs.table import BUSINESS, GOVERNANCE
 
 _GROUPS: Final = {
@@ -79,7 +80,7 @@ def read_verb(kind: str, words: list[str]) -> Verb:
     for field, value in table.items():
         if not value:
             raise Refused(f"expected one value after `{field}`")
-    for field in table.keys() & {"price", *LIMIT_FIELDS}:
+    for field in table.keys() & {"price", *LIMITS_BY_NAME}:
         table[field] = parse_value(table[field])
     return verb_from(table)
 

@@ -8,7 +8,7 @@ from typing import Final
 from chainsim.results.values.highlights import VerbBusiness
 from chainsim.results.values.money.obligations import Kind
 from chainsim.support.text.quantities import plural
-from nodes.ledger.transactions import TRANSFERS
+from nodes.ledger import transactions as tx
 from scenarios.verbs.table import VERBS
 
 NOUNS: Final[dict[Kind, str]] = {
@@ -29,23 +29,6 @@ NOUNS: Final[dict[Kind, str]] = {
 """The noun for each kind of business."""
 CASH_ISSUE: Final = "cash issue"
 
-STEP_NOUNS: Final = {
-    **dict.fromkeys(TRANSFERS, "transfer"),
-    "PAYMENT_QUEUE": "payment",
-    "FREEZE": "freeze",
-    "FORCED_TRANSFER": "seizure",
-    "PARTY_BAR": "market ban",
-    "BID": "bid",
-    "BID_REVEAL": "revealed bid",
-    "AUCTION_ALLOT": "allotment",
-    "AUCTION_SETTLE": "auction settlement",
-    "COMMODITY_MINT": "commodity minting",
-    "COMMODITY_REDEEM": "commodity withdrawal",
-    "DVP_PROPOSE": "trade",
-    "DVP_SETTLE": "trade settlement",
-    "VALIDATOR_UPDATE": "membership change",
-}
-
 
 def counted(count: int, noun: str) -> str:
     """``an auction`` or ``3 auctions``."""
@@ -56,7 +39,7 @@ def counted(count: int, noun: str) -> str:
 
 def noun_of(types: Iterable[str]) -> str:
     """The noun that some types of transaction share, or else ``request``."""
-    nouns = {STEP_NOUNS.get(type_, "request") for type_ in types}
+    nouns = {tx.NOUNS.get(type_, "request") for type_ in types}
     return nouns.pop() if len(nouns) == 1 else "request"
 
 

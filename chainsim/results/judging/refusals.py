@@ -17,6 +17,7 @@ from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.summary import IGNORED, ExpectationLine
 from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.refusals import refusal
+from nodes.ledger.outcomes.deals import types_of
 from nodes.ledger.values.codes import E_DUP, E_UNVERIFIED, OK
 from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.remedies import TOO_LATE
@@ -29,7 +30,7 @@ from scenarios.workload.log import Log
 
 ATTEMPTS: Final = ("script", "log", "transfers", "dvp", "trades")
 """Workloads whose requests may legitimately be refused, by a freeze, pause or deadline."""
-_ORDERS: Final = ("BID", "BID_COMMIT", "BID_REVEAL", "SUBSCRIBE", "TENDER")
+_ORDERS: Final = types_of("bid", "order")
 
 
 def refused_steps(

@@ -6,31 +6,13 @@ from typing import Final, Literal
 
 import msgspec
 
+from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_DUP, E_NONCE
 
 RULINGS: Final = {
-    "RULES_UPGRADE": "rule upgrade",
-    "HOLIDAYS_ADD": "holiday announcement",
-    "SERIES_RESTRICT": "change of limits",
-    "FREEZE": "freeze",
-    "UNFREEZE": "lifted freeze",
-    "FORCED_TRANSFER": "seizure",
-    "PAUSE": "market pause",
-    "UNPAUSE": "lifted pause",
-    "PARTY_BAR": "market ban",
-    "KEY_RECOVER": "key replacement",
-    "CLAIM_REVOKE": "revoked credential",
-    "EVIDENCE": "misbehaviour report",
-    "ASSET_REGISTER": "backing asset",
-    "BID_COMMIT": "sealed bid",
-    "BID_REVEAL": "revealed bid",
-    "RATE_FIX": "floating-rate fixing",
-    "VAULT_ATTEST": "vault attestation",
-    "MINTER_REVOKE": "revoked minting right",
-    "DVP_CANCEL": "cancelled trade",
-    "PAYMENT_CANCEL": "cancelled payment",
+    name: tx.BODIES[name].EVENT or tx.NOUNS[name] for name in sorted(tx.types_with("ruling"))
 }
-"""The types of transaction whose success is an event of the run, each with its noun."""
+"""The types of transaction whose success is an event of the run, each with its label."""
 
 
 def is_refusal(code: str) -> bool:

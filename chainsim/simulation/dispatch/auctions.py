@@ -10,10 +10,11 @@ from msgspec.structs import replace
 from chainsim.simulation.dispatch.steps import DispatchStep
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.outcomes.deals import types_of
 from nodes.ledger.values.codes import OK
 from scenarios.workload.auction_book import Book, Books, Decision, is_same
 
-BIDS: Final = ("BID", "BID_COMMIT", "BID_REVEAL")
+BIDS: Final = types_of("bid")
 _DECISIONS: Final = ("AUCTION_CLOSE", "AUCTION_ALLOT")
 
 

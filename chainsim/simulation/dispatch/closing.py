@@ -18,9 +18,10 @@ from typing import Final, Literal
 from chainsim.simulation.dispatch.steps import DispatchStep, Probe, Sender
 from consensus.types import NodeId
 from nodes.ledger import transactions as tx
+from nodes.ledger.outcomes.deals import types_of
 
 CLOSES: Final = ("AUCTION_CLOSE", "OFFER_CLOSE")
-_BIDS: Final = ("BID", "BID_COMMIT", "BID_REVEAL", "SUBSCRIBE", "TENDER")
+_BIDS: Final = types_of("bid", "order")
 
 
 def _sale(step: DispatchStep) -> tuple[str, str] | None:

@@ -19,6 +19,7 @@ from chainsim.studies.attack.powers import Powers
 from chainsim.studies.attack.values import Subject
 from nodes.ledger.conventions.currencies import amount
 from nodes.ledger.execution import Ledger
+from nodes.ledger.outcomes.deals import types_of
 from nodes.ledger.store import kinds
 from nodes.ledger.transactions import (
     TRANSFERS,
@@ -56,7 +57,7 @@ MAX_CONTEXT: Final = 500
 """An excerpt with more steps leaves out the payments and trades that no script has."""
 BULK: Final = (*TRANSFERS, "PAYMENT_", "DVP_", "CREDIT_")
 OPENING: Final = ("DAY_OPEN", "FX_FIX")
-BIDS: Final = ("BID", "BID_COMMIT", "BID_REVEAL")
+BIDS: Final = types_of("bid")
 PAYING_ROLES: Final = ("dealer", "vasp", "investor", "sbp")
 ADDED_BANKS: Final = ("added-bank-a", "added-bank-b", "added-bank-c")
 ADDED_UNITS: Final = 1_000_000

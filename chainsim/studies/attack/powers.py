@@ -19,11 +19,7 @@ from nodes.ledger.values.codes import OK
 from scenarios.tables.genesis_spec import plain_role
 from scenarios.workload.base import Submission
 
-SET_UP: Final = frozenset(
-    {"PARTY_REGISTER", "ACCOUNT_OPEN", "CLAIM_ADD", "MINTER_AUTHORISE", "SERIES_DEFINE", "FX_FIX"}
-    | {"ASSET_REGISTER", "REGULATIONS_COMMENCE", "LICENCE_SET", "GOAML_ATTEST", "SECP_INCORPORATE"}
-)
-"""The planned transactions that give the group further rights, or further targets."""
+SET_UP: Final = tx.types_with("empowers")
 SAME_EFFECT: Final = {
     Aim.HALT: (Power.PAUSE, Power.FREEZE_ALL, Power.WITHHOLD_DAYS),
     Aim.VETO_BID: (Power.FREEZE, Power.REVOKE),
@@ -121,6 +117,6 @@ def _set_up(plan: Iterable[Submission]) -> Iterator[Signed]:
             continue
         body = transaction.body
         # A firm can misuse its licence before the scenario takes it away.
-        if isinstance(body, tx.LicenceSet) and body.state in ("SUSPENDED", "REVOKED", "LAPSED"):
+        if tx.restraint_of(body):
             continue
         yield Signed((step.party, *step.cosigners), body)

@@ -5,25 +5,17 @@ from __future__ import annotations
 from decimal import Decimal
 from typing import Any, Final
 
-import msgspec
-
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural
 from nodes.ledger import transactions as tx
 from nodes.ledger.limit_use import (
-    NAMES,
     ExcessReason,
     HolderLimit,
-    LimitName,
     stated_limit,
 )
+from nodes.ledger.values.records import LIMITS, LIMITS_BY_NAME, LimitName
 
-LABELS: Final[dict[LimitName, str]] = {
-    "max_abroad": "abroad",
-    "max_share": "largest investor",
-    "max_investors": "investors",
-    "hold_days": "holding period",
-}
+LABELS: Final = {limit.name: limit.noun for limit in LIMITS.values()}
 _REASONS: Final[dict[ExcessReason, str]] = {
     "opening-balances": "the opening balances",
     "lowered-limit": "a new or lowered limit",
@@ -36,10 +28,11 @@ _REASONS: Final[dict[ExcessReason, str]] = {
 
 def figure(name: LimitName, value: Decimal) -> str:
     """A limit or its use: ``12.5 %``, ``200`` or ``7 days``."""
-    if name == "hold_days":
+    unit = LIMITS_BY_NAME[name].unit
+    if unit == "days":
         return plural(int(value), "day")
     number = f"{value.normalize():,f}"
-    return number if name == "max_investors" else f"{number} %"
+    return f"{number} %" if unit == "percent" else number
 
 
 def usage(limit: HolderLimit[Any]) -> str:
@@ -59,11 +52,11 @@ def excess(limit: HolderLimit[Any]) -> str:
 def stated_changes(body: tx.SeriesRestrict) -> str:
     """The limits that a transaction sets or lifts: ``max_abroad 20 %, hold_days none``."""
     changes = []
-    for field, name in NAMES.items():
-        value = getattr(body, field)
+    for field, value in body.changes.items():
+        name = LIMITS[field].name
         if value is None:
             changes.append(f"{name} none")
-        elif value is not msgspec.UNSET:
-            unit = " %" if field.endswith("_e4") else ""
+        else:
+            unit = " %" if LIMITS[field].unit == "percent" else ""
             changes.append(f"{name} {stated_limit(field, value):,f}{unit}")
     return ", ".join(changes)

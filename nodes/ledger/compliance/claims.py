@@ -21,7 +21,7 @@ from msgspec.structs import replace
 
 from nodes.ledger.context import TxContext
 from nodes.ledger.store.kinds import BARRED, CLAIM, DAY, PARTY, KeyOf
-from nodes.ledger.values.bodies import Amount, Body, Name
+from nodes.ledger.values.bodies import Amount, Body, Name, Restraint
 from nodes.ledger.values.codes import E_DATE, E_ISSUER, E_ROLE, E_TOPIC, E_UNVERIFIED, Refused
 from nodes.ledger.values.records import Claim, Claims, Party
 
@@ -38,6 +38,8 @@ class ClaimAdd(Body, frozen=True, kw_only=True, tag="CLAIM_ADD"):
 
     DEAL = None
     LINE = "grant {subject} the credential {topic}[ for {scope}][, up to {amount}]"
+    TRAITS = ("operator", "empowers")
+    NOUN = RESTRAINT = None
 
     subject: Name
     topic: Name
@@ -83,6 +85,10 @@ class ClaimRevoke(Body, frozen=True, kw_only=True, tag="CLAIM_REVOKE"):
 
     DEAL = None
     LINE = "revoke the credential {topic} of {subject}[ for {scope}]"
+    TRAITS = ("operator", "ruling")
+    NOUN = "claim revocation"
+    RESTRAINT = Restraint("claim", (E_UNVERIFIED, E_TOPIC), lifted_by="CLAIM_ADD")
+    EVENT = "revoked credential"
 
     subject: Name
     topic: Name

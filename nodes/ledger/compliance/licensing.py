@@ -15,10 +15,11 @@ from msgspec.structs import replace
 from nodes.ledger.context import TxContext
 from nodes.ledger.governance import validators
 from nodes.ledger.store.kinds import PARTY, REGULATIONS
-from nodes.ledger.values.bodies import Body, Name
+from nodes.ledger.values.bodies import Body, Name, Restraint
 from nodes.ledger.values.codes import (
     E_DUP,
     E_EDGE,
+    E_LICENCE,
     E_NO_NOC,
     E_NO_REGULATION,
     E_NOT_INCORPORATED,
@@ -44,6 +45,8 @@ class RegulationsCommence(Body, frozen=True, kw_only=True, tag="REGULATIONS_COMM
 
     DEAL = None
     LINE = "put the regulations in force"
+    TRAITS = ("operator", "empowers")
+    NOUN = RESTRAINT = None
 
 
 def commence_regulations(ctx: TxContext, body: RegulationsCommence) -> None:
@@ -61,6 +64,9 @@ class LicenceSet(Body, frozen=True, kw_only=True, tag="LICENCE_SET"):
 
     DEAL = None
     LINE = "set the licence of {party} to {state}"
+    TRAITS = ("operator", "empowers")
+    NOUN = "licence decision"
+    RESTRAINT = Restraint("firm", (E_LICENCE,), lifted_by="LICENCE_SET")
 
     party: Name
     state: Licence
@@ -95,6 +101,8 @@ class GoamlAttest(Body, frozen=True, kw_only=True, tag="GOAML_ATTEST"):
 
     DEAL = None
     LINE = "attest that {party} is registered with goAML"
+    TRAITS = ("operator", "empowers")
+    NOUN = RESTRAINT = None
 
     party: Name
 
@@ -109,6 +117,8 @@ class SecpIncorporate(Body, frozen=True, kw_only=True, tag="SECP_INCORPORATE"):
 
     DEAL = None
     LINE = "record that {party} has incorporated its subsidiary"
+    TRAITS = ("operator", "empowers")
+    NOUN = RESTRAINT = None
 
     party: Name
 

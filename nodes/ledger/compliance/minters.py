@@ -10,7 +10,7 @@ from nodes.ledger.context import TxContext
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.store.kinds import BARRED, MINTER
 from nodes.ledger.values import details
-from nodes.ledger.values.bodies import Body, Money, Name
+from nodes.ledger.values.bodies import Body, Money, Name, Restraint
 from nodes.ledger.values.codes import E_CAP, E_ROLE, E_STATE, E_TERMS, Refused
 from nodes.ledger.values.records import Minter
 
@@ -23,6 +23,8 @@ class MinterAuthorise(Body, frozen=True, kw_only=True, tag="MINTER_AUTHORISE"):
     DEAL = None
     LINE = "authorise {party} to mint up to a supply of {limit}"
     SINCE = RuleSet.minters.since
+    TRAITS = ("operator", "empowers")
+    NOUN = RESTRAINT = None
 
     party: Name
     limit: Money
@@ -45,6 +47,10 @@ class MinterRevoke(Body, frozen=True, kw_only=True, tag="MINTER_REVOKE"):
     DEAL = None
     LINE = "revoke the authority of {party} to mint {currency}"
     SINCE = RuleSet.minters.since
+    TRAITS = ("operator", "ruling")
+    NOUN = "minting ban"
+    RESTRAINT = Restraint("minting", (E_ROLE,), lifted_by="MINTER_AUTHORISE")
+    EVENT = "revoked minting right"
 
     party: Name
     currency: Name

@@ -16,7 +16,7 @@ from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.conventions.identifiers import valid_lei
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.store.kinds import ACCOUNT, BARRED, KEY, LEI, NUMBERS, OLD_KEY, PARTY
-from nodes.ledger.values.bodies import Body, Name, NewName, PublicKey, Text
+from nodes.ledger.values.bodies import Body, Name, NewName, PublicKey, Restraint, Text
 from nodes.ledger.values.codes import (
     E_CUSTODY,
     E_DUP,
@@ -24,6 +24,7 @@ from nodes.ledger.values.codes import (
     E_LEI,
     E_NO_ORDER,
     E_ROLE,
+    E_SIG,
     E_STATE,
     E_TERMS,
     E_UNVERIFIED,
@@ -48,6 +49,8 @@ class PartyRegister(Body, frozen=True, kw_only=True, tag="PARTY_REGISTER"):
 
     DEAL = None
     LINE = "register {id}[ ({name})] with the role {role}"
+    TRAITS = ("operator", "sets key", "empowers")
+    NOUN = RESTRAINT = None
 
     id: NewName
     """From rules version 9: without ``/``, and unlike every party and account, ignoring case."""
@@ -124,6 +127,8 @@ class KeyRotate(Body, frozen=True, kw_only=True, tag="KEY_ROTATE"):
 
     DEAL = None
     LINE = "replace its own key"
+    TRAITS = ("operator", "sets key")
+    NOUN = RESTRAINT = None
 
     new_public_key: PublicKey
 
@@ -138,6 +143,9 @@ class KeyRecover(Body, frozen=True, kw_only=True, tag="KEY_RECOVER"):
 
     DEAL = None
     LINE = "replace the key of {party}"
+    TRAITS = ("operator", "ruling", "sets key")
+    NOUN = "key replacement"
+    RESTRAINT = Restraint("key", (E_SIG,))
 
     party: Name
     public_key: PublicKey
@@ -183,6 +191,9 @@ class PartyBar(Body, frozen=True, kw_only=True, tag="PARTY_BAR"):
 
     DEAL = None
     LINE = "bar {party} from the market[, citing {order}]"
+    TRAITS = ("operator", "ruling")
+    NOUN = "market ban"
+    RESTRAINT = Restraint("party", (E_UNVERIFIED,), lifted_by="PARTY_READMIT")
 
     party: Name
     order: Text
@@ -206,6 +217,8 @@ class PartyReadmit(Body, frozen=True, kw_only=True, tag="PARTY_READMIT"):
 
     DEAL = None
     LINE = "readmit {party} to the market[, citing {order}]"
+    TRAITS = ("operator",)
+    NOUN = RESTRAINT = None
 
     party: Name
     order: Text
@@ -225,6 +238,8 @@ class AccountOpen(Body, frozen=True, kw_only=True, tag="ACCOUNT_OPEN"):
 
     DEAL = None
     LINE = "open account {id} for {owner}"
+    TRAITS = ("operator", "empowers")
+    NOUN = RESTRAINT = None
 
     id: NewName
     """From rules version 9: the id of the owner or of the sender, a ``/``, and any name."""

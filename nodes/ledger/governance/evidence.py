@@ -30,6 +30,9 @@ class Evidence(Body, frozen=True, kw_only=True, tag="EVIDENCE"):
 
     DEAL = None
     LINE = "submit evidence against a validator[, for its removal{propose_removal}]"
+    TRAITS = ("operator", "ruling")
+    NOUN = "misbehaviour report"
+    RESTRAINT = None
 
     misbehaviour: Annotated[bytes, msgspec.Meta(max_length=1 << 20)]
     """Encoded ``consensus.misbehaviour.Misbehaviour``."""

@@ -21,6 +21,9 @@ class RulesUpgrade(Body, frozen=True, kw_only=True, tag="RULES_UPGRADE"):
 
     DEAL = None
     LINE = "upgrade the ledger's rules to version {version}"
+    TRAITS = ("operator", "ruling")
+    NOUN = "rule upgrade"
+    RESTRAINT = None
 
     version: Annotated[int, msgspec.Meta(ge=RULES_V2, le=LATEST_RULES)]
 

@@ -66,6 +66,9 @@ class ValidatorUpdate(Body, frozen=True, kw_only=True, tag="VALIDATOR_UPDATE"):
 
     DEAL = None
     LINE = "schedule a change of validators: {change} {validator}"
+    TRAITS = ("operator",)
+    NOUN = "membership change"
+    RESTRAINT = None
 
     change: Literal["add", "remove", "rotate"]
     validator: Name

@@ -70,7 +70,8 @@ class AuctionOpen(Body, frozen=True, kw_only=True, tag="AUCTION_OPEN"):
 
     DEAL = DealStep("auction", "opens", "id")
     LINE = "open auction {id} for {target}"
-    TRAITS = ("dated",)
+    TRAITS = ("dated", "operator", "neutral")
+    NOUN = RESTRAINT = None
 
     id: NewName
     series: Name
@@ -134,6 +135,9 @@ class Bid(BidTerms, frozen=True, kw_only=True, tag="BID"):
 
     DEAL = DealStep("bid", "opens", "auction")
     LINE = "bid for {amount} in auction {auction}[ at a price of {price_e4}][ at {rate_e4} %]"
+    TRAITS = ("neutral",)
+    NOUN = "bid"
+    RESTRAINT = None
 
 
 def take_bid(ctx: TxContext, body: Bid) -> None:
@@ -264,6 +268,8 @@ class AuctionClose(Body, frozen=True, kw_only=True, tag="AUCTION_CLOSE"):
 
     DEAL = DealStep("auction", "advances", "auction")
     LINE = "close auction {auction}, accepting {amount} at a cut-off of {cutoff_e4}"
+    TRAITS = ("operator", "neutral")
+    NOUN = RESTRAINT = None
 
     auction: Name
     cutoff_e4: Quote

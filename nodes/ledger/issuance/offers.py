@@ -70,7 +70,8 @@ class OfferOpen(Body, frozen=True, kw_only=True, tag="OFFER_OPEN"):
         "open [buy-back {buyback}][direct {direct}]offer {id} for {amount} at a price of {price_e4}"
     )
     SINCE = RuleSet.offers.since
-    TRAITS = ("dated",)
+    TRAITS = ("dated", "operator", "neutral")
+    NOUN = RESTRAINT = None
 
     id: NewName
     amount: Money
@@ -200,6 +201,8 @@ class Subscribe(_Order, frozen=True, kw_only=True, tag="SUBSCRIBE"):
 
     DEAL = DealStep("order", "opens", "offer")
     LINE = "order {amount} in offer {offer}[ for {securities_account:foreign}]"
+    TRAITS = ("neutral",)
+    NOUN = RESTRAINT = None
 
 
 def subscribe(ctx: TxContext, body: Subscribe) -> None:
@@ -226,6 +229,8 @@ class Tender(_Order, frozen=True, kw_only=True, tag="TENDER"):
 
     DEAL = DealStep("order", "opens", "offer")
     LINE = "tender {amount} in offer {offer}[ from {securities_account:foreign}]"
+    TRAITS = ("neutral",)
+    NOUN = RESTRAINT = None
 
 
 def tender(ctx: TxContext, body: Tender) -> None:
@@ -283,6 +288,8 @@ class OfferClose(Body, frozen=True, kw_only=True, tag="OFFER_CLOSE"):
     DEAL = DealStep("offer", "advances", "offer")
     LINE = "close offer {offer}[, cancelling it{cancel}]"
     SINCE = RuleSet.offers.since
+    TRAITS = ("operator", "neutral")
+    NOUN = RESTRAINT = None
 
     offer: Name
     cancel: bool = False

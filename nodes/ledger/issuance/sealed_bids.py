@@ -36,6 +36,9 @@ class BidCommit(Body, frozen=True, kw_only=True, tag="BID_COMMIT"):
 
     DEAL = DealStep("bid", "opens", "auction")
     LINE = "submit sealed bid {reference} in auction {auction}"
+    TRAITS = ("ruling", "neutral")
+    NOUN = "sealed bid"
+    RESTRAINT = None
 
     auction: Name
     reference: Index
@@ -60,6 +63,9 @@ class BidReveal(BidTerms, frozen=True, kw_only=True, tag="BID_REVEAL"):
     LINE = (
         "reveal a bid for {amount} in auction {auction}[ at a price of {price_e4}][ at {rate_e4} %]"
     )
+    TRAITS = ("ruling", "neutral")
+    NOUN = "revealed bid"
+    RESTRAINT = None
 
     salt: Annotated[bytes, msgspec.Meta(min_length=16, max_length=32)]
     """At least 128 secret bits, so that the bid cannot be guessed from its hash."""

@@ -44,7 +44,9 @@ class RateFixing(Body, frozen=True, kw_only=True, tag="RATE_FIX"):
     DEAL = None
     LINE = "set the reference rate of coupon {number} of {series} to {rate_e4} %"
     SINCE = RuleSet.coupon_fixings.since
-    TRAITS = ("dated",)
+    TRAITS = ("dated", "operator", "ruling", "neutral")
+    NOUN = "floating-rate fixing"
+    RESTRAINT = None
 
     series: Name
     number: CouponNumber
@@ -77,7 +79,8 @@ class CouponDeclare(Body, frozen=True, kw_only=True, tag="COUPON_DECLARE"):
 
     DEAL = None
     LINE = "declare coupon {number} of {series}"
-    TRAITS = ("dated",)
+    TRAITS = ("dated", "operator", "neutral")
+    NOUN = RESTRAINT = None
 
     series: Name
     number: Annotated[int, msgspec.Meta(gt=0, lt=1000)]
@@ -114,7 +117,8 @@ class CouponPay(Body, frozen=True, kw_only=True, tag="COUPON_PAY"):
 
     DEAL = DealStep("coupon", "settles")
     LINE = "pay coupon {number} of {series}[ to at most {limit:account}]"
-    TRAITS = ("meets obligations",)
+    TRAITS = ("meets obligations", "operator", "neutral")
+    NOUN = RESTRAINT = None
 
     series: Name
     number: Annotated[int, msgspec.Meta(gt=0, lt=1000)]

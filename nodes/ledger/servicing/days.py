@@ -39,6 +39,8 @@ class DayOpen(Body, frozen=True, kw_only=True, tag="DAY_OPEN"):
 
     DEAL = None
     LINE = "open the business day {date}"
+    TRAITS = ("operator", "routine", "neutral")
+    NOUN = RESTRAINT = None
 
     date: datetime.date
 
@@ -73,7 +75,8 @@ class FxFixing(Body, frozen=True, kw_only=True, tag="FX_FIX"):
 
     DEAL = None
     LINE = "set the exchange rate of {date} to {rate_e4}[ {currency}] per USD"
-    TRAITS = ("dated",)
+    TRAITS = ("dated", "operator", "routine", "empowers", "neutral")
+    NOUN = RESTRAINT = None
 
     date: datetime.date
     rate_e4: Annotated[int, msgspec.Meta(gt=0, le=MAX_RATE_E4)]
@@ -103,7 +106,8 @@ class PriceFixing(Body, frozen=True, kw_only=True, tag="PRICE_FIX"):
 
     DEAL = None
     LINE = "set the price of {metal} on {date} to {price_e4}"
-    TRAITS = ("dated",)
+    TRAITS = ("dated", "operator", "neutral")
+    NOUN = RESTRAINT = None
 
     date: datetime.date
     metal: NewName

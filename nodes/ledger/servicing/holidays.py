@@ -31,6 +31,9 @@ class HolidaysAdd(Body, frozen=True, kw_only=True, tag="HOLIDAYS_ADD"):
     DEAL = None
     LINE = "add {dates:holiday} to the calendar"
     SINCE = RuleSet.added_holidays.since
+    TRAITS = ("operator", "ruling")
+    NOUN = "holiday announcement"
+    RESTRAINT = None
 
     dates: Annotated[tuple[date, ...], msgspec.Meta(min_length=1, max_length=1000)]
 

@@ -47,7 +47,8 @@ class Redeem(Body, frozen=True, kw_only=True, tag="REDEEM"):
 
     DEAL = DealStep("redemption", "settles")
     LINE = "redeem {series}[ in at most {limit:account}]"
-    TRAITS = ("meets obligations", "cancels trades", "dated")
+    TRAITS = ("meets obligations", "cancels trades", "dated", "operator", "neutral")
+    NOUN = RESTRAINT = None
 
     series: Name
     limit: Annotated[int, msgspec.Meta(gt=0, lt=2**31)] | None = None
@@ -82,6 +83,8 @@ class SecuritiesCancel(Body, frozen=True, kw_only=True, tag="SECURITIES_CANCEL")
 
     DEAL = DealStep("burn", "settles")
     LINE = "cancel {amount} in {account}"
+    TRAITS = ("operator",)
+    NOUN = RESTRAINT = None
 
     account: Name
     """The ministry's account that holds the securities."""

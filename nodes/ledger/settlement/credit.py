@@ -52,6 +52,8 @@ class CollateralSet(Body, frozen=True, kw_only=True, tag="COLLATERAL_SET"):
     DEAL = None
     LINE = "value {series} as collateral at {value_e4}, less {haircut_e4} %"
     SINCE = RuleSet.intraday_credit.since
+    TRAITS = ("operator", "neutral")
+    NOUN = RESTRAINT = None
 
     series: Name
     value_e4: Price = HUNDRED_E4
@@ -74,6 +76,8 @@ class CreditDraw(Body, frozen=True, kw_only=True, tag="CREDIT_DRAW"):
     DEAL = DealStep("credit", "settles")
     LINE = "draw credit against {series}[, pledging {face}]"
     SINCE = RuleSet.intraday_credit.since
+    TRAITS = ("neutral",)
+    NOUN = RESTRAINT = None
 
     cash_account: Name
     securities_account: Name
@@ -120,6 +124,8 @@ class CreditRepay(Body, frozen=True, kw_only=True, tag="CREDIT_REPAY"):
     DEAL = DealStep("repayment", "settles")
     LINE = "repay [{amount} of ]its credit in {currency}"
     SINCE = RuleSet.intraday_credit.since
+    TRAITS = ("operator", "neutral")
+    NOUN = RESTRAINT = None
 
     cash_account: Name
     currency: Name

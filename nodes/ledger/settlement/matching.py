@@ -33,7 +33,8 @@ class DvpMatch(Body, frozen=True, kw_only=True, tag="DVP_MATCH"):
 
     DEAL = DealStep("trade", "advances", "id")
     LINE = "agree to trade {id}"
-    TRAITS = ("queues",)
+    TRAITS = ("queues", "neutral")
+    NOUN = RESTRAINT = None
     SINCE = RuleSet.queues.since
 
     id: Name

@@ -23,7 +23,8 @@ class CashMint(Body, frozen=True, kw_only=True, tag="CASH_MINT"):
 
     DEAL = DealStep("mint", "settles")
     LINE = "mint {amount} into {account}"
-    TRAITS = ("payment",)
+    TRAITS = ("payment", "neutral")
+    NOUN = RESTRAINT = None
 
     account: Name
     amount: Money
@@ -49,7 +50,8 @@ class CashBurn(Body, frozen=True, kw_only=True, tag="CASH_BURN"):
 
     DEAL = DealStep("burn", "settles")
     LINE = "burn {amount} in {account}"
-    TRAITS = ("payment",)
+    TRAITS = ("payment", "neutral")
+    NOUN = RESTRAINT = None
 
     account: Name
     amount: Money
@@ -77,7 +79,9 @@ class Transfer(OneLeg, frozen=True, kw_only=True, tag="TRANSFER"):
 
     DEAL = DealStep("transfer", "settles")
     LINE = "pay {target:owner} {amount}[ from {source:foreign}]"
-    TRAITS = ("payment",)
+    TRAITS = ("payment", "neutral")
+    NOUN = "transfer"
+    RESTRAINT = None
 
     travel_hash: Digest | None = None
     """The salted SHA-256 hash of the payer's and payee's details (IVMS101 format). Cash transfers

@@ -37,6 +37,8 @@ class PaymentQueue(OneLeg, frozen=True, kw_only=True, tag="PAYMENT_QUEUE"):
     DEAL = DealStep("payment", "opens", "id")
     LINE = "queue a[n urgent{urgent}] payment of {amount}[ from {source:foreign}] to {target:owner}"
     TRAITS = ("payment", "queues")
+    NOUN = "payment"
+    RESTRAINT = None
     SINCE = RuleSet.queues.since
 
     id: NewName | None = None
@@ -88,6 +90,9 @@ class PaymentCancel(Body, frozen=True, kw_only=True, tag="PAYMENT_CANCEL"):
     DEAL = DealStep("payment", "cancels", "id")
     LINE = "cancel queued payment {id}"
     SINCE = RuleSet.queues.since
+    TRAITS = ("ruling",)
+    NOUN = RESTRAINT = None
+    EVENT = "cancelled payment"
 
     id: Text
 

@@ -26,6 +26,8 @@ class TaxRateSet(Body, frozen=True, kw_only=True, tag="TAX_RATE_SET"):
     DEAL = None
     LINE = "set the withholding tax of {party} on {series} to {rate_e4} %"
     SINCE = RuleSet.holder_rates.since
+    TRAITS = ("operator",)
+    NOUN = RESTRAINT = None
 
     series: Name
     party: Name

@@ -34,7 +34,10 @@ Quote: TypeAlias = Annotated[int, msgspec.Meta(ge=MIN_YIELD_E4, le=10**9)]
 Index: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=2**31)]
 TimeUs: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=2**62)]
 
-Trait: TypeAlias = Literal["payment", "meets obligations", "queues", "cancels trades", "dated"]
+Trait: TypeAlias = Literal[
+    "payment", "meets obligations", "queues", "cancels trades", "dated",
+    "operator", "ruling", "routine", "sets key", "empowers", "neutral",
+]  # fmt: skip
 """A label that classifies a transaction type in plans and results. The ledger ignores it.
 
 - payment: it requests a payment, whose value date is the day of the request.
@@ -42,6 +45,13 @@ Trait: TypeAlias = Literal["payment", "meets obligations", "queues", "cancels tr
 - queues: after it, the ledger settles by itself as soon as it may.
 - cancels trades: it may cancel other parties' trades, listed as "dvp" in its receipt.
 - dated: the ledger refuses it until a business day is open.
+- operator: it is an operator's step, for which all later steps of a plan wait. Every other type is
+  business. A repayment is one, because it frees securities in accounts that it doesn't name.
+- ruling: its success is an event in the summary of a run.
+- routine: it keeps the ledger going, and is no party's business.
+- sets key: it gives a party its first key or a new one.
+- empowers: it can give a coalition further rights, or further targets.
+- neutral: it affects a queued payment only through balances and the length of the queue.
 """
 
 DealKind: TypeAlias = Literal[
@@ -59,6 +69,30 @@ class DealStep(NamedTuple):
     effect: DealEffect
     id_field: str = ""
     """The body's field with the id of the deal or, for a bid or an order, of its sale."""
+
+
+class Restraint(NamedTuple):
+    """What an authority's order stops, for plans and results. The ledger and audit ignore it."""
+
+    stops: Literal[
+        "payer", "holding", "party", "firm", "claim", "key", "market", "buyers", "minting"
+    ]
+    """Whose business it stops:
+
+    - payer: what a party or account gives.
+    - holding: what an account can no longer cover.
+    - party: what a party gives or gets.
+    - firm: what an exchange or its customers give or get.
+    - claim: what needs a party's credential.
+    - key: what a party signs with its former key.
+    - market: everything.
+    - buyers: the purchases that a limit on holders binds.
+    - minting: a party's issues of a currency.
+    """
+    codes: tuple[str, ...] = ()
+    """The codes with which the ledger then refuses that business. Limits have their own."""
+    lifted_by: str = ""
+    """The type that undoes the order, if any."""
 
 
 class Money(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -113,6 +147,12 @@ class Body(msgspec.Struct, frozen=True, kw_only=True, tag_field="type", forbid_u
     SINCE: ClassVar[int] = RULES_V1
     """The rules version that introduces the type."""
     TRAITS: ClassVar[tuple[Trait, ...]] = ()
+    NOUN: ClassVar[str | None]
+    """Its name in summaries. Every type states this itself; with None, they call it a request."""
+    RESTRAINT: ClassVar[Restraint | None]
+    """Every type states this itself; None unless it is an order that stops others' business."""
+    EVENT: ClassVar[str] = ""
+    """For a ruling: the label of its success, if that names the result instead of ``NOUN``."""
 
     def legs(self) -> tuple[Leg, ...]:
         """The requested movements; none if the ledger's state decides them, as for a coupon.

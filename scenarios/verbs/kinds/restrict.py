@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import Final
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.values.records import UNKNOWN_COUNTRY
+from nodes.ledger.values.records import LIMITS, LIMITS_BY_NAME, UNKNOWN_COUNTRY
 from scenarios.errors import did_you_mean, quoted
 from scenarios.values.units import LIFTED, ten_thousandths, without_percent_sign
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind
 from scenarios.verbs.parts import Part
-from scenarios.verbs.spec import LIMIT_FIELDS, Verb, VerbError
+from scenarios.verbs.spec import Verb, VerbError
 
 _VERSION: Final = tx.SeriesRestrict.SINCE
 
@@ -56,16 +56,16 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
 
 def _body(verb: Verb) -> tx.SeriesRestrict:
     if not verb.limits:
-        fields = ", ".join(LIMIT_FIELDS)
+        fields = ", ".join(LIMITS_BY_NAME)
         raise VerbError("", f"restrict has no valid limit; give one or more of {fields}")
     changes: dict[str, int | None] = {}
-    for field, value in verb.limits.items():
-        name = f"{field}_e4" if field in ("max_abroad", "max_share") else field
+    for name, limit in LIMITS.items():
+        value = verb.limits.get(limit.name)
         if value == LIFTED:
             changes[name] = None
         elif isinstance(value, str):
             changes[name] = ten_thousandths(without_percent_sign(value))
-        else:
+        elif value is not None:
             changes[name] = value
     return tx.SeriesRestrict(series=verb.subject, **changes)
 
@@ -75,7 +75,7 @@ RESTRICT: Final = VerbKind(
     noun="change of limits",
     subject="SERIES",
     required=(),
-    optional=(*LIMIT_FIELDS, "by", "reference"),
+    optional=(*LIMITS_BY_NAME, "by", "reference"),
     example="{goods} max_abroad 20%",
     transactions=(Sent(tx.SeriesRestrict),),
     owner=_sender,

@@ -48,7 +48,7 @@ def limits(cycle: Cycle) -> None:
 def _restrict(cycle: Cycle, series: Series) -> None:
     """Set some limits, and perhaps lift others."""
     plan, participants = cycle.plan, cycle.plan.participants
-    lifted = dict.fromkeys(plan.stream.sample(LIMITS, plan.pick(0, 0, 1, len(LIMITS))))
+    lifted = dict.fromkeys(plan.stream.sample(tuple(LIMITS), plan.pick(0, 0, 1, len(LIMITS))))
     drawn = {} if len(lifted) == len(LIMITS) else draw_limits(plan)
     body = tx.SeriesRestrict(series=series.id, **(lifted | drawn))
     wrong = [

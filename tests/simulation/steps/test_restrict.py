@@ -39,7 +39,7 @@ def pinned(version: int, **fields) -> dict:
         (LIMIT | {"max_abroad": "101%"}, "max_abroad: expected a share from 0% to 100%"),
         (LIMIT | {"max_share": 0.3}, "max_share: expected a percent sign"),
         (LIMIT | {"max_share": "1.00001%"}, "at most four decimals"),
-        (LIMIT | {"hold_days": 0}, "hold_days: expected a whole number from 1"),
+        (LIMIT | {"hold_days": 0}, "hold_days: expected a whole number of days from 1"),
         (LIMIT | {"restrict": "BOMD"}, 'unknown series "BOMD".*BOND'),
         ({"restrict": "BOND"}, "give one or more of max_abroad"),
         ({"freeze": "ann", "hold_days": 1}, "freeze takes no `hold_days`"),
@@ -153,7 +153,7 @@ def test_a_purchase_that_overtakes_a_delayed_limit_is_named_and_has_escaped():
 
 
 def test_a_run_without_a_comparison_names_the_buyer_that_overtook_the_limit():
-    assert "ann still bought when the restriction by" in told(overtaken().summary)
+    assert "ann still bought when the change of limits by" in told(overtaken().summary)
 
 
 def test_a_buyer_that_gets_the_headroom_of_an_absent_one_has_escaped_nothing():

@@ -82,6 +82,7 @@ def test_modules_with_handlers_export_only_data_types() -> None:
 def test_released_types_keep_their_traits() -> None:
     released = {name for name, body in BODIES.items() if body.SINCE <= RULES_V9}
     selected = {trait: sorted(types_with(trait) & released) for trait in get_args(Trait)}
+    selected["operator"] = sorted(released - types_with("operator"))  # The others are fewer.
     assert {trait: " ".join(names) for trait, names in selected.items()} == {
         "payment": "CASH_BURN CASH_MINT COMMODITY_MINT COMMODITY_REDEEM FORCED_TRANSFER "
         "PAYMENT_QUEUE TRANSFER",
@@ -90,7 +91,33 @@ def test_released_types_keep_their_traits() -> None:
         "cancels trades": "FORCED_TRANSFER FREEZE REDEEM",
         "dated": "AUCTION_OPEN COMMODITY_MINT COUPON_DECLARE FX_FIX OFFER_OPEN PRICE_FIX RATE_FIX "
         "REDEEM VAULT_ATTEST",
+        "operator": "BID BID_COMMIT BID_REVEAL CASH_BURN CASH_MINT CREDIT_DRAW DVP_ACCEPT "
+        "DVP_CANCEL DVP_MATCH DVP_PROPOSE DVP_SETTLE NOOP PAYMENT_CANCEL "
+        "PAYMENT_QUEUE SUBSCRIBE TENDER TRANSFER",
+        "ruling": "ASSET_REGISTER BID_COMMIT BID_REVEAL CLAIM_REVOKE DVP_CANCEL EVIDENCE "
+        "FORCED_TRANSFER FREEZE HOLIDAYS_ADD KEY_RECOVER MINTER_REVOKE PARTY_BAR "
+        "PAUSE PAYMENT_CANCEL RATE_FIX RULES_UPGRADE UNFREEZE UNPAUSE VAULT_ATTEST",
+        "routine": "DAY_OPEN FX_FIX NOOP",
+        "sets key": "KEY_RECOVER KEY_ROTATE PARTY_REGISTER",
+        "empowers": "ACCOUNT_OPEN ASSET_REGISTER CLAIM_ADD FX_FIX GOAML_ATTEST LICENCE_SET "
+        "MINTER_AUTHORISE PARTY_REGISTER REGULATIONS_COMMENCE SECP_INCORPORATE "
+        "SERIES_DEFINE",
+        "neutral": "ASSET_REGISTER AUCTION_ALLOT AUCTION_CLOSE AUCTION_OPEN AUCTION_SETTLE BID "
+        "BID_COMMIT BID_REVEAL CASH_BURN CASH_MINT COLLATERAL_SET COUPON_DECLARE "
+        "COUPON_PAY CREDIT_DRAW CREDIT_REPAY DAY_OPEN DVP_ACCEPT DVP_CANCEL DVP_MATCH"
+        " DVP_PROPOSE DVP_SETTLE FX_FIX NOOP OFFER_CLOSE OFFER_OPEN OFFER_SETTLE "
+        "PRICE_FIX RATE_FIX REDEEM SERIES_DEFINE SUBSCRIBE TENDER TRANSFER",
     }
+
+
+@pytest.mark.parametrize("name", BODIES)
+def test_every_type_states_its_own_noun_and_restraint(name: str) -> None:
+    body = BODIES[name]
+    assert {"NOUN", "RESTRAINT"} <= vars(body).keys(), "state both, if only as None"
+    if body.RESTRAINT:
+        assert body.NOUN
+        assert body.RESTRAINT.lifted_by in ("", *BODIES)
+        assert "operator" in body.TRAITS
 
 
 def test_every_type_declares_its_own_deal_in_agreement_with_its_fields_and_traits() -> None:

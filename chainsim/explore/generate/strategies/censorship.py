@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.results.values.money.orders import ORDER_NOUNS
+from nodes.ledger import transactions as tx
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
@@ -28,7 +28,7 @@ MAX_AUTHORITY_ORDERS: Final = 4
 
 def plans_authority_orders(base: Scenario) -> bool:
     """Whether a scenario has a step that money could escape, such as a freeze."""
-    return any(step.type in ORDER_NOUNS for step in plan_of(base))
+    return any(step.type in tx.RESTRAINTS for step in plan_of(base))
 
 
 class Censorship:
@@ -54,7 +54,7 @@ class Censorship:
 
     def of_authorities(self, leader: str) -> list[ByzantineFault]:
         """Censorship of the first orders of authorities, which may let money escape."""
-        orders = (step for step in self._steps if step.type in ORDER_NOUNS)
+        orders = (step for step in self._steps if step.type in tx.RESTRAINTS)
         faults = (_censor(leader, step, whole_type=True) for step in orders)
         return list(dict.fromkeys(faults))[:MAX_AUTHORITY_ORDERS]
 

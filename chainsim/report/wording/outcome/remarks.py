@@ -6,13 +6,13 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from chainsim.results.figures.run_result import RunResult
-from chainsim.results.values.money.orders import ORDER_NOUNS
 from chainsim.results.values.service.periods import LONG_OUTAGE_US, Service
 from chainsim.results.values.summary import IGNORED, FaultLine, NodeLine, RunSummary
 from chainsim.simulation.meter import ResourceUse
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.scales import spoken
+from nodes.ledger import transactions as tx
 
 RESOURCES: Final = {"cpu": "CPU", "link": "link", "downlink": "downlink", "disk": "disk"}
 
@@ -78,7 +78,7 @@ def expected_wait(summary: RunSummary) -> Iterator[str]:
     """Say that a step had no chance to overtake the order that was expected to block it."""
     step = summary.highlights and summary.highlights.held_back
     if step and step.is_expected:
-        order = ORDER_NOUNS[step.censored_type]
+        order = tx.NOUNS[step.censored_type]
         others = f" ({step.count - 1:,} more waited likewise)" if step.count > 1 else ""
         yield f"a step of {step.party} waited for the {order} that then blocked it{others}"
 

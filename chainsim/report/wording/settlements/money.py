@@ -14,7 +14,6 @@ from chainsim.report.wording.settlements.extension import describe
 from chainsim.report.wording.settlements.obligations import subject
 from chainsim.results.values.changes import Cause, Changes
 from chainsim.results.values.money.obligations import FAILURES, Total
-from chainsim.results.values.money.orders import ORDER_NOUNS
 from chainsim.results.values.money.setbacks import Setback
 from chainsim.results.values.money.totals import (
     COLUMN_OF,
@@ -34,6 +33,7 @@ from chainsim.support.text.amounts import amount
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.scales import Scale, scale_of
+from nodes.ledger import transactions as tx
 
 HEADINGS: Final[dict[Column, str]] = {column: column.replace("_", " ") for column in COLUMNS}
 
@@ -168,7 +168,7 @@ def _without_blocked(summary: Settlements) -> Settlements:
 def blocked(summary: Settlements) -> str:
     """A phrase on all that orders rightly blocked; empty if there is none."""
     worth = in_assets(summary, by_asset(summary.blocked))
-    orders = first_few(f"a {ORDER_NOUNS[it.order.type]}" for it in summary.blocked if it.order)
+    orders = first_few(f"a {tx.NOUNS[it.order.type]}" for it in summary.blocked if it.order)
     return worth and f"{worth} was blocked by {' or '.join(orders)}"
 
 

@@ -17,7 +17,6 @@ from chainsim.report.wording.settlements.obligations import hours
 from chainsim.report.wording.story.facts import Story
 from chainsim.results.values.changes import Cause, joint
 from chainsim.results.values.money.obligations import FAILURES, business_minutes
-from chainsim.results.values.money.orders import ORDER_NOUNS
 from chainsim.results.values.money.setbacks import Origin, Setback
 from chainsim.results.values.money.totals import Breach, Settlements
 from chainsim.results.values.summary import RunSummary
@@ -25,6 +24,7 @@ from chainsim.results.wording.changes import brief_cause
 from chainsim.results.wording.settlements import rounded
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, plural
+from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
 from scenarios.values.units import CLOCK_DAY_US
 
@@ -181,7 +181,7 @@ def escapes(story: Story) -> Iterator[str]:
         else:
             yield f"{value} escaped {escape.order}"
         if fate == "unsent":
-            yield f"the {ORDER_NOUNS[escape.order.type]} was never sent"
+            yield f"the {tx.NOUNS[escape.order.type]} was never sent"
 
 
 def held_back(summary: RunSummary, names: Names) -> Iterator[str]:
@@ -192,20 +192,21 @@ def held_back(summary: RunSummary, names: Names) -> Iterator[str]:
     censored_party = names.party(step.censored_party)
     step = replace(step, party=names.party(step.party), censored_party=censored_party)
     if step.blocked == "moved":
-        order = f"the {ORDER_NOUNS[step.censored_type]} by {step.censored_party}"
+        order = f"the {tx.NOUNS[step.censored_type]} by {step.censored_party}"
         yield f"a move took holdings of {step.party} out of the reach of {order}, which was overdue"
         yield "the escaped value counts only what was then paid or sold"
         return
     if step.blocked == "overtook":
-        order = f"the {ORDER_NOUNS[step.censored_type]} by {step.censored_party}"
-        act = "bought" if step.censored_type == "SERIES_RESTRICT" else "paid"
+        order = f"the {tx.NOUNS[step.censored_type]} by {step.censored_party}"
+        stops = tx.RESTRAINTS[step.censored_type].stops
+        act = {"buyers": "bought", "minting": "minted"}.get(stops, "paid")
         yield f"{step.party} still {act} when {order} was {long_duration(step.wait_us)} overdue"
         yield "a run with --set expect.beside=undisturbed measures what escaped"
         return
     if step.blocked:
         yield (
             f"the {noun_of([step.type])} of {step.party} was made to wait for the "
-            f"{ORDER_NOUNS[step.censored_type]} that {step.censored_party} ordered, so this run "
+            f"{tx.NOUNS[step.censored_type]} that {step.censored_party} ordered, so this run "
             "can't show whether it would have escaped"
         )
         schema = "schema = 5, or " if step.blocked == "by-schema" else ""

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from chainsim.report.wording.business import NOUNS, STEP_NOUNS, counted
+from chainsim.report.wording.business import NOUNS, counted
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.network.permissions import holdings, licence_template, seats_clause
 from chainsim.results.values.acts import RULINGS, Act
@@ -20,6 +20,7 @@ from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.prose import listed
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal
+from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import OK
 from scenarios.values.client_ids import party_of
 from scenarios.verbs.table import VERBS
@@ -119,7 +120,7 @@ def _act(act: Act, summary: RunSummary, names: Names) -> _Timed:
     elif act.kind == "lapse":
         event, what = "lapsed allotment", act.detail or ""
     elif act.kind == "refusal":
-        noun = VERBS[act.verb].noun if act.verb else STEP_NOUNS.get(act.type, act.type)
+        noun = VERBS[act.verb].noun if act.verb else tx.NOUNS.get(act.type, act.type)
         event = f"refused {noun or 'request'}"  # A malformed request has no type.
         what = refusal(act.code, act.detail or "", act.limit)
     details = ": ".join(filter(None, (", ".join(filter(None, parties)), what)))

@@ -56,6 +56,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.outcomes.custody import Custody, custody_of, is_stranded
 from nodes.ledger.values.codes import E_DEADLINE, E_DUP, E_NONCE, OK
 from nodes.ledger.values.receipts import NETTING
+from nodes.ledger.values.records import LOST_LICENCES
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.plan.order import body_of
 from scenarios.plan.probe import user_receipts
@@ -251,7 +252,7 @@ def _licence_changes(result: RunResult) -> list[LicenceChange]:
 def _left_behind(
     changes: Sequence[LicenceChange], table: SettlementTable
 ) -> Iterator[Custody[AssetTotal]]:
-    firms = {each.party for each in changes if each.state in ("SUSPENDED", "REVOKED", "LAPSED")}
+    firms = {each.party for each in changes if each.state in LOST_LICENCES}
     if firms:
         balances = ((account, asset, minor) for (account, asset, _), minor in table.closing.items())
         yield from (firm for firm in _custody(balances, table) if firm.custodian in firms)

@@ -12,18 +12,11 @@ from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.money.market import Auction, ExtendedOffer, LateBid
 from nodes.ledger import transactions as tx
+from nodes.ledger.outcomes.deals import types_of
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE
 
-_TYPES: Final = (
-    "AUCTION_OPEN",
-    "AUCTION_CLOSE",
-    "BID",
-    "BID_COMMIT",
-    "BID_REVEAL",
-    "OFFER_OPEN",
-    "OFFER_CLOSE",
-)
+_TYPES: Final = types_of("auction", "bid", "offer")
 
 
 class AuctionDelays:

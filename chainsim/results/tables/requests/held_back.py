@@ -14,16 +14,17 @@ from msgspec.structs import replace
 
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.censorship import Censorship
+from chainsim.results.tables.requests.restraints import stopped_party
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.highlights import HeldBack
-from chainsim.results.values.money.orders import ORDER_NOUNS
 from chainsim.results.values.spans import NEVER_US
-from nodes.ledger.transactions import SeriesRestrict
+from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import OK
 from scenarios.plan.order import body_of, restricts
 from scenarios.schema import Scenario
+from scenarios.verbs.spec import ANY_CODE, NEEDLESS
 from scenarios.workload.base import Submission
 from scenarios.workload.script import Script
 
@@ -96,27 +97,25 @@ def _debited_account(step: Submission) -> str:
 
 
 def _overtaking_payment(requests: Requests, table: SettlementTable) -> HeldBack | None:
-    """The first payment or purchase by the target of a freeze, ban or restriction that was planned
-    after that order, but settled before it. None in a compared run, which measures what escaped."""
+    """The first business that an order would have stopped, and that was planned after that order,
+    but settled before it. None in a compared run, which measures what escaped."""
     if table.baseline_liquidity is not None:
         return None
     for order in requests.planned:
-        if order.type not in ("FREEZE", "PARTY_BAR", "SERIES_RESTRICT") or not order.plan:
+        if order.type not in tx.RESTRAINTS or not order.plan or order.plan.is_move:
+            continue
+        body = body_of(order.plan)
+        is_meant = order.code != NEEDLESS and order.plan.expect_code in ("", OK, ANY_CODE)
+        if not (body and tx.restraint_of(body) and is_meant):
             continue
         if order.executed_us and not _was_delayed(order, requests, table):
             continue
-        body = body_of(order.plan)
-        target = getattr(body, "party", "") or table.owner(getattr(body, "account", ""))
+        lifted_us = _planned_end_us(order, body, requests)
         for row in table.rows:
             is_ahead = row.settled_us and row.settled_us < (order.executed_us or NEVER_US)
-            if not is_ahead or (row.plan.at_us or 0) <= order.due_us:
+            if not is_ahead or not order.due_us < (row.plan.at_us or 0) <= lifted_us:
                 continue
-            if isinstance(body, SeriesRestrict):
-                party = _bound_buyer(body, order.plan.party, row, table)
-            else:
-                has_paid = any(table.owner(row.sides(it)[0]) == target for it in row.amounts)
-                party = target if has_paid else ""
-            if party:
+            if party := stopped_party(order, body, row, table):
                 return HeldBack(
                     party=party,
                     type="",
@@ -130,21 +129,18 @@ def _overtaking_payment(requests: Requests, table: SettlementTable) -> HeldBack 
     return None
 
 
-def _bound_buyer(order: SeriesRestrict, issuer: str, row: Movement, table: SettlementTable) -> str:
-    """A party that got the series in a row, and that a limit of the order binds; else empty."""
-    for account in row.amounts:
-        leg = row.delivery(account)
-        buyer = table.parties.get(table.owner(leg.target)) if leg else None
-        if not (leg and buyer) or leg.asset != order.series or table.owner(leg.source) == buyer.id:
+def _planned_end_us(order: RequestRow, body: tx.Body, requests: Requests) -> int:
+    """When the plan first undoes an order, by a step that repeats all the fields they share."""
+    for step in requests.planned:
+        if step.type != tx.RESTRAINTS[order.type].lifted_by or step.due_us <= order.due_us:
             continue
-        limits = []
-        if issuer in table.parties and buyer.country != table.parties[issuer].country:
-            limits.append(order.max_abroad_e4)
-        if buyer.role == "investor":
-            limits += order.max_share_e4, order.max_investors
-        if any(isinstance(limit, int) for limit in limits):
-            return buyer.id
-    return ""
+        lifting = body_of(step.plan) if step.plan else None
+        if lifting is None or tx.restraint_of(lifting) or step.code not in ("", OK):
+            continue
+        shared = set(body.__struct_fields__).intersection(lifting.__struct_fields__) - {"state"}
+        if all(getattr(body, field) == getattr(lifting, field) for field in shared):
+            return step.due_us
+    return NEVER_US
 
 
 def is_expected(step: RequestRow, row: Movement) -> bool:
@@ -160,7 +156,7 @@ def waits_for_orders(
     """Yield each step that was held for another party's delayed order, and was then blocked by it,
     together with that order and the blocked row. Such a step had no chance to escape."""
     steps = requests.planned
-    orders = [it for it in steps if it.type in ORDER_NOUNS and _was_delayed(it, requests, table)]
+    orders = [it for it in steps if it.type in tx.RESTRAINTS and _was_delayed(it, requests, table)]
     if not orders:
         return
     # A step names only the last one that it waited for, which may just share an order's round.

@@ -17,10 +17,12 @@ from chainsim.results.values.money.obligations import BREACHES, Comparison, Dead
 from chainsim.results.values.money.orders import AuthorityOrder
 from chainsim.results.values.money.valuation import Valuation
 from consensus.types import Digest
-from nodes.ledger.values.codes import E_ABROAD, E_CAP, E_HOLDERS
+from nodes.ledger.values.codes import E_CAP
+from nodes.ledger.values.records import LIMITS
 
 _EMPTY: Final[Mapping[str, Any]] = MappingProxyType({})
 """A default that all movements share, since a run may have a million."""
+_OF_WHOLE_SERIES: Final = (E_CAP, *(limit.code for limit in LIMITS.values() if limit.is_joint))
 
 
 class Leg(NamedTuple):
@@ -212,7 +214,7 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         ending, attempt = self.ending, self.plan.attempt
         has_own_reason = ending and (not self.is_owed or ending.kind in ("lapsed", "overruled"))
         codes = ending and ending.code, attempt and not has_own_reason and attempt.code
-        return creditor if any(code in (E_CAP, E_ABROAD, E_HOLDERS) for code in codes) else debtor
+        return creditor if any(code in _OF_WHOLE_SERIES for code in codes) else debtor
 
     def accounts(self, account: str) -> tuple[str, str]:
         """(source, target) of a row's value. A refund only releases the holder's own cash."""

@@ -52,7 +52,7 @@ from chainsim.support.text.amounts import tokens_of, unit_of
 from chainsim.support.text.moments import clock_of
 from consensus.lazy import lazy
 from consensus.types import Digest
-from nodes.ledger.values.records import Account, BalanceKey, Party
+from nodes.ledger.values.records import Account, BalanceKey, Party, Rules
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario, is_cut
 from scenarios.workload import Submission
@@ -77,6 +77,12 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     restrictions_us: Mapping[str, Sequence[int]] = {}
     """By series: when its limits on holders were changed."""
     parties: Mapping[str, Party] = {}
+    first_keys: Mapping[str, bytes] = {}
+    """The public key that each party of the genesis has there."""
+    rules: Mapping[str, Rules] = {}
+    """The compliance rules of each series."""
+    suspended_deals_settle: bool = False
+    """Whether the deals of an exchange still settle after its suspension."""
     currencies: Sequence[str] = ()
     units: Mapping[str, str] = {}
     """For each series: the currency of its face value, or a commodity's unit."""
@@ -258,6 +264,9 @@ class SettlementLog:
             planned_accounts=blocking.planned_accounts,
             restrictions_us=dict(blocking.restrictions_us),
             parties=books.parties,
+            first_keys={party.id: party.public_key for party in books.genesis.parties},
+            rules={id_: security.terms.rules for id_, security in books.securities.items()},
+            suspended_deals_settle=books.genesis.policies.suspended_settlement == "settle",
             currencies=books.genesis.currencies,
             units={id_: unit_of(security.terms) for id_, security in books.securities.items()},
             decimals=dict(tokens_of(books.genesis)),

@@ -3,29 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Final
 
 import msgspec
 from msgspec.structs import replace
 
-ORDER_NOUNS: Final = {
-    "FREEZE": "freeze",
-    "FORCED_TRANSFER": "seizure",
-    "PARTY_BAR": "market ban",
-    "LICENCE_SET": "licence decision",
-    "CLAIM_REVOKE": "claim revocation",
-    "KEY_RECOVER": "key replacement",
-    "PAUSE": "pause",
-    "SERIES_RESTRICT": "restriction",
-}
-"""The types of transaction that can stop another party's settlement."""
+from nodes.ledger import transactions as tx
 
 
 class AuthorityOrder(msgspec.Struct, frozen=True):
     """An order that the ledger has executed."""
 
     type: str
-    """A key of ``ORDER_NOUNS``."""
+    """A key of ``RESTRAINTS`` in ``nodes.ledger.transactions``."""
     authority: str
     reference: str = ""
     """Empty if the order has none, or if this value stands for several orders. That of a
@@ -37,7 +26,7 @@ class AuthorityOrder(msgspec.Struct, frozen=True):
         return replace(self, reference="")
 
     def __str__(self) -> str:
-        noun = ORDER_NOUNS[self.type]
+        noun = tx.NOUNS[self.type]
         words = f"a {noun} that {self.authority} ordered"
         return words if self.reference in ("", noun) else f"{words} ({self.reference})"
 

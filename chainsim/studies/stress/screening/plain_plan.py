@@ -12,18 +12,10 @@ from chainsim.results.tables.requests.table import Requests
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.plain_payments import PlainPayment
 from nodes.ledger.queues.payment_lines import Holding
-from nodes.ledger.transactions import TRANSFERS, PaymentQueue, decode
+from nodes.ledger.transactions import PaymentQueue, decode, types_with
 from nodes.ledger.values.codes import E_CAP, E_DEADLINE, OK
 
-HARMLESS_TYPES: Final = frozenset({
-    "ASSET_REGISTER", "AUCTION_ALLOT", "AUCTION_CLOSE", "AUCTION_OPEN", "AUCTION_SETTLE", "BID",
-    "BID_COMMIT", "BID_REVEAL", "CASH_BURN", "CASH_MINT", "COLLATERAL_SET", "COUPON_DECLARE",
-    "COUPON_PAY", "CREDIT_DRAW", "CREDIT_REPAY", "DAY_OPEN", "DVP_ACCEPT", "DVP_CANCEL",
-    "DVP_MATCH", "DVP_PROPOSE", "DVP_SETTLE", "FX_FIX", "NOOP", "OFFER_CLOSE", "OFFER_OPEN",
-    "OFFER_SETTLE", "PRICE_FIX", "RATE_FIX", "REDEEM", "SERIES_DEFINE", "SUBSCRIBE", "TENDER",
-    *TRANSFERS,
-})  # fmt: skip
-"""The types that affect a payment only through balances and the length of the queue."""
+HARMLESS_TYPES: Final = types_with("neutral")
 
 
 class PlannedPayment(PlainPayment, frozen=True, gc=False):

@@ -22,7 +22,7 @@ from chainsim.studies.stress.screening.estimates import Undisturbed
 from chainsim.studies.stress.search.queue_run import Move, QueueRun, SketchedPayment, SketchedStep
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.queues.payment_lines import Holding
-from nodes.ledger.transactions import PaymentQueue
+from nodes.ledger.transactions import PaymentQueue, types_with
 from nodes.ledger.values.codes import E_CAP, OK
 from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.order import body_of
@@ -41,7 +41,7 @@ MAX_BLOCKS: Final = 20_000
 block therefore has several steps, and the queue is searched only at its end."""
 _CREDIT: Final = ("CREDIT_DRAW", "CREDIT_REPAY")
 """The receipts that move cash, but settle no business."""
-_MODELLED: Final = ("PAYMENT_QUEUE", "DAY_OPEN", "FX_FIX", "NOOP")
+_MODELLED: Final = types_with("routine") | {"PAYMENT_QUEUE"}
 """The steps that a sketch carries out itself, or that move no money. It only replays the others."""
 
 

@@ -15,7 +15,6 @@ from collections.abc import Iterable, Iterator
 from itertools import chain
 from typing import Final
 
-from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.checks.money.books import Books
@@ -25,31 +24,15 @@ from chainsim.checks.results import body_in
 from chainsim.results.tables.settlements.movement import Leg, Movement
 from chainsim.results.tables.settlements.rows.deals import leg_of
 from chainsim.results.tables.settlements.rows.requested import changes_custodian, row_of
-from chainsim.results.values.money.orders import ORDER_NOUNS, AuthorityOrder
+from chainsim.results.values.money.orders import AuthorityOrder
 from consensus.messages import Request
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.claims import APPROVAL, IDENTITY
 from nodes.ledger.values import codes
 from nodes.ledger.values.receipts import Receipt
-from nodes.ledger.values.records import Account
+from nodes.ledger.values.records import LIMITS, LOST_LICENCES, Account, Rules
 from scenarios.workload import Submission
-
-_REFUSALS: Final = {
-    "FREEZE": (codes.E_FROZEN, codes.E_FUNDS, codes.E_FREE_BAL),
-    "FORCED_TRANSFER": (codes.E_FUNDS, codes.E_FREE_BAL),
-    "PARTY_BAR": (codes.E_UNVERIFIED,),
-    "LICENCE_SET": (codes.E_LICENCE,),
-    "CLAIM_REVOKE": (codes.E_UNVERIFIED, codes.E_TOPIC),
-    "PAUSE": (codes.E_PAUSED,),
-}
-"""The codes with which each type of order makes the ledger refuse a movement."""
-_LIMIT_CODES: Final = {
-    "max_abroad_e4": codes.E_ABROAD,
-    "max_share_e4": codes.E_MAXBAL,
-    "max_investors": codes.E_HOLDERS,
-    "hold_days": codes.E_LOCKED,
-}
 
 
 class Blocking:
@@ -67,6 +50,8 @@ class Blocking:
         """The parties of genesis whose original key, which their client has, is replaced."""
         self._revoked: Final[dict[tuple[str, str, str], AuthorityOrder]] = {}
         """The latest revocation by (subject, topic, scope), unless the claim was made again."""
+        self._minting_bans: Final[dict[tuple[str, str], AuthorityOrder]] = {}
+        """The latest revocation of a minter's authority, by party and currency, unless renewed."""
         self._limits: Final = defaultdict[str, dict[str, AuthorityOrder]](dict)
         """By series and code of refusal: the order that has set a limit which is in force."""
         self.restrictions_us: Final = defaultdict[str, list[int]](list)
@@ -100,10 +85,13 @@ class Blocking:
         if receipt.code == codes.OK:
             if receipt.type == "SERIES_RESTRICT":
                 self._note_limits(receipt, body_in(request), at_us)
-            elif receipt.type in ORDER_NOUNS:
+            elif receipt.type in tx.RESTRAINTS:
                 self._note_order(receipt, body_in(request))
             elif receipt.type == "CLAIM_ADD" and isinstance(claim := body_in(request), tx.ClaimAdd):
                 self._revoked.pop((claim.subject, claim.topic, claim.scope), None)
+            elif receipt.type == "MINTER_AUTHORISE":
+                if isinstance(grant := body_in(request), tx.MinterAuthorise):
+                    self._minting_bans.pop((grant.party, grant.limit.asset), None)
             elif receipt.type == "DVP_MATCH":
                 self._matches.add(request.digest)
             if receipt.type in ("FREEZE", "UNFREEZE"):
@@ -121,6 +109,8 @@ class Blocking:
             self._seized[target, body.amount.asset] += body.amount.amount
         elif isinstance(body, tx.ClaimRevoke):
             self._revoked[body.subject, body.topic, body.scope] = order
+        elif isinstance(body, tx.MinterRevoke):
+            self._minting_bans[target, body.currency] = order
         elif isinstance(body, tx.KeyRecover):
             self._lockouts.pop(target, None)
             parties = self._books.genesis.parties
@@ -133,12 +123,13 @@ class Blocking:
             return
         self.restrictions_us[body.series].append(at_us)
         orders = self._limits[body.series]
-        for field, code in _LIMIT_CODES.items():
-            value = getattr(body, field)
+        for field, value in body.changes.items():
             if value is None:
-                orders.pop(code, None)
-            elif value is not UNSET:
-                orders[code] = AuthorityOrder(receipt.type, receipt.client, body.series)
+                orders.pop(LIMITS[field].code, None)
+            else:
+                orders[LIMITS[field].code] = AuthorityOrder(
+                    receipt.type, receipt.client, body.series
+                )
 
     def _note_freezes(self, at_us: int) -> None:
         in_part = {id_: orders for (id_, _), orders in self._books.orders.items() if orders}
@@ -161,7 +152,10 @@ class Blocking:
             legs = [Leg(body.cash_account, body.securities_account, self._series_of(body), 0)]
         elif row := row_of(self._books, body, 0):
             legs = [leg for account in row.amounts for leg in row.legs(account)]
-        if order := self._order_against(legs, receipt.code):
+        order = self._order_against(legs, receipt.code)
+        if isinstance(body, tx.CashMint) and receipt.code in tx.RESTRAINTS["MINTER_REVOKE"].codes:
+            order = self._minting_bans.get((receipt.client, body.amount.asset))
+        if order:
             self._refused[key] = order
 
     def _series_of(self, bid: tx.Bid | tx.BidReveal | tx.Subscribe) -> str:
@@ -230,7 +224,7 @@ class Blocking:
             planned = self.planned_accounts.keys() & {leg.source, leg.target}
             is_hidden = not self._books.accounts.keys() >= planned
             for order in (*self._on_funds(leg), *self._on_parties(leg), *self._on_claims(leg)):
-                if order and (is_hidden or not code or code in _REFUSALS[order.type]):
+                if order and (is_hidden or not code or code in tx.RESTRAINTS[order.type].codes):
                     return order
             if order := self._limit_on(leg, code):
                 return order
@@ -287,7 +281,7 @@ class Blocking:
             if account.owner in books.barred:
                 yield self._latest.get(("PARTY_BAR", account.owner))
             firm = books.keeper_of(account)
-            if firm and firm.licence in ("SUSPENDED", "REVOKED", "LAPSED"):
+            if firm and firm.licence in LOST_LICENCES:
                 yield self._latest.get(("LICENCE_SET", firm.id))
         if books.paused_since_us is not None:
             yield self._latest.get(("PAUSE", ""))
@@ -296,14 +290,23 @@ class Blocking:
         """The revocations of claims that a leg needs, and that no other issuer has made."""
         books = self._books
         source, target = self._account(leg.source), self._account(leg.target)
-        owners = (account.owner for account in (source, target) if account)
-        needed = [(owner, IDENTITY, "") for owner in owners if not books.party(owner).verified]
-        if security := books.securities.get(leg.asset):
-            rules = security.terms.rules
-            if target:
-                needed += [(target.owner, topic, "") for topic in rules.topics]
-            if source and rules.approval and leg.amount:  # a bid needs none
-                needed.append((source.owner, APPROVAL, leg.asset))
-        for claim in needed:
-            if claim in self._revoked and not valid_claims(books, *claim):
+        giver, taker = (account.owner if account else "" for account in (source, target))
+        security = books.securities.get(leg.asset)
+        for claim in claims_needed(giver, taker, leg, security.terms.rules if security else None):
+            owner, topic, _ = claim
+            if claim not in self._revoked or (topic == IDENTITY and books.party(owner).verified):
+                continue
+            if not valid_claims(books, *claim):
                 yield self._revoked[claim]
+
+
+def claims_needed(
+    giver: str, taker: str, leg: Leg, rules: Rules | None
+) -> list[tuple[str, str, str]]:
+    """(subject, topic, scope) of the claims that a leg between two owners needs."""
+    needed = [(giver, IDENTITY, ""), (taker, IDENTITY, "")]
+    if rules:
+        needed += [(taker, topic, "") for topic in rules.topics]
+        if rules.approval and leg.amount:  # a bid needs none
+            needed.append((giver, APPROVAL, leg.asset))
+    return needed
