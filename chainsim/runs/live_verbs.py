@@ -85,10 +85,10 @@ class LiveVerbs:
 
     def warning(self, verb: Verb) -> str:
         """A doubt about the price or the side effects of a ``plain`` verb; empty without any."""
-        if verb.restrict and verb.at is not None:
+        if VERBS[verb.kind].may_upgrade and verb.at is not None:
             later = {step.type for step in self._simulation.plan if step.at_us >= verb.at}
             version = self.planner.governance.rules_before(verb.at)
-            return upgrade_warning(version, VERBS[verb.kind].rules_needed, later)
+            return upgrade_warning(version, VERBS[verb.kind].oldest_rules, later)
         return price_warning(self.planner.names, verb)
 
     def add(self, verb: Verb, on_done: Callable[[VerbOutcome], None] | None = None) -> SentVerb:

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 import msgspec
 
 from nodes.ledger import transactions as tx
-from scenarios.verbs.spec import OWN_FIELDS, Verb, VerbError
+from nodes.ledger.versions import RULES_V1
+from scenarios.verbs.spec import OWN_FIELDS, Verb, VerbError, placeholder_of
 
 if TYPE_CHECKING:
     from scenarios.verbs.cash_accounts import CashAccounts
@@ -21,8 +22,8 @@ if TYPE_CHECKING:
 Subject = Literal["AMOUNT", "PARTY", "EXCHANGE", "NAME", "CANDIDATE", "VALIDATOR", "SERIES"]
 """The kind of a verb's argument, as the prompt's help names it. ``PARTY`` includes accounts."""
 
-_AMOUNT_FIELDS: Final = ("for_",)
-"""The fields, apart from a subject, that are amounts."""
+_RESOLVED_FIELDS: Final = ("from_", "to", "for_", "pay_from", "proceeds_to", "by", "reference")
+"""The fields that have several spellings, or that select the verb which a repetition repeats."""
 
 
 class Planning(NamedTuple):
@@ -88,12 +89,33 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def amount_fields(self) -> tuple[str, ...]:
         """The fields of ``Verb`` whose values are amounts, for this verb."""
-        others = tuple(field for field in self.fields if field in _AMOUNT_FIELDS)
+        others = tuple(field for field in self.fields if placeholder_of(field) == "AMOUNT")
         return (self.name, *others) if self.subject == "AMOUNT" else others
 
     @property
     def rules_needed(self) -> int:
         return max(sent.body.SINCE for sent in self.transactions)
+
+    @property
+    def oldest_rules(self) -> int:
+        """The first rules version under which the verb can do anything."""
+        return min(sent.body.SINCE for sent in self.transactions)
+
+    @property
+    def may_upgrade(self) -> bool:
+        """Whether the verb first upgrades the rules, if it is added to an older running chain."""
+        return self.oldest_rules > RULES_V1
+
+    @property
+    def restrains_series(self) -> bool:
+        """Whether the verb is an order on the series that it names, and so keeps its place among
+        the verbs that move that series."""
+        return self.subject == "SERIES" and any(sent.body.RESTRAINT for sent in self.transactions)
+
+    @property
+    def terms(self) -> tuple[str, ...]:
+        """The fields that a repetition must state with equal values."""
+        return tuple(field for field in self.fields if field not in _RESOLVED_FIELDS)
 
     @property
     def is_payment(self) -> bool:

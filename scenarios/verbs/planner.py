@@ -108,6 +108,7 @@ class Planner:
         id_ = f"{verb.kind}-{self._counts[verb.kind] + 1}"
         owner = kind.owner(self._planning, verb)
         planned = PlannedVerb(id_, verb, owner, verb.wait, kind.is_governance, kind.is_payment)
+        planned = replace(planned, restrains_series=kind.restrains_series)
         first = self._referenced.get((planned.owner, verb.reference or ""))
         if first is None or (first.verb.is_payment and planned.is_payment):
             expansion = self._expanded(planned, at_us)  # The ledger itself compares two payments.
@@ -163,7 +164,7 @@ class Planner:
             timed[0] = replace(timed[0], body=proposal, priced_on=day)
         if self.names.joins_us:
             planned = replace(planned, newcomers=self._newcomers(verb, timed))
-        if planned.is_governance or verb.restrict:  # which may upgrade the rules
+        if planned.is_governance or VERBS[verb.kind].may_upgrade:
             self.governance.on_planned(verb, timed, at_us)
         for part in timed:
             self.cash_accounts.note(PlannedChange(at_us, part.sender, part.body))
@@ -173,7 +174,23 @@ class Planner:
         kind = VERBS[verb.kind]
         if kind.is_governance:
             self.governance.check_names(verb)
-        return kind.parts(self._planning, Request(verb, id_, at_us))
+        parts = kind.parts(self._planning, Request(verb, id_, at_us))
+        version, first_version = (
+            kind.oldest_rules,
+            self._planning.surroundings.genesis.rules_version,
+        )
+        if first_version >= version:
+            return parts
+        if verb.typed:
+            # The chain has begun, so its genesis can't change. An earlier upgrade may fail, so
+            # every such verb plans one, and the dispatcher drops it if it is needless.
+            return [self.governance.upgrade(version, parts[0].sender, at_us), *parts]
+        if self.governance.rules_before(at_us) < version:
+            problem = f"{kind.name} needs rules version {version}"
+            pinned = f"genesis.rules_version is {first_version}"
+            remedy = "remove that setting, or send RULES_UPGRADE before this step"
+            raise VerbError(kind.name, f"{problem}, but {pinned}; {remedy}")
+        return parts
 
     # References
 
@@ -190,19 +207,20 @@ class Planner:
 
     def _terms(self, verb: Verb) -> tuple[object, ...]:
         """The business of a verb, however its amounts and accounts are spelt."""
-        names = self.names
-        if verb.restrict:
-            return verb.kind, verb.subject, verb.limits
-        if VERBS[verb.kind].subject != "AMOUNT":
+        names, kind = self.names, VERBS[verb.kind]
+        stated = tuple(getattr(verb, field) for field in kind.terms)
+        if kind.subject == "SERIES":
+            return verb.kind, verb.subject, stated
+        if kind.subject != "AMOUNT":
             names.owner(verb.subject, verb.kind)  # An unknown name is an error, and no conflict.
-            return verb.kind, verb.subject
+            return verb.kind, verb.subject, stated
         money = names.money(verb.subject, verb.kind)
         source = verb.from_ and names.account(verb.from_, money.asset, "from").id
         target = verb.to and names.account(verb.to, money.asset, "to").id
         cash = verb.for_ and names.money(verb.for_, "for")
         payer = self.cash_accounts.stated(verb, "to")
         payee = self.cash_accounts.stated(verb, "from")
-        return verb.kind, money, source, target, cash, payer, payee, verb.price, verb.rate
+        return verb.kind, money, source, target, cash, payer, payee, stated
 
     # Order and times
 
@@ -221,7 +239,8 @@ class Planner:
         """The newcomers that a verb needs. Raises ``VerbError`` if one of them can't take part."""
         joins_us = self.names.joins_us
         signers = [part.sender for part in expanded]
-        if not (verb.is_about_seat or verb.restrict):  # whose co-signers are only candidates
+        # The co-signers of a vote on a seat or on an upgrade are only candidates.
+        if not (verb.is_about_seat or VERBS[verb.kind].may_upgrade):
             signers += (party for part in expanded for party in part.cosigners)
         needed = dict.fromkeys(it for it in (*self._parties(verb), *signers) if it in joins_us)
         if isinstance(first := expanded[0].body, tx.PartyRegister):
@@ -239,8 +258,9 @@ class Planner:
         return self.names.series[body.series].metal if isinstance(body, tx.CommodityMint) else ""
 
     def _series(self, verb: Verb) -> str:
-        if VERBS[verb.kind].subject != "AMOUNT":
-            return verb.restrict or ""
+        subject = VERBS[verb.kind].subject
+        if subject != "AMOUNT":
+            return verb.subject if subject == "SERIES" else ""
         asset = self.names.money(verb.subject, verb.kind).asset
         return asset if asset in self.names.series else ""
 

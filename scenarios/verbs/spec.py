@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final, Literal, NamedTuple
+from functools import cache
+from typing import Annotated, Final, Literal, NamedTuple, get_args, get_origin, get_type_hints
 
 import msgspec
 
@@ -43,6 +44,20 @@ no-objection certificate. It is ``withdrawn``, for both verbs, if an ``expel`` h
 Country = Annotated[
     str, msgspec.Meta(pattern="^[A-Z]{2}$", description='two capital letters, like "AE"')
 ]
+
+
+class Placeholder(NamedTuple):
+    """In the annotation of a field: the word for its value in the prompt's help, which also selects
+    the completions. A field without one has its own name in capitals."""
+
+    word: str
+
+
+_Party = Annotated[str, Placeholder("PARTY")]
+_Account = Annotated[str, Placeholder("ACCOUNT")]
+_Share = Annotated[ShareLimit, Placeholder("PERCENT|none")]
+_NUMBER_OR_NONE: Final = Placeholder("NUMBER|none")
+_Investors = Annotated[int, msgspec.Meta(ge=0, le=MAX_INVESTORS)]
 
 
 class VerbError(ValueError):
@@ -92,16 +107,16 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     """The party, observer or new name that becomes a validator."""
     expel: str | None = None
     """The validator that loses its seat."""
-    from_: str | None = None
+    from_: _Party | None = None
     """The party or account that gives the amount."""
-    to: str | None = None
+    to: _Party | None = None
     """The party or account that gets the amount."""
-    for_: str | None = None
+    for_: Annotated[str, Placeholder("AMOUNT")] | None = None
     """The cash that the buyer of a sale pays in all. Left out: the series' price, or else
     the face value of debt, with accrued interest."""
-    pay_from: str | None = None
+    pay_from: _Account | None = None
     """The buyer's account that pays for a sale, or for an issue of debt."""
-    proceeds_to: str | None = None
+    proceeds_to: _Account | None = None
     """The seller's account that gets the cash of a sale."""
     price: Price | None = None
     """The clean price per 100 at which debt is issued. For a commodity, the value of one unit in
@@ -109,17 +124,15 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     or else the face value of debt."""
     rate: Percent | None = None
     """In place of ``price``, for a series that is bid in yields or coupon rates."""
-    max_abroad: ShareLimit | None = None
+    max_abroad: _Share | None = None
     """The percentage that owners abroad may hold, or ``none``."""
-    max_share: ShareLimit | None = None
+    max_share: _Share | None = None
     """The percentage that one investor may hold, or ``none``. Banks and exchanges are exempt."""
-    max_investors: Annotated[int, msgspec.Meta(ge=0, le=MAX_INVESTORS)] | Literal["none"] | None = (
-        None
-    )
+    max_investors: Annotated[_Investors | Literal["none"], _NUMBER_OR_NONE] | None = None
     """The maximum number of investors."""
-    hold_days: HoldDays | Literal["none"] | None = None
+    hold_days: Annotated[HoldDays | Literal["none"], _NUMBER_OR_NONE] | None = None
     """The calendar days before an investor may resell, from 1 to 3,660: ``30`` or ``"30d"``."""
-    by: str | None = None
+    by: _Party | None = None
     """The authority, custodian or validator that acts. Left out: the first that may."""
     as_: str | None = None
     """The role of a new party (left out: ``investor``), or a licence: ``noc`` or ``full``."""
@@ -127,9 +140,9 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     """The country of a new party. Left out: ``genesis.country``, or else unknown."""
     city: str | None = None
     """The city of a new client or node."""
-    reference: Reference | None = None
+    reference: Annotated[Reference, Placeholder("TEXT")] | None = None
     """The idempotency key of the verb: a repetition has the first outcome, and does nothing."""
-    travel_data: Annotated[str, msgspec.Meta(min_length=1)] | None = None
+    travel_data: Annotated[str, msgspec.Meta(min_length=1), Placeholder("TEXT")] | None = None
     """The payer's and payee's details, which the travel rule requires for a large payment between
     exchanges. Only their SHA-256 hash goes on the ledger, so include a salt."""
     at_once: bool | None = None
@@ -185,6 +198,28 @@ VERB_NAMES: Final = _FIELDS[_FIELDS.index("at") + 1 : _FIELDS.index("from_")]
 _SHARED_FIELDS: Final = ("at", "at_once", "expect_code", "wait", "typed", "origin", "via")
 OWN_FIELDS: Final = tuple(field for field in _FIELDS if field not in VERB_NAMES + _SHARED_FIELDS)
 """The fields that a verb has only if it declares them."""
+FIELD_OF_KEY: Final = dict(zip(Verb.__struct_encode_fields__, _FIELDS, strict=True))
+"""The field of ``Verb`` for each key that a file or the prompt uses, such as ``from``."""
+
+
+@cache
+def _annotation(field: str) -> tuple[object, ...]:
+    """The type of a field of ``Verb`` that is given, followed by its metadata."""
+    given = get_args(get_type_hints(Verb, include_extras=True)[field])[0]
+    return get_args(given) if get_origin(given) is Annotated else (given,)
+
+
+def placeholder_of(field: str) -> str:
+    """The word that stands for the value of a field of ``Verb``."""
+    words = (part.word for part in _annotation(field) if isinstance(part, Placeholder))
+    return next(words, field.upper())
+
+
+def is_text(field: str) -> bool:
+    """Whether a field of ``Verb`` takes typed words as they are, even if they are digits."""
+    type_, *metadata = _annotation(field)
+    has_unit = any(isinstance(part, msgspec.Meta) and part.extra for part in metadata)
+    return type_ is str and not has_unit
 
 
 class Need(NamedTuple):
@@ -286,3 +321,5 @@ class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):
     """The earlier verb that has its reference. If there is one, this verb sends nothing."""
     is_conflict: bool = False
     """Whether that verb does other business, so that this one is no repetition of it."""
+    restrains_series: bool = False
+    """As its ``VerbKind`` declares."""

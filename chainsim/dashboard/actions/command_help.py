@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import msgspec
 
 from chainsim.dashboard.actions.command_syntax import COMMANDS, command_named, split_commands
@@ -18,17 +16,8 @@ from scenarios.support.short_lists import capped
 from scenarios.syntax.typed_line import split_line
 from scenarios.verbs.declaration import VerbKind
 from scenarios.verbs.names import Names
-from scenarios.verbs.spec import NEW_ROLES
+from scenarios.verbs.spec import FIELD_OF_KEY, NEW_ROLES, placeholder_of
 from scenarios.verbs.table import VERBS
-
-_PLACEHOLDERS: Final = {
-    **dict.fromkeys(("from", "to", "by"), "PARTY"),
-    **dict.fromkeys(("pay_from", "proceeds_to"), "ACCOUNT"),
-    **dict.fromkeys(("reference", "travel_data"), "TEXT"),
-    **dict.fromkeys(("max_abroad", "max_share"), "PERCENT|none"),
-    **dict.fromkeys(("max_investors", "hold_days"), "NUMBER|none"),
-}
-"""The word that stands for a field's value in the form of a verb, unless it is the field's name."""
 
 
 def _placeholder(verb: VerbKind, key: str) -> str:
@@ -36,9 +25,7 @@ def _placeholder(verb: VerbKind, key: str) -> str:
         return verb.subject
     if key == "as":
         return verb.as_placeholder
-    if f"{key}_" in verb.amount_fields:
-        return "AMOUNT"
-    return _PLACEHOLDERS.get(key, key.upper())
+    return placeholder_of(FIELD_OF_KEY[key])
 
 
 def _values(run: LiveRun) -> dict[str, list[str]]:

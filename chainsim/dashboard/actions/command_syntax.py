@@ -7,7 +7,6 @@ from typing import Any, Final
 
 from chainsim.support.exit_codes import Refused
 from nodes.byzantine import BEHAVIOURS
-from nodes.ledger.values.records import LIMITS_BY_NAME
 from scenarios.converting.stage import FAMILIES
 from scenarios.errors import by_group, quoted, typing_hint
 from scenarios.faults import FAULTS
@@ -16,7 +15,7 @@ from scenarios.syntax.conversion import Converter
 from scenarios.syntax.field_remedies import for_kind
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.typed_line import split_line, unquoted
-from scenarios.verbs.spec import OWN_FIELDS, Verb
+from scenarios.verbs.spec import FIELD_OF_KEY, OWN_FIELDS, Verb, is_text
 from scenarios.verbs.table import BUSINESS, GOVERNANCE
 
 _GROUPS: Final = {
@@ -80,8 +79,8 @@ def read_verb(kind: str, words: list[str]) -> Verb:
     for field, value in table.items():
         if not value:
             raise Refused(f"expected one value after `{field}`")
-    for field in table.keys() & {"price", *LIMITS_BY_NAME}:
-        table[field] = parse_value(table[field])
+        if not is_text(FIELD_OF_KEY[field]):
+            table[field] = parse_value(value)
     return verb_from(table)
 
 

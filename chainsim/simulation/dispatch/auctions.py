@@ -30,7 +30,7 @@ class Auctions:
     def on_due(self, step: DispatchStep) -> None:
         if step.plan.type in BIDS or step.plan.type == "AUCTION_CLOSE":
             body = step.intended_body()
-            if isinstance(body, tx.Bid | tx.BidCommit | tx.BidReveal | tx.AuctionClose):
+            if isinstance(body, tx.AuctionBid | tx.AuctionClose):
                 self._steps[body.auction].append((step, body))
 
     def operation(self, step: DispatchStep) -> bytes:
@@ -51,7 +51,7 @@ class Auctions:
         for step, body in self._steps[stated.auction]:
             if isinstance(body, tx.AuctionClose) and step.code == OK:
                 planned.close = body
-            elif isinstance(body, tx.Bid | tx.BidCommit | tx.BidReveal):
+            elif isinstance(body, tx.AuctionBid):
                 name, wait_us = (step.plan.party, body.reference), step.ended_us - step.plan.at_us
                 is_swallowed = bool(step.code) and not step.executed_us
                 if step.state != "done" or is_swallowed or wait_us > self._answer_us:

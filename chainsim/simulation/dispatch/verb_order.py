@@ -78,7 +78,7 @@ class VerbOrder:
         # A verb that has begun takes no new turn, or two verbs could wait for each other.
         is_first_step = step is run.steps[0]
         earlier: dict[VerbRun, DispatchStep] = {}
-        if verb.spec.restrict:
+        if verb.restrains_series:
             restrictions[run] = step
             # The last change must prevail, even among those that otherwise wait for nothing.
             for other, last in takewhile(lambda item: item[0] is not run, restrictions.items()):

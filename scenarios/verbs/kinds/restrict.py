@@ -12,8 +12,6 @@ from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind
 from scenarios.verbs.parts import Part
 from scenarios.verbs.spec import Verb, VerbError
 
-_VERSION: Final = tx.SeriesRestrict.SINCE
-
 
 def _issuer(planning: Planning, verb: Verb) -> str:
     names = planning.names
@@ -39,19 +37,7 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
     if isinstance(verb.hold_days, int) and not planning.surroundings.days.has_days:
         problem = "without business days, a holding period never ends"
         raise VerbError("hold_days", f'{problem}; add the workload {{ kind = "days" }}')
-    order = Part(sender, _body(verb), (planning.names.with_role("sbp"),))
-    if genesis.rules_version >= _VERSION:
-        return [order]
-    if verb.typed:
-        # The chain has begun, so its genesis can't change. An earlier upgrade may fail, so every
-        # such verb plans one, and the dispatcher drops it if it is needless.
-        return [planning.governance.upgrade(_VERSION, sender, request.at_us), order]
-    if planning.governance.rules_before(request.at_us) < _VERSION:
-        problem = f"restrict needs rules version {_VERSION}"
-        pinned = f"genesis.rules_version is {genesis.rules_version}"
-        remedy = "remove that setting, or send RULES_UPGRADE before this step"
-        raise VerbError("restrict", f"{problem}, but {pinned}; {remedy}")
-    return [order]
+    return [Part(sender, _body(verb), (planning.names.with_role("sbp"),))]
 
 
 def _body(verb: Verb) -> tx.SeriesRestrict:

@@ -90,6 +90,11 @@ def test_a_verb_keeps_its_quoted_text(typed: str, reference: str) -> None:
     assert (verb.reference, verb.from_, verb.to) == (reference, "a", "b")
 
 
+def test_a_typed_value_is_a_number_only_if_its_field_takes_one() -> None:
+    verb = read_verb("issue", split_line("1m USD BILL to 12 rate 8.5 reference 007"))
+    assert (verb.rate, verb.to, verb.reference) == (8.5, "12", "007")
+
+
 def test_a_fault_keeps_its_quoted_text() -> None:
     assert stated_table('crash node = "a / b" for 1s')["node"] == "a / b"
 

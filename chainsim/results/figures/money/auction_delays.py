@@ -49,7 +49,7 @@ class AuctionDelays:
                 if (delay_us := (row.executed_us or 0) - row.due_us) > late_us:
                     offer = ExtendedOffer(body.offer, series.get(body.offer, body.offer), delay_us)
                     self.extended_offers.append(offer)
-            elif isinstance(body, tx.Bid | tx.BidCommit | tx.BidReveal) and self._is_delayed(row):
+            elif isinstance(body, tx.AuctionBid) and self._is_delayed(row):
                 self._bids[body.auction].append((row, row.plan.party, str(body.reference)))
 
     def added_to(self, auction: Auction, id_: str) -> Auction:
