@@ -81,7 +81,8 @@ MOVED: Final = {
     **moved_into("simulation.faults", "idle interpreter orders selectors windows"),
     **moved_into("simulation.network", "flight transmission"),
     **moved_into("studies.planning", "capacity costs disk_use", source="runs"),
-    **moved_into("studies.planning", "setting_labels steady_load trades usage", source="runs"),
+    **moved_into("studies.planning", "setting_labels trades usage", source="runs"),
+    "runs.steady_load": "runs.joint_load",
     **moved_into("studies.planning", "variation", source="runs"),
     **moved_into("studies.planning.charts", "liquidity_chart variation_chart", source="report"),
     **moved_into("support", "event_loop exit_codes guard output_files standard_streams"),
@@ -213,6 +214,7 @@ MOVED: Final = {
     "stress_testing": "studies.stress",
     "studies.planning.bottleneck": "runs.bottleneck",
     "studies.planning.failover": "runs.failover",
+    "studies.planning.steady_load": "runs.joint_load",
     "studies.planning.utilisation": "runs.utilisation",
     "terminal": "report.terminal",
 }

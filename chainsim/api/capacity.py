@@ -10,9 +10,9 @@ from typing import Final
 
 from chainsim.api.results import Variation
 from chainsim.explore.sweep.executors import OnFallback, require_importable, workers
+from chainsim.runs.joint_load import LENGTHENING, MAX_REQUESTS
 from chainsim.studies.planning.capacity import Capacity as OneSeed
 from chainsim.studies.planning.capacity import CapacitySearch, Steps, Trial
-from chainsim.studies.planning.steady_load import LENGTHENING, MAX_REQUESTS
 from chainsim.studies.planning.variation import Limit, Point, RunRow, Search, measure, parse_limit
 from chainsim.studies.stress.runs import seeded
 from chainsim.support.exit_codes import ExitCode, Refused

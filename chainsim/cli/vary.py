@@ -27,7 +27,7 @@ from chainsim.cli.variation_output import show_conclusion, show_rows
 from chainsim.cli.variation_table import (
     search_columns,
 )
-from chainsim.studies.planning.steady_load import MAX_REQUESTS
+from chainsim.runs.joint_load import MAX_REQUESTS
 from chainsim.studies.planning.variation import Point, RunRow, grid
 from chainsim.studies.stress.confirmation import ScreenedRuns
 from chainsim.studies.stress.findings.analysis import Analysis

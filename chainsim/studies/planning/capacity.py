@@ -15,7 +15,7 @@ from typing import Final, TypeAlias, TypeVar
 import msgspec
 
 from chainsim.results.values.steady_load import Bottleneck
-from chainsim.studies.planning.steady_load import SteadyLoad, as_pure_load, steady_load
+from chainsim.runs.joint_load import SteadyLoad, as_pure_load, steady_load
 from chainsim.studies.planning.variation import Limit, Point, RunRow, Search
 from scenarios.schema import Scenario
 

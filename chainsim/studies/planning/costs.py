@@ -23,11 +23,11 @@ from chainsim.runs.baseline import for_expectations
 from chainsim.runs.bottleneck import identify
 from chainsim.runs.build import build
 from chainsim.runs.forecast import Watch
+from chainsim.runs.joint_load import SteadyLoad, steady_load
 from chainsim.runs.utilisation import Utilisation
 from chainsim.studies.planning.cost_figures import Costs, Idle, projected
 from chainsim.studies.planning.disk_use import NEVER_COMPACT, State, peak, stored_size
 from chainsim.studies.planning.horizon import ALWAYS_OPEN, YEAR_DAYS, Horizon
-from chainsim.studies.planning.steady_load import SteadyLoad, steady_load
 from chainsim.studies.planning.trades import Trades
 from chainsim.studies.planning.usage import Meter, Work
 from chainsim.trace.records import Executed

@@ -29,11 +29,11 @@ from chainsim.results.values.steady_load import Backlog, Bottleneck, ServedLoad
 from chainsim.results.values.summary import FaultLine
 from chainsim.runs.bottleneck import identify, with_bottlenecks
 from chainsim.runs.build import build
+from chainsim.runs.joint_load import SteadyLoad, steady_load
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.runs.users_errors import keeping_origin
 from chainsim.runs.utilisation import Utilisation
 from chainsim.studies.planning.money import Money, money_of
-from chainsim.studies.planning.steady_load import SteadyLoad, steady_load
 from chainsim.studies.planning.usage import Meter
 from chainsim.support.exit_codes import Refused
 from chainsim.support.stopping import abandonable, checkpoint

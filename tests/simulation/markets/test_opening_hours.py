@@ -16,11 +16,11 @@ from chainsim.report.wording.outcome.verdict import verdict
 from chainsim.results.values.summary import RunSummary
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
+from chainsim.runs.joint_load import steady_load
 from chainsim.runs.recorded import run_recorded, summarise
 from chainsim.studies.planning.cost_figures import Idle
 from chainsim.studies.planning.costs import Costs, Work, measure
 from chainsim.studies.planning.horizon import horizon_of
-from chainsim.studies.planning.steady_load import steady_load
 from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.openings import hours_of

@@ -3,8 +3,8 @@
 import pytest
 
 import chainsim
+from chainsim.runs.joint_load import steady_load
 from chainsim.studies.planning.capacity import CapacitySearch
-from chainsim.studies.planning.steady_load import steady_load
 from chainsim.studies.planning.variation import Search, measure, parse_limit
 from scenarios.loader import load_text
 from scenarios.plan.submissions import plan_of
