@@ -10,10 +10,9 @@ from typing import Final
 
 from chainsim.api.results import Variation
 from chainsim.explore.sweep.executors import OnFallback, require_importable, workers
-from chainsim.runs.joint_load import LENGTHENING, MAX_REQUESTS
 from chainsim.studies.planning.capacity import Capacity as OneSeed
 from chainsim.studies.planning.capacity import CapacitySearch, Steps, Trial
-from chainsim.studies.planning.variation import Limit, Point, RunRow, Search, measure, parse_limit
+from chainsim.studies.planning.variation import Limit, Point, Search, parse_limit
 from chainsim.studies.stress.runs import seeded
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.stopping import POLL_S, Abandoned, checkpoint, is_interrupted, time_limit
@@ -90,9 +89,9 @@ def search(
 
 def _finished(executor: Executor, searches: Sequence[Steps[OneSeed]]) -> Iterator[OneSeed]:
     """Runs all seeds' searches on ``executor``, and yields the result of each."""
-    running: dict[Future[RunRow], Steps[OneSeed]] = {}
+    running: dict[Future[object], Steps[OneSeed]] = {}
     for steps in searches:
-        running[executor.submit(measure, *next(steps))] = steps
+        running[executor.submit(next(steps))] = steps
     while running:
         while not wait(running, POLL_S, FIRST_COMPLETED).done:
             checkpoint()
@@ -104,7 +103,7 @@ def _finished(executor: Executor, searches: Sequence[Steps[OneSeed]]) -> Iterato
             yield end.value
         else:
             checkpoint()
-            running[executor.submit(measure, *task)] = steps
+            running[executor.submit(task)] = steps
 
 
 class Capacity(Variation):
@@ -157,9 +156,12 @@ class Capacity(Variation):
     def _conclusion(self) -> str:
         if self.passed is None:
             return f"{self.limit} doesn't hold even at {self.fails_at}"
+        value = self.passed.value
+        if self.passed.written_us and self.passed.row.load_us:
+            value += f" (confirmed for {long_duration(self.passed.row.load_us)})"
         if self.failed is None:
-            return f"{self.limit} still holds at {self.passed.value}"
-        holds = f"{self.limit} holds up to {self.path} = {self.passed.value}"
+            return f"{self.limit} still holds at {value}"
+        holds = f"{self.limit} holds up to {self.path} = {value}"
         return f"{holds}, and no longer at {self.fails_at}"
 
     def _bounds(self) -> str:
@@ -171,7 +173,7 @@ class Capacity(Variation):
     def _explained(self) -> Iterator[tuple[str, str]]:
         passed, failed = self.passed, self.failed
         if passed is not None:
-            margin = "; includes a margin of 2 %" if self.lowest.has_margin else ""
+            margin = "; includes a safety margin" if self.lowest.has_margin else ""
             yield f"at {passed.value}", _evidence(passed) + margin
         if failed is not None:
             yield f"at {failed.value}", self._reason(failed)
@@ -196,8 +198,8 @@ class Capacity(Variation):
         row, metric = trial.row, self.limit.metric
         if not row.works:
             reason = f"the verdict is {row.verdict}"
-        elif trial.failure == "backlog" and row.backlog is not None:
-            reason = f"the backlog grows by {per_second(max(0, row.backlog.growth_per_hour))}"
+        elif trial.failure == "backlog":
+            reason = "the network falls behind" if trial.is_behind else "latency has not settled"
         elif metric not in row.metrics:
             reason = f"the run did not measure {metric}"
         else:
@@ -224,9 +226,7 @@ def _evidence(trial: Trial) -> str:
         return "run as written: no workload has a rate to sustain"
     if written_us is None:
         return f"a burst of {long_duration(load_us)}; the network may not sustain it"
-    text = f"no growing backlog in {long_duration(load_us)} of load"
+    text = "the network keeps up"
     if load_us > written_us:
-        text += f", lengthened from {long_duration(written_us)}"
-    if load_us < LENGTHENING * written_us:
-        text += f" (lengthening stops at {MAX_REQUESTS:,} requests)"
+        text += f" with a load lengthened from {long_duration(written_us)}"
     return text

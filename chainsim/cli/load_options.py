@@ -25,6 +25,8 @@ LONG_RUN: Final = 10_000
 """The number of transactions from which a load is announced. They take about ten seconds."""
 _THOUSANDS: Final = re.compile(r"[0-9],0[0-9]")
 """Matches a number such as 3,000, whose second part can't be meant as a further rate."""
+_MAYBE_THOUSANDS: Final = re.compile(r"(?<![0-9.])[0-9]{1,3}(,[0-9]{3})+(?![0-9])")
+"""Matches a list such as 2,500, which could also be one number."""
 
 
 def applied(
@@ -68,6 +70,12 @@ def _rates(text: str | None) -> tuple[list[str], str]:
     values = [value.strip() for value in text.split(separator)]
     if separator == RANGE and (len(values) != 2 or "," in text):
         raise Refused(f"{RATE} {text}: expected a list like 200,1000, or one range like 500..5000")
+    if number := _MAYBE_THOUSANDS.search(text):
+        listed = number[0].split(",")
+        output.note(
+            f"warning: {RATE} {text}: a comma separates two rates, so this tests "
+            f"{' and '.join(listed)}; for one rate, write {''.join(listed)}"
+        )
     # In 30,60/m the unit of the last value applies to all.
     _, slash, unit = values[-1].partition("/")
     return [rate_with_unit(value, unit if slash else "s") for value in values], separator

@@ -341,7 +341,7 @@ def _recorded(request: Request, source: str, loaded: Scenario) -> RunSummary:
         nonlocal is_long
         if is_long:
             is_long = False  # say it once
-            output.note("The network fell behind, so the load is repeated to find the bottleneck.")
+            output.note("The load is simulated again, for its verdict or its bottleneck.")
         watch(progress)
 
     # The idle time after a load takes no real time, so the bar leaves it out.

@@ -21,7 +21,7 @@ from chainsim.cli.variation_table import (
     verdict_of,
 )
 from chainsim.report.terminal import layout
-from chainsim.report.wording.network.steady_load import limit_of, outage_note
+from chainsim.report.wording.network.steady_load import limit_of
 from chainsim.studies.planning.medians import by_point
 from chainsim.studies.planning.money import PHRASES
 from chainsim.studies.planning.variation import Point, RunRow
@@ -43,6 +43,8 @@ def show_rows(rows: Sequence[RunRow], further: Sequence[Column], *, tests_load: 
             console.print()
         console.print(table)
     console.print("--verbose prints every figure" if is_brief else NOTE, style="dim")
+    if any(row.load and row.load.served_per_hour and not row.load.keeps_up for row in rows):
+        console.print("~ an estimate: the load fell behind, or was too short to tell", style="dim")
     if tests_load and not further:
         _show_load_notes(rows)
     if note := hold_up_note(rows):
@@ -80,8 +82,8 @@ def _show_load_notes(rows: Sequence[RunRow]) -> None:
     for limit in dict.fromkeys(map(limit_of, loads)):
         if limit is not None and limit.detail:
             console.print(Text(f"{limit.name}: {limit.detail}", "dim"))
-    if count := sum(bool(outage_note(load)) for load in loads):
-        note = f"{plural(count, 'run')} fell behind after an outage; a longer load may catch up"
+    if count := sum(bool(load.probed_us) for load in loads):
+        note = f"in {plural(count, 'run')}, the rate served and the verdict come from a longer load"
         console.print(note, style="dim")
     if all(load.keeps_up for load in loads):
         remedy = f'{RATE} 500..5000 --limit "p99 < 1s" searches for it'

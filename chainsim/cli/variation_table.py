@@ -14,7 +14,7 @@ from typing import Final, Literal, get_args
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.report.wording.network.steady_load import KEEPS_UP, load_outcome, rate
+from chainsim.report.wording.network.steady_load import keeps_up_cell, rate
 from chainsim.studies.planning.capacity import Trial
 from chainsim.studies.planning.medians import (
     by_point,
@@ -76,8 +76,8 @@ COSTS: Final[dict[str, Callable[[RunRow], int | None]]] = {
 }
 """The per-block cost columns, in tenths; docs/reference/commands.md describes them."""
 NOTE: Final = "msgs, kB, signed and checked are per block"
-LIMIT: Final = "limit"
-"""The heading of the column that says whether the network kept up, or else what limited it."""
+KEEPS_UP: Final = "keeps up"
+"""The heading of the column that says whether the network keeps up, or else what limits it."""
 BRIEF: Final = (
     *("verdict", "result", *MONEY),
     *(METRICS[name].label for name in (ESCAPED, OVERNIGHT, DELAY, HELD_UP)),
@@ -87,13 +87,11 @@ BRIEF: Final = (
         METRICS[name].label
         for name in ("finality_p99", "finality_p50", "final_rate", LOAD_THROUGHPUT)
     ),
-    *(LIMIT, "load for"),
+    *(KEEPS_UP, "load for"),
     *(METRICS[name].label for name in ("time_down", "longest_wait", "view_changes")),
     "MB sent",
 )
 """The columns of the brief table; the last ones are left out first if it is too wide."""
-RESULTS: Final = {"": "passes", "limit": "misses", "backlog": "grows"}
-"""The table's word for each ``Trial.failure``."""
 
 Column = tuple[str, ...]
 """A table column: its heading, then one cell per setting."""
@@ -104,10 +102,16 @@ def search_columns(trials: Iterable[Trial]) -> list[Column]:
     results, lengths = ["result"], ["load for"]
     for _, group in groupby(trials, key=lambda trial: trial.row.point):
         alike = list(group)
-        results.append(RESULTS[max(trial.failure for trial in alike)])
+        results.append(_result(max(alike, key=lambda trial: trial.failure)))
         length_us = max(trial.row.load_us or 0 for trial in alike)
         lengths.append(long_duration(length_us) if length_us else "-")
     return [tuple(results), tuple(lengths)]
+
+
+def _result(trial: Trial) -> str:
+    if trial.failure == "backlog":
+        return "grows" if trial.is_behind else "unsure"
+    return "misses" if trial.failure else "passes"
 
 
 def brief_table(rows: Sequence[RunRow], width: int, further: Iterable[Column] = ()) -> Table:
@@ -143,11 +147,11 @@ def load_tables(
     if any(verdict_of(row) != VERDICTS[0] for row in rows):
         main.append(("verdict", *map(_verdict, groups)))
     if not further:
-        main.append(_limits(groups))
+        main.append(_keeps_up(groups))
     yield from _split(settings, main, width)
     if not is_brief:
-        told = {LIMIT, *(two_lines(METRICS[it].label) for it in ("finality_p50", "finality_p99"))}
-        told.update(heading for heading, *_ in main)
+        told = {two_lines(METRICS[it].label) for it in ("finality_p50", "finality_p99")}
+        told.update(two_lines(heading) for heading, *_ in main)
         yield from _split(settings, [it for it in others if it[0] not in told], width)
 
 
@@ -155,24 +159,29 @@ def _split(settings: list[Column], figures: list[Column], width: int) -> Iterato
     while figures:
         count = max(1, fitting([*settings, *figures], width) - len(settings))
         here, figures = [*settings, *figures[:count]], figures[count:]
-        yield table_of(here, left=[place for place, it in enumerate(here) if it[0] == LIMIT])
+        yield table_of(here, left=[place for place, it in enumerate(here) if it[0] == KEEPS_UP])
 
 
 def _served(groups: Iterable[Sequence[RunRow]]) -> Column:
-    return (METRICS[LOAD_THROUGHPUT].label, *(rate(median_served(runs)) for runs in groups))
-
-
-def _limits(groups: Iterable[Sequence[RunRow]]) -> Column:
-    """For each setting, the most frequent limit of the runs that did not keep up."""
     cells = []
     for runs in groups:
-        outcomes = Counter(load_outcome(run.load) for run in runs if run.load)
-        del outcomes[KEEPS_UP]
-        text, count = outcomes.most_common(1)[0] if outcomes else (KEEPS_UP, len(runs))
-        if not any(run.load for run in runs):
-            text = "-"
+        per_hour = median_served(runs)
+        is_exact = per_hour is None or all(run.load and run.load.keeps_up for run in runs)
+        cells.append(("" if is_exact else "~") + rate(per_hour))
+    return (METRICS[LOAD_THROUGHPUT].label, *cells)
+
+
+def _keeps_up(groups: Iterable[Sequence[RunRow]]) -> Column:
+    """For each setting, the most frequent answer among the runs with its worst verdict."""
+    cells = []
+    for runs in groups:
+        loads = [run.load for run in runs if run.load]
+        behind = [load for load in loads if load.keeps_up is False]
+        undecided = [load for load in loads if load.keeps_up is None]
+        answers = Counter(map(keeps_up_cell, behind or undecided or loads))
+        text, count = answers.most_common(1)[0] if loads else ("-", len(runs))
         cells.append(text if count == len(runs) else f"{text} in {count} of {len(runs)}")
-    return (LIMIT, *cells)
+    return (KEEPS_UP, *cells)
 
 
 def _columns(
@@ -193,8 +202,8 @@ def _columns(
     has_served = shows_served(rows)
     if has_served:
         figures.append(_served(groups))
-    if is_behind(rows) or any(row.load and row.load.ends_in_outage for row in rows):
-        figures.append(_limits(groups))
+    if is_behind(rows):
+        figures.append(_keeps_up(groups))
     for name, metric in METRICS.items():
         if metric.has_column and not (has_served and name in WHOLE_RUN_RATES):
             figures.append((metric.label, *(str(median_figure(name, it) or "-") for it in groups)))

@@ -22,7 +22,8 @@ because the caller reads no comparison."""
 
 def undisturbed(scenario: Scenario) -> Scenario:
     """A copy of the scenario without faults or expectations; its seed is the same."""
-    return replace(scenario, faults=(), expect=Expect(liveness="ignore"), warnings=None)
+    expect = Expect(liveness="ignore")
+    return replace(scenario, faults=(), expect=expect, warnings=None, load_test=None)
 
 
 def is_comparison(figure: str) -> bool:

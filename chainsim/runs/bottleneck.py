@@ -49,9 +49,12 @@ def with_bottlenecks(
     bottlenecks, completed = dict(known), []
     for load in loads:
         period = load.metered_us
-        if period is not None and period not in bottlenecks:
+        if period is None or load.bottleneck:
+            completed.append(load)
+            continue
+        if period not in bottlenecks:
             bottlenecks[period] = _find_by_repeating(scenario, period, progress)
-        completed.append(msgspec.structs.replace(load, bottleneck=period and bottlenecks[period]))
+        completed.append(msgspec.structs.replace(load, bottleneck=bottlenecks[period]))
     return tuple(completed)
 
 
@@ -60,7 +63,7 @@ def _find_by_repeating(
 ) -> Bottleneck:
     """Meters would slow every run by a quarter. So only a run that needs them is repeated with
     them, up to the end of the period."""
-    simulation = build(scenario, memoise=True, baseline="unread")
+    simulation = build(scenario, memoise=True, baseline="unread", has_checks=False)
     try:
         measured = Utilisation(simulation, *period)
         with gc_disabled():

@@ -223,7 +223,9 @@ class Simulation(Setup):
 
     def may_stop(self) -> bool:
         """Whether the run may end now, before its duration is over."""
-        return self.scenario.stop_early is not False and self.settled()
+        if self.scenario.stop_early is False or not self.settled():
+            return False
+        return not self.scenario.ends_with_load or self.measurement.load_end_us() is not None
 
     def settled(self) -> bool:
         """Whether all requests are final, all nodes have caught up, and neither a fault nor an
@@ -375,6 +377,7 @@ def build(
     legacy: Legacy = CURRENT,
     baseline: BaselineUse = "own",
     verify_own: bool = False,
+    has_checks: bool = True,
 ) -> Simulation:
     """Builds a simulation of a loaded scenario; ``recorder`` receives its trace.
 
@@ -383,7 +386,8 @@ def build(
     messages, as mutants do. ``further`` names optional checks, such as ``("specification",)``.
     ``legacy`` is for the replay of an earlier release's run. ``baseline`` matters only under
     ``expect.beside``. ``verify_own`` also verifies the Ed25519 signatures that this simulation has
-    made, which are valid by construction; all others are always verified.
+    made, which are valid by construction; all others are always verified. Without
+    ``has_checks``, only the simulation's ``world`` and ``measurement`` can be used.
     """
     memo = ExecutionMemo() if memoise else None
     with gc_disabled():
@@ -395,6 +399,7 @@ def build(
             legacy=legacy,
             verify_own=verify_own,
             baseline=baseline,
+            has_checks=has_checks,
         )
     simulation.world.plain = (
         plain or simulation.nodes.observe is not None or not code_is_unpatched()

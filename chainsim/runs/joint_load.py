@@ -1,7 +1,4 @@
-"""A scenario's steady load: how to lengthen it, and whether its backlog grows.
-
-Queues absorb a short overload, so latency alone doesn't show that a rate is sustainable.
-"""
+"""The steady workloads of a scenario that run together, and how to lengthen them."""
 
 from __future__ import annotations
 
@@ -13,11 +10,13 @@ from msgspec.structs import replace
 
 from chainsim.results.figures.formulas import measure
 from chainsim.results.tables.requests.backlog import backlog_of
+from chainsim.results.tables.requests.latency_trend import DRAIN_US, SHORTEST_US, long_load_us
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.run_tables import Tables
 from chainsim.results.values.steady_load import Backlog, second_half
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks
+from scenarios.converting.lengthening import covering
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.values.units import HOUR_US
@@ -48,6 +47,8 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
     """The workloads, keyed by their index in the scenario."""
     start_us: int
     stop_us: int
+    main: int
+    """The index of the workload that gives these times."""
     varied_per_hour: int = 0
     """The requests of the workload whose rate is being searched for; 0 for any other setting."""
 
@@ -62,7 +63,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def requests_per_hour(self) -> int:
-        return sum(map(_requests_per_hour, self.workloads.values()))
+        return sum(workload.requests_per_hour for workload in self.workloads.values())
 
     @property
     def past_faults_us(self) -> int:
@@ -80,6 +81,18 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
     def short_us(self) -> int:
         """The load duration of a quick trial run, enough for a first sign of a growing backlog."""
         return max(self.length_us, -(-self._resolving_us // 4_000_000) * 1_000_000)
+
+    @property
+    def confirming_us(self) -> int:
+        """The least load duration that confirms a predicted capacity. It has so many requests that
+        single blocks don't decide."""
+        return self._capped(max(self._resolving_us // 2, 2 * SHORTEST_US))
+
+    @property
+    def overloading_us(self) -> int:
+        """The load duration in which a mild overload shows the rate that the network serves."""
+        wanted_us = min(2 * self._resolving_us, long_load_us(self.requests_per_hour))
+        return self._capped(max(wanted_us, 2 * SHORTEST_US))
 
     @property
     def _resolving_us(self) -> int:
@@ -113,10 +126,12 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
         if stop_us == self.stop_us:
             return self
         longer = {i: replace(w, stop=max(w.stop, stop_us)) for i, w in self.workloads.items()}
+        last_us = stop_us + max(workload.lasts_us for workload in longer.values())
         scenario = replace(
-            scenario,
+            covering(scenario, last_us),
             calendar=replace(scenario.calendar, hours=None, extension=None),
-            duration=scenario.duration + stop_us - self.stop_us,
+            # A verdict needs the results of the last requests.
+            duration=max(scenario.duration + stop_us - self.stop_us, last_us + DRAIN_US),
             workload=tuple(longer.get(i, w) for i, w in enumerate(scenario.workload)),
             expect=replace(scenario.expect, receipts=(), balance=(), metric=(), advisory=None),
         )
@@ -144,9 +159,10 @@ def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
     if not steady:
         return None
     named = _WORKLOAD.fullmatch(path.partition(".")[0])
-    main = steady.get(int(named[1])) if named else None
-    varied = _requests_per_hour(main) if main and path.endswith("].rate") else 0
-    main = main or max(steady.values(), key=lambda workload: workload.stop)
+    is_named = named is not None and int(named[1]) in steady
+    index = int(named[1]) if named and is_named else max(steady, key=lambda i: steady[i].stop)
+    main = steady[index]
+    varied = main.requests_per_hour if is_named and path.endswith("].rate") else 0
     middle_us = (main.start + main.stop) // 2
     together = {i: w for i, w in steady.items() if w.start <= middle_us < w.stop}
     return SteadyLoad(
@@ -154,6 +170,7 @@ def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
         workloads=together,
         start_us=main.start,
         stop_us=main.stop,
+        main=index,
         varied_per_hour=varied,
     )
 
@@ -172,7 +189,3 @@ def _first_period(workload: Steady, hours: OpeningHours | None, weeks: RealWeeks
     """A copy of the workload that stops when the market first closes."""
     start_us, stop_us = workload.periods(hours, weeks)[0]
     return replace(workload, start=start_us, stop=stop_us, within_hours=None)
-
-
-def _requests_per_hour(workload: Steady) -> int:
-    return workload.rate * workload.each

@@ -21,6 +21,7 @@ from chainsim.chain.database import Unreadable
 from chainsim.checks.suite import ON_REQUEST, RANKS
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.storage import run_folder
+from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import RunSummary
 from chainsim.runs.baseline import BaselineUse
 from chainsim.runs.build import Simulation, build
@@ -79,6 +80,12 @@ class RecordedCheck(msgspec.Struct, frozen=True):
     judged: bool = True
 
 
+class RecordedLoad(msgspec.Struct, frozen=True):
+    """The outcomes of a recorded run's steady loads."""
+
+    steady: tuple[ServedLoad, ...] = ()
+
+
 class Recorded(msgspec.Struct, frozen=True):
     """The fields of ``summary.json`` that a replay needs."""
 
@@ -97,6 +104,15 @@ class Recorded(msgspec.Struct, frozen=True):
     """Set if the protocol ran alone."""
     code: dict[str, str] = {}
     virtual_time_us: int | None = None
+    load: RecordedLoad | None = None
+
+    def probed_loads(
+        self, _scenario: Scenario, _requests: object, loads: Sequence[ServedLoad]
+    ) -> Sequence[ServedLoad]:
+        """A replay's ``loads``, or the recorded ones if a longer load gave their verdict. That is
+        not repeated, but a limit on the rate served depends on it."""
+        recorded = self.load.steady if self.load else ()
+        return recorded if any(load.probed_us for load in recorded) else loads
 
     @property
     def cut_us(self) -> int | None:
@@ -283,6 +299,7 @@ def replay(
             baseline=baseline,
             verify_own=verify_own,
         )
+        simulation.measurement.revise_loads = recorded.probed_loads if recorded else None
         comparison = comparison_with(folder, recorded, recorder)
         cut_us, run_part = recorded.cut_us if recorded else None, None
         if cut_us is not None and cut_us < scenario.duration:

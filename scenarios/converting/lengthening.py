@@ -32,7 +32,7 @@ def fit(
     moments: list[int] = []
     needed_us = 0
     if load_end_us and may_extend:
-        scenario = _covering(scenario, load_end_us)
+        scenario = covering(scenario, load_end_us)
         needed_us = load_end_us + _RECOVERY_US
     for index, fault in enumerate(scenario.faults):
         if f"faults[{index}]" in changes.lines:
@@ -55,7 +55,7 @@ def fit(
     return scenario
 
 
-def _covering(scenario: Scenario, load_end_us: int) -> Scenario:
+def covering(scenario: Scenario, load_end_us: int) -> Scenario:
     """Let the time that is planned and measured include the whole load."""
     plan_until, stated_us = scenario.plan_until, scenario.lengthened_from
     return replace(

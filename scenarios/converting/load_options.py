@@ -69,7 +69,13 @@ def apply(scenario: Scenario, read: Read) -> Scenario:
     if others := sum(isinstance(workload, Steady) for workload in workloads) - 1:
         stay = "1 other workload keeps its" if others == 1 else f"{others} others keep their"
         read.by_hand.notes.append(f"The load is workload[{index}]; {stay} rate.")
-    scenario = replace(scenario, workload=workloads)
+    scenario = replace(scenario, workload=workloads, load_test=True)
+    is_whole_run_chosen = "duration" in read.overridden or (
+        "stop_early" in read.overridden and not scenario.stop_early
+    )
+    if read.request.name == SANDBOX and not is_whole_run_chosen:
+        # The sandbox idles for most of its two minutes, which would dilute uptime and costs.
+        scenario = replace(scenario, ends_with_load=True, stop_early=True)
     if RATE in options and read.request.name == SANDBOX and not is_within(WINDOW, read.overridden):
         policies = replace(scenario.genesis.policies, request_window=SANDBOX_WINDOW)
         scenario = replace(scenario, genesis=replace(scenario.genesis, policies=policies))

@@ -45,6 +45,11 @@ class Steady(Workload, frozen=True, kw_only=True):
         return 1
 
     @property
+    def requests_per_hour(self) -> int:
+        """The rate of the workload's transactions."""
+        return self.rate * self.each
+
+    @property
     def lasts_us(self) -> int:
         """The time that one transfer or trade takes, which must fit before the market closes."""
         return 0

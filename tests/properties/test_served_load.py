@@ -2,6 +2,7 @@
 
 import csv
 import math
+import statistics
 from fractions import Fraction
 
 import pytest
@@ -46,38 +47,43 @@ def generated_test(seed: int) -> tuple[str, list[str], int, int]:
     return market, settings, rate // 2 if market == "programme" else rate, draw.between(3, 6)
 
 
-def lowest_backlog(rows: list[dict], since_us: int, until_us: int) -> int:
-    def backlog(at_us: int) -> int:
-        waits = [(row["due_us"] + row["down_us"], row["final_us"] or math.inf) for row in rows]
-        return sum(due <= at_us for due, _ in waits) - sum(final <= at_us for _, final in waits)
-
-    falls_us = [row["final_us"] for row in rows if since_us < (row["final_us"] or 0) < until_us]
-    return min(map(backlog, (since_us, *falls_us)))
-
-
-def recomputed(rows: list[dict], rate: int, period: tuple[int, int], is_random: bool) -> dict:
-    start_us, stop_us = period
-    quarter_us = (stop_us - start_us) // 4
-    early = lowest_backlog(rows, start_us + quarter_us, start_us + 2 * quarter_us)
-    late = lowest_backlog(rows, stop_us - quarter_us, stop_us)
-    grows = late - early > 2 + early // 10 + (3 * math.isqrt(late) if is_random else 0)
+def recomputed(rows: list[dict], rate: int, period: tuple[int, int], changes_us: list[int]) -> dict:
+    """The row's figures; the verdict and the rate only if the thirds of the load decide them."""
     waits_us = sorted(row["finality_us"] for row in rows if row["finality_us"] is not None)
     row = {f"p{n}": waits_us[math.ceil(Fraction(n * len(waits_us), 100)) - 1] for n in (50, 95, 99)}
     row["refused"] = sum(it["outcome"] == "final" and it["code"] != "OK" for it in rows)
     if any(it["outcome"] != "final" for it in rows):
-        return row | {"served": None, "keeps_up": False if grows else None}
-    first, last = (pick(rows, key=lambda it: it["final_us"]) for pick in (min, max))
-    span_us = last["final_us"] - first["final_us"] + first["outage_us"]
-    pace = Fraction((len(rows) - 1) * HOUR, span_us)
-    if grows and pace < Fraction(98, 100) * rate * 3600:
-        return row | {"served": pytest.approx(pace, rel=0.01), "keeps_up": False}
-    return row | {"served": round(len(rows) * HOUR / (stop_us - start_us)), "keeps_up": True}
+        return row
+    start_us, stop_us = period
+    drained_us = max(it["final_us"] for it in rows)
+    since_us = max([start_us, *(at_us for at_us in changes_us if at_us < drained_us)])
+    span_us = stop_us - since_us
+    thirds = [[], [], []]
+    for it in rows:
+        if it["due_us"] >= since_us:
+            latency_us = it["final_us"] - it["due_us"] - it["client_down_us"]
+            thirds[3 * (it["due_us"] - since_us) // span_us].append(latency_us)
+    if span_us < 2 * SECOND or not all(thirds):
+        return row | {"keeps_up": None}
+    first, second, last = map(statistics.median_low, thirds)
+    lower = min(first, second)
+    if last > 1.5 * lower and last > lower + span_us / 100:
+        is_steep = min(second - first, last - second) >= span_us / 6
+        served = rate * 3600 / (1 + max(0, last - first) / (2 * span_us / 3))
+        return row | {
+            "keeps_up": False if is_steep else None,
+            "served": pytest.approx(served, abs=1),
+        }
+    served = round(len(rows) * HOUR / (stop_us - start_us))
+    return row | {"keeps_up": True if 8 * last <= span_us else None, "served": served}
 
 
 @pytest.mark.parametrize("seed", sized(range(6), range(36)))
 def test_row_of_the_load_follows_from_the_exported_requests(seed, tmp_path):
     market, settings, rate, seconds = generated_test(seed)
-    run = chainsim.run(market, settings, rate=rate, duration=f"{seconds}s", out=tmp_path)
+    test = chainsim.load(market, [f"--rate={rate}", f"--duration={seconds}s", *settings])
+    # The requests of a longer load are not exported.
+    run = chainsim.run(test, ["load_test=false"], out=tmp_path)
     write_tables(run.folder / "chain.sqlite", tmp_path)
     with (tmp_path / "requests.csv").open(encoding="utf-8-sig", newline="") as file:
         table = list(csv.DictReader(file))
@@ -85,11 +91,13 @@ def test_row_of_the_load_follows_from_the_exported_requests(seed, tmp_path):
     rows = [row for row in table if row["source"] == "workload[0]" and row["type"] == last_type]
     for row in rows:
         row.update({name: int(row[name]) if row[name] else None for name in row if "_us" in name})
-        row["down_us"] = row["client_down_us"]
     period = SECOND + lag_us, (1 + seconds) * SECOND + lag_us
     load, figures = run.summary.load.steady[0], run.summary.figures
     reported = {name: figures[f"load_{name}"] for name in ("p50", "p95", "p99")}
     reported |= {"served": figures.get("load_throughput"), "keeps_up": load.keeps_up}
     reported["refused"] = load.refused
     assert (load.offered_per_hour, load.length_us) == (rate * 3600, seconds * SECOND)
-    assert reported == recomputed(rows, rate, period, "workload[0].arrivals=random" in settings)
+    faults = [fault for fault in run.summary.faults if fault.began]
+    changes_us = [at_us for it in faults for at_us in (it.from_us, it.until_us) if at_us]
+    expected = recomputed(rows, rate, period, changes_us)
+    assert {name: reported[name] for name in expected} == expected

@@ -1,10 +1,12 @@
 """The outcome of a steady load: the rate served, the backlog and the bottleneck."""
 
+from fractions import Fraction
 from typing import Final, Literal
 
 import msgspec
 
 from consensus.types import NodeId
+from scenarios.values.units import HOUR_US
 
 WINDOW_SETTING: Final = "genesis.policies.request_window"
 
@@ -67,9 +69,10 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     results: int
     """The arrivals that have a result, even if that is a refusal."""
     served_per_hour: int | None
-    """None if arrivals are still open, or if there were fewer than two."""
+    """An estimate, unless the network keeps up; None if too many arrivals are still open, or if
+    there were fewer than two."""
     keeps_up: bool | None
-    """None if the rate served is unknown, and the backlog didn't grow."""
+    """None if the load was too short to tell, or if a client is down with arrivals still open."""
     open: int = 0
     dropped: int = 0
     """The arrivals that their clients gave up."""
@@ -80,19 +83,35 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     unplanned: int = 0
     """The trades that were left out of the plan, because no buyer could pay."""
     ends_in_outage: bool = False
-    """Whether the last arrival met an outage. That may come too late for the backlog to grow."""
+    """Whether the last arrival met an outage."""
     behind_us: tuple[int, int] | None = None
-    """The first period of the load in which the network fell behind."""
+    """The first period in which the network fell behind, from the last change of a fault."""
     outage_us: int = 0
-    """The time without service in that period. Its backlog may drain under a longer load."""
+    """The time without service in that period, or before it in the same opening hours."""
     delay: Delay | None = None
     """Set only if the network fell behind."""
     bottleneck: Bottleneck | None = None
     """The bottleneck in ``metered_us``; None if it was not needed, or could not be measured."""
+    needs_us: int | None = None
+    """If the load was too short to tell: a length that may suffice."""
+    kept_up_us: int | None = None
+    """The time for which the network kept up, since a fault last began or ended."""
+    cleared_us: int | None = None
+    """If the network keeps up after a fault: the time by which that fault's backlog had cleared."""
+    probed_us: int | None = None
+    """The length of the longer load from which verdict, rate and bottleneck come, if any."""
+    is_tested: bool = False
+    """Whether the run is a load test."""
 
     @property
     def arrivals(self) -> int:
         return self.results + self.open + self.dropped
+
+    @property
+    def counted_per_hour(self) -> int:
+        """The results divided by the load's length. The last arrival's interval may reach past the
+        end, which must not raise the rate above the offer."""
+        return min(self.offered_per_hour, round(Fraction(self.results * HOUR_US, self.length_us)))
 
     @property
     def metered_us(self) -> tuple[int, int] | None:

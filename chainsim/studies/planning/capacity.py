@@ -1,23 +1,27 @@
-"""Finds the highest value of a setting at which a limit holds and the load is sustainable.
+"""Finds the highest value of a setting at which a limit holds and the network keeps up.
 
-Bisection uses short runs, lengthened only while their backlog grows. Its result is then confirmed
-in a long run (``SteadyLoad.long_us``), and lowered until that run passes too. The search yields
-each run that it needs, so that its caller can run it anywhere and still see the bounds so far.
+The search first finds a candidate. For a rate under a limit on latency, that is just below the rate
+served under overload; otherwise it bisects with short runs. Then it confirms the candidate, and
+lowers it until that run passes. A run is lengthened while it is too short to tell. The search
+yields each run that it needs, so that its caller can run it anywhere and see the bounds so far.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Generator
 from decimal import Decimal
+from functools import lru_cache, partial
 from itertools import chain, takewhile
-from typing import Final, TypeAlias, TypeVar
+from typing import Any, Final, TypeAlias, TypeVar
 
 import msgspec
 
 from chainsim.results.values.steady_load import Bottleneck
 from chainsim.runs.joint_load import SteadyLoad, as_pure_load, steady_load
-from chainsim.studies.planning.variation import Limit, Point, RunRow, Search
+from chainsim.runs.load_probe import rough_rate
+from chainsim.studies.planning.variation import Limit, Point, RunRow, Search, measure
 from scenarios.schema import Scenario
+from scenarios.tables.metrics import LOAD_PERCENTILES
 
 LENGTH_SETTINGS: Final = ("duration", "start", "stop")
 """The settings that give the load's length; a search over one of them never lengthens the load."""
@@ -25,9 +29,21 @@ MAX_EXCESS: Final = Decimal("0.1")
 """The most that overload lowers a result. A larger loss of throughput is a collapse, such as a
 series of view changes, whose depth says nothing about lower rates."""
 
+MILD_OVERLOAD: Final = Decimal("1.15")
+"""The factor by which a run exceeds the estimated capacity, so that its latency grows clearly."""
+DEEP_OVERLOAD: Final = Decimal("1.3")
+"""An overload beyond this factor distorts the rate served, and is repeated as a mild one."""
+MAX_OVERLOADS: Final = 4
+PREDICTED_MARGIN: Final = Decimal("0.03")
+"""The usual error of a rate served under mild overload, which a candidate stays below it."""
+PREDICTED_TOLERANCE: Final = Decimal("0.05")
+"""The precision below a prediction that fails. Short runs can't tell closer rates apart."""
+PERCENTILES: Final = (*LOAD_PERCENTILES.values(), "finality_p50", "finality_p99")
+"""The figures under whose limits a capacity is predicted. They don't grow with a run's length."""
+
 T = TypeVar("T")
-Steps: TypeAlias = Generator[tuple[Scenario, Point, SteadyLoad | None], RunRow, T]
-"""A search as a generator: it yields the arguments of ``measure`` and receives its result."""
+Steps: TypeAlias = Generator[Callable[[], Any], Any, T]
+"""A search as a generator: it yields a function to call in any process, and receives its result."""
 
 
 class Trial(msgspec.Struct, frozen=True, kw_only=True):
@@ -41,6 +57,8 @@ class Trial(msgspec.Struct, frozen=True, kw_only=True):
     """The scenario's own duration of the steady load; None if the backlog isn't judged."""
     past_faults: bool = True
     """Whether the run went on for long enough after its faults to show the lasting bottleneck."""
+    is_behind: bool = False
+    """Whether the network fell behind. A ``backlog`` also fails a run too short to tell."""
 
 
 class Capacity(msgspec.Struct, frozen=True, kw_only=True):
@@ -53,7 +71,7 @@ class Capacity(msgspec.Struct, frozen=True, kw_only=True):
     """The trial of the lowest value that failed; None if the high end of the range passed."""
     trials: tuple[Trial, ...]
     has_margin: bool = False
-    """Whether ``passed`` includes a safety margin of 2 % below the saturation point."""
+    """Whether ``passed`` includes a safety margin below the saturation point."""
     overloaded: str | None = None
     """A cautious estimate of the throughput under overload: a failed rate minus the growth of its
     backlog. It is set only if it is below a rate that passed, and then caps the result."""
@@ -72,18 +90,19 @@ class Capacity(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class CapacitySearch:
-    """Finds the highest value of setting ``path`` that meets ``limit`` with no growing backlog."""
+    """Finds the highest value of setting ``path`` that meets ``limit`` and keeps up."""
 
     def __init__(
         self, load: Callable[[Point], Scenario], path: str, limit: Limit, *, burst: bool = False
     ) -> None:
-        """With ``burst``, runs are not lengthened and their backlog may grow."""
-        self._load_as_written: Final = load
+        """With ``burst``, runs are not lengthened and may fall behind."""
+        self._load_as_written: Final = lru_cache(maxsize=1)(load)
         self._path: Final = path
         self._limit: Final = limit
         self._burst: Final = burst or path.rpartition(".")[2] in LENGTH_SETTINGS
         self._trials: Final[dict[str, Trial]] = {}
         self._overload: RunRow | None = None
+        self._is_predicted = False
 
     def _load(self, point: Point) -> Scenario:
         scenario = self._load_as_written(point)
@@ -107,7 +126,13 @@ class CapacitySearch:
         """Bisects for the highest value that passes a long run; yields each run that it needs."""
         low, high = search.answer
         best = edge = result = low
-        if (yield from self._passes(low)):
+        self._is_predicted = self._can_predict(high)
+        predicted = None
+        if self._is_predicted:
+            search.tolerance = PREDICTED_TOLERANCE
+            predicted = yield from self._narrow_by_overload(search)
+            best, edge, result = yield from self._confirmed(search, low)
+        elif (yield from self._passes(low)):
             if (yield from self._passes(high)):
                 search.record(high, True)
             for value in search.open():
@@ -121,10 +146,54 @@ class CapacitySearch:
             passed=None if passed.failure else passed,
             failed=next((trial for trial in trials if trial.failure), None),
             trials=tuple(t for t in trials if t.failure or search.number(t.value) <= highest),
-            has_margin=search.number(result) < search.number(edge),
+            has_margin=result == predicted or search.number(result) < search.number(edge),
             overloaded=None if edge == best else edge,
             overload=None if edge == best else self._overload,
         )
+
+    def _can_predict(self, value: str) -> bool:
+        """Whether only the rate decides. A fault's effect can take minutes to show."""
+        scenario = self._load((f"{self._path}={value}",))
+        load = steady_load(scenario, self._path)
+        is_rate = load is not None and load.varied_per_hour > 0
+        is_calm = not (scenario.faults or self._burst)
+        return is_rate and is_calm and self._limit.metric in PERCENTILES and "<" in self._limit.sign
+
+    def _narrow_by_overload(self, search: Search) -> Steps[str | None]:
+        """Narrows ``search`` to just below the rate served under a mild overload, and returns that
+        candidate. None if latency or a collapse decides; the rest of the range is then bisected.
+
+        Searching upwards would need long runs, because a short one passes even with a CPU that is
+        100 % busy. Under overload, the growth of latency gives the rate at once.
+        """
+        low, high = map(search.number, search.answer)
+        load = self._steady(search.text(high))
+        served_per_hour = yield partial(rough_rate, load.lasting(load.overloading_us))
+        carried = high * served_per_hour / load.workloads[load.main].rate
+        for _ in range(MAX_OVERLOADS):
+            value = search.text(min(high, max(low, MILD_OVERLOAD * carried)))
+            rate = search.number(value)
+            has_passed = yield from self._passes(value, self._steady(value).overloading_us)
+            search.record(value, has_passed)
+            served = self._trials[value].row.load
+            if rate == (high if has_passed else low) or not (served and served.served_per_hour):
+                break
+            carried = rate * served.served_per_hour / served.offered_per_hour
+            if has_passed:
+                continue
+            best, _ = search.answer
+            candidate = search.below(search.text(carried), PREDICTED_MARGIN)
+            if carried == rate or search.number(candidate) <= search.number(best):
+                break
+            if rate <= DEEP_OVERLOAD * carried:
+                search.reopen(candidate)
+                return candidate
+        return None
+
+    def _steady(self, value: str) -> SteadyLoad:
+        load = steady_load(self._load((f"{self._path}={value}",)), self._path)
+        assert load is not None, "the setting is a rate"
+        return load
 
     def _confirmed(self, search: Search, low: str) -> Steps[tuple[str, str, str]]:
         """Confirms a capacity in long runs. Returns the highest passing value, the saturation
@@ -152,9 +221,9 @@ class CapacitySearch:
         load = steady_load(self._load(row.point), self._path)
         if load is None or not load.varied_per_hour:
             return Decimal(0)
-        if (row.load_us or 0) < load.long_us:
+        if (row.load_us or 0) < load.long_us and not self._is_predicted:
             longer = load.lasting(load.long_us)
-            row = yield longer.scenario, row.point, longer
+            row = yield partial(measure, longer.scenario, row.point, longer)
         self._overload = row
         growth = row.backlog.growth_per_hour if row.backlog and row.is_growing else 0
         return min(MAX_EXCESS, Decimal(max(0, growth)) / load.varied_per_hour)
@@ -162,13 +231,17 @@ class CapacitySearch:
     def _sorted(self, search: Search) -> list[Trial]:
         return sorted(self._trials.values(), key=lambda trial: search.number(trial.value))
 
-    def _passes(self, value: str, *, confirm: bool = False) -> Steps[bool]:
+    def _passes(self, value: str, first_us: int = 0, *, confirm: bool = False) -> Steps[bool]:
+        """Tries a value. Under a prediction, its first load lasts at least ``first_us``."""
         point = (f"{self._path}={value}",)
         scenario = self._load(point)
         load = steady_load(scenario, self._path)
         trial = self._trials.get(value)
         if trial is None:
-            row = yield scenario, point, load
+            first = load
+            if load is not None and self._is_predicted:
+                first = load.lasting(max(first_us, load.confirming_us))
+            row = yield partial(measure, first.scenario if first else scenario, point, first)
             failure = "" if self._limit.holds(row) else "limit"
             trial = Trial(value=value, failure=failure, row=row, written_us=None)
         if load is not None and not self._burst:
@@ -177,35 +250,32 @@ class CapacitySearch:
         return not trial.failure
 
     def _sustained(self, trial: Trial, load: SteadyLoad, *, confirm: bool) -> Steps[Trial]:
-        """Rerun a trial with ever longer loads, to decide whether its backlog keeps growing."""
+        """Reruns a trial with ever longer loads, until one of them has a verdict that counts."""
         row, failure = trial.row, trial.failure
         length_us = row.load_us or load.length_us
-        least_us = load.long_us if confirm else load.short_us
-        while not failure and length_us < (load.longest_us if row.is_growing else least_us):
-            length_us = min(max(2 * length_us, least_us), load.longest_us)
-            longer, shorter = load.lasting(length_us), row
-            row = yield longer.scenario, row.point, longer
+        least_us = load.long_us if confirm and not self._is_predicted else load.short_us
+        while not failure and length_us < load.longest_us:
+            loads = [it for it in row.loads if it.workload in load.workloads]
+            if any(it.keeps_up is False for it in loads):
+                wanted_us = load.past_faults_us  # The backlog of a fault may still clear.
+            else:
+                wanted_us = max([least_us, *(it.needs_us or 0 for it in loads)])
+            if wanted_us <= length_us:
+                break
+            length_us = min(wanted_us, load.longest_us)
+            longer = load.lasting(length_us)
+            row = yield partial(measure, longer.scenario, row.point, longer)
             if not (row.works if self._limit.is_cumulative else self._limit.holds(row)):
                 failure = "limit"
-            elif _is_overloaded(load, shorter, row):
-                break
+        loads = [it for it in row.loads if it.workload in load.workloads]
+        is_behind = any(it.keeps_up is False for it in loads)
+        if not failure and (is_behind or any(it.needs_us for it in loads)):
+            failure = "backlog"
         return Trial(
             value=trial.value,
-            failure=failure or ("backlog" if row.is_growing else ""),
+            failure=failure,
             row=row,
             written_us=load.length_us,
             past_faults=length_us >= load.past_faults_us,
+            is_behind=is_behind,
         )
-
-
-def _is_overloaded(load: SteadyLoad, shorter: RunRow, longer: RunRow) -> bool:
-    """Whether the backlog grows in both runs, and about as fast in the longer one, which rules out
-    warm-up, transients and noise. Unless the longer run has the full confirmation length, its load
-    must also outlast the faults and be much longer than a request's latency."""
-    if shorter.backlog is None or longer.backlog is None or longer.load_us is None:
-        return False
-    slows = 4 * longer.backlog.growth_per_hour < 3 * shorter.backlog.growth_per_hour
-    if slows or not (shorter.is_growing and longer.is_growing):
-        return False
-    needed_us = max(load.past_faults_us, 8 * longer.metrics.get("finality_max", load.long_us))
-    return longer.load_us >= min(load.long_us, needed_us)

@@ -165,10 +165,15 @@ class _Sample:
         now = State(ledger.entries + replies.entries, costs.state_bytes)
         growth = State(max(0, ledger.entries - self._before.entries), max(0, costs.grown_bytes))
         files = (self._scenario, self._block_file(), self._log_bytes)
+        load_end_us = self.simulation.measurement.load_end_us()
         self.simulation.discard()
         stored, service = sum(map(stored_size, blocks)), requests.service
         has_days = service.hours or has_real_days(self._scenario)
-        if has_days and (window_us := service.counted_us(since_us, service.length_us)):
+        window = since_us, service.length_us
+        if self._load and load_end_us and not since_us:
+            # The idle time before the load, and any wait for the end of a fault, are not priced.
+            window = self._load.start_us, load_end_us
+        if has_days and (window_us := service.counted_us(*window)):
             if not service.hours and not since_us and window_us > horizon.market_us:
                 window_us = _market_time_us(requests, horizon, timetable_of(self._scenario))
             excess_us = costs.virtual_time_us - window_us

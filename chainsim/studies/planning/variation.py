@@ -11,6 +11,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from decimal import ROUND_HALF_EVEN, Context, Decimal
+from functools import partial
 from itertools import product
 from math import prod
 from typing import Final, Literal
@@ -30,6 +31,7 @@ from chainsim.results.values.summary import FaultLine
 from chainsim.runs.bottleneck import identify, with_bottlenecks
 from chainsim.runs.build import build
 from chainsim.runs.joint_load import SteadyLoad, steady_load
+from chainsim.runs.load_probe import with_probe
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.runs.users_errors import keeping_origin
 from chainsim.runs.utilisation import Utilisation
@@ -259,6 +261,8 @@ class MeteredRun:
         )
         period = (0, scenario.duration) if self._steady is None else self._steady.second_half
         self._utilisation: Final = Utilisation(self.simulation, *period)
+        if searched is None:  # a search lengthens its loads by itself
+            self.simulation.measurement.revise_loads = partial(with_probe, progress=checkpoint)
 
     def row(self, point: Point, result: RunResult) -> RunRow:
         """The row of the finished simulation."""
@@ -275,6 +279,7 @@ class MeteredRun:
         warnings += missed_aside(result)
         warnings += (each.text for each in concerns(result) if each.topic == "untested-faults")
         bottleneck = identify(self._utilisation)
+        loads = result.measures.tables.loads
         known = {(self._utilisation.since_us, self._utilisation.until_us): bottleneck}
         return RunRow(
             point=point,
@@ -301,7 +306,7 @@ class MeteredRun:
             money=money_of(result, Valuation(scenario, self.simulation.genesis)),
             halt_us=halt.length_us if halt else 0,
             warnings=tuple(warnings),
-            loads=with_bottlenecks(scenario, result.measures.tables.loads, known, checkpoint),
+            loads=with_bottlenecks(scenario, loads, known, checkpoint),
         )
 
 
@@ -359,13 +364,14 @@ class Search:
         is_share = (low, high) == ("0", "1")
         is_time = self._unit in ("s", "m", "h", "d")
         self._integral = not (is_share or is_time or "." in one[1] + other[1])
+        self.tolerance = TOLERANCE
         self._runs = 0
         self._held = False
         """Whether the limit held for the value that was recorded last."""
 
     def open(self) -> Iterator[str]:
         """Yields the values to try; call ``record`` with each result before taking the next."""
-        while self._runs < MAX_RUNS and self._high - self._low > TOLERANCE * self._high:
+        while self._runs < MAX_RUNS and self._high - self._low > self.tolerance * self._high:
             middle = self._middle()
             if not self._low < middle < self._high:
                 return
@@ -375,7 +381,7 @@ class Search:
     def descend(self, lowest: str) -> Iterator[str]:
         """Yields values to retest more strictly: the best so far, then lower ones in doubling steps
         down to ``lowest``, until one passes. ``open`` can then continue the bisection."""
-        floor, step, self._runs = self.number(lowest), TOLERANCE, 0
+        floor, step, self._runs = self.number(lowest), self.tolerance, 0
         while True:
             value = self._low
             yield self._text(value)
@@ -411,6 +417,10 @@ class Search:
     def answer(self) -> tuple[str, str]:
         """The highest value that met the limit, and the lowest that didn't."""
         return self._text(self._low), self._text(self._high)
+
+    def text(self, number: Decimal) -> str:
+        """The value with this numeric part, rounded like those that the search tries."""
+        return self._text(self._rounded(number))
 
     def _text(self, number: Decimal) -> str:
         return f"{number.normalize():f}{self._unit}"

@@ -127,8 +127,8 @@ def test_capacity_search_makes_the_same_runs_as_under_schema_3():
         search = CapacitySearch(
             lambda point: load_text(SLOW_NETWORK, overrides=(*settings, *point)),
             "workload[0].rate",
-            parse_limit("finality_p99 <= 5s"),
+            parse_limit("finality_max <= 5s"),
         )
-        return plan_of(next(search.steps(Search("5/s", "20/s")))[0])
+        return plan_of(next(search.steps(Search("5/s", "20/s"))).args[0])
 
     assert first_run() == first_run("schema=3") != first_run("workload[0].ordered=true")

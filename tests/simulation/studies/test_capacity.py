@@ -9,8 +9,8 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim
-from chainsim.api import capacity as api
 from chainsim.runs.joint_load import Backlog, SteadyLoad, steady_load
+from chainsim.studies.planning import capacity as searching
 from chainsim.studies.planning.capacity import Capacity, CapacitySearch
 from chainsim.studies.planning.variation import Point, RunRow, measure, parse_limit
 from scenarios.schema import Scenario
@@ -44,7 +44,7 @@ def test_search_finds_the_calculated_capacity_and_it_holds_ten_times_as_long(
     found = search(settings, *ends)
     assert found.passed is not None
     assert found.failed is not None
-    assert found.passed.value == ends[0]
+    assert 0.89 * case.capacity < float(found.passed.value.removesuffix("/s")) < case.capacity
     limit = found.bottleneck
     assert (limit.resource, limit.work, limit.settings[0]) == case[2:]
     assert p99_us(case.settings, found.passed.value, 10 * 2 * SECOND_US) <= LIMIT_US
@@ -172,19 +172,35 @@ def model(monkeypatch: pytest.MonkeyPatch, template: RunRow) -> Callable[[Model]
     """Replaces runs with a model of a queue, whose growth shows from 20 requests on."""
 
     def modelled(growth: Model, scenario: Scenario, point: Point, load: SteadyLoad) -> RunRow:
-        excess = round(3600 * growth(load.requests_per_hour / 3600, load.length_us / SECOND_US))
+        offered = load.requests_per_hour
+        excess = round(3600 * growth(offered / 3600, load.length_us / SECOND_US))
         wait_us = max(0, excess) * load.length_us // 360_000
+        is_growing = wait_us > 200_000
+        outcome = replace(
+            template.load,
+            offered_per_hour=offered,
+            served_per_hour=offered - excess if is_growing else offered,
+            keeps_up=not is_growing,
+        )
+        if is_growing and load.length_us < 60 * SECOND_US:
+            outcome = replace(outcome, keeps_up=None, needs_us=60 * SECOND_US)
+        height = load.length_us // SECOND_US
         return replace(
             template,
             point=point,
             seed=scenario.seed,
             load_us=load.length_us,
-            metrics={"finality_p99": wait_us, "height": load.length_us // SECOND_US},
-            backlog=Backlog(growing=wait_us > 200_000, growth_per_hour=excess),
+            metrics={"finality_p99": wait_us, "finality_max": wait_us, "height": height},
+            backlog=Backlog(growing=is_growing, growth_per_hour=excess),
+            loads=(outcome,),
         )
 
     def use(growth: Model) -> None:
-        monkeypatch.setattr(api, "measure", partial(modelled, growth))
+        def rough_rate(load: SteadyLoad) -> int:
+            return modelled(growth, load.scenario, (), load).load.served_per_hour
+
+        monkeypatch.setattr(searching, "measure", partial(modelled, growth))
+        monkeypatch.setattr(searching, "rough_rate", rough_rate)
 
     return use
 
@@ -195,7 +211,8 @@ def fluid(model: Callable[[Model], None]) -> None:
 
 
 def modelled_search(low: str, high: str) -> Capacity:
-    limit = parse_limit("finality_p99 <= 1s")
+    """A search by bisection, because the limit is not on a percentile."""
+    limit = parse_limit("finality_max <= 1s")
     return finished(CapacitySearch(partial(network, ()), RATE, limit), low, high)
 
 
@@ -235,11 +252,11 @@ def test_capacity_lowered_as_a_precaution_reports_backlog_growth_and_claims_no_m
     """Rates up to 210/s pass. The growth above them is mostly a change of level, so the estimate
     that it leads to lies far below rates that the same table shows to be carried."""
     model(lambda rate, seconds: 30 if rate > 210 else 0)
-    found = chainsim.capacity(network(()), RATE, "150/s", "212/s", "finality_p99 <= 1h")
+    found = chainsim.capacity(network(()), RATE, "150/s", "212/s", "finality_max <= 1h")
     assert (found.holds_up_to, found.fails_at) == ("187/s", "212/s")  # 212/s, less 10 % and 2 %
     assert max(it[RATE] for it in found.table.rows() if not it["failure"]) > "201/s"
     overload = dict(found.details)["overload"]
-    assert overload.startswith("at 212/s for 80 s, the backlog grew by 30/s, so as a precaution")
+    assert overload.startswith("at 212/s for 60 s, the backlog grew by 30/s, so as a precaution")
     assert "at most" not in overload
 
 
@@ -259,7 +276,7 @@ def test_interrupted_search_gives_its_bounds_and_no_capacity(model, seeds, stop_
 
     model(growth)
     with pytest.raises(KeyboardInterrupt, match=bounds) as raised:
-        chainsim.capacity(network(()), RATE, "50/s", "400/s", "finality_p99 <= 1s", seeds=seeds)
+        chainsim.capacity(network(()), RATE, "50/s", "400/s", "finality_max <= 1s", seeds=seeds)
     assert (raised.value.so_far.holds_up_to, raised.value.so_far.exit_code) == (None, 130)
 
 
@@ -268,23 +285,74 @@ def test_backlog_that_rises_once_and_then_stays_constant_is_not_reported_as_over
     model(lambda rate, seconds: -2 if seconds < 50 else 0.5 if seconds == 50 else 0)
     found = modelled_search("50/s", "90/s")
     assert (found.passed.value, found.failed) == ("90/s", None)
-    assert found.passed.row.load_us == 100 * SECOND_US
+    assert found.passed.row.load_us == 60 * SECOND_US
 
 
 @pytest.mark.usefixtures("fluid")
 @pytest.mark.parametrize(
     ("limit", "ends", "burst", "passed", "failed"),
     [
-        ("finality_p99 <= 1s", ("50/s", "400/s"), False, "98/s", "102/s"),
-        ("finality_p99 <= 1h", ("50/s", "103/s"), False, "97/s", "101/s"),
+        ("finality_max <= 1s", ("50/s", "400/s"), False, "98/s", "102/s"),
+        ("finality_max <= 1h", ("50/s", "103/s"), False, "97/s", "101/s"),
         ("height <= 5", ("50/s", "400/s"), False, "98/s", "102/s"),
-        ("finality_p99 <= 1s", ("50/s", "400/s"), True, "120/s", "121/s"),
-        ("finality_p99 <= 1s", ("50/s", "90/s"), False, "90/s", None),
-        ("finality_p99 <= 1s", ("102/s", "103/s"), False, None, "102/s"),
+        ("finality_max <= 1s", ("50/s", "400/s"), True, "120/s", "121/s"),
+        ("finality_max <= 1s", ("50/s", "90/s"), False, "90/s", None),
+        ("finality_max <= 1s", ("102/s", "103/s"), False, None, "102/s"),
     ],
 )
 def test_search_rejects_an_overload_that_short_runs_hide(limit, ends, burst, passed, failed):
-    searching = CapacitySearch(partial(network, ()), RATE, parse_limit(limit), burst=burst)
-    found = finished(searching, *ends)
+    search = CapacitySearch(partial(network, ()), RATE, parse_limit(limit), burst=burst)
+    found = finished(search, *ends)
     assert (found.passed and found.passed.value) == passed
     assert (found.failed and found.failed.value) == failed
+
+
+def predicted_search(low: str, high: str, *settings: str) -> Capacity:
+    limit = parse_limit("finality_p99 <= 1s")
+    return finished(CapacitySearch(partial(network, settings), RATE, limit), low, high)
+
+
+@pytest.mark.usefixtures("fluid")
+@pytest.mark.parametrize(
+    ("ends", "tried", "passed"),
+    [
+        (("10/s", "5000/s"), ["97/s", "115/s"], "97/s"),
+        (("10/s", "110/s"), ["97/s", "110/s"], "97/s"),
+        (("10/s", "90/s"), ["90/s"], "90/s"),
+        (("95/s", "400/s"), ["97/s", "115/s"], "97/s"),
+        (("200/s", "400/s"), ["200/s"], None),
+    ],
+)
+def test_search_for_a_rate_needs_one_overload_and_one_confirmation(ends, tried, passed):
+    found = predicted_search(*ends)
+    assert [trial.value for trial in found.trials] == tried
+    assert (found.passed and found.passed.value) == passed
+
+
+def test_prediction_that_fails_its_confirmation_is_lowered(model) -> None:
+    """Under overload the network serves 100/s, but it loses a little from 90/s on."""
+    model(lambda rate, seconds: max(rate - 100, 3 if rate > 90 else 0))
+    found = predicted_search("10/s", "400/s")
+    assert 82 <= int(found.passed.value.removesuffix("/s")) <= 90
+
+
+def test_search_bisects_if_an_overload_makes_the_network_collapse(model) -> None:
+    model(lambda rate, seconds: rate - 20 if rate > 100 else 0)
+    found = predicted_search("10/s", "400/s")
+    assert 85 <= int(found.passed.value.removesuffix("/s")) <= 100
+
+
+@pytest.mark.usefixtures("fluid")
+def test_search_with_a_fault_keeps_the_long_confirmation() -> None:
+    calm = predicted_search("50/s", "400/s")
+    faulty = predicted_search("50/s", "400/s", 'faults=[{kind="crash",node="v3",at="2s"}]')
+    assert (calm.passed.row.load_us, faulty.passed.row.load_us) == (11 * SECOND_US, 50 * SECOND_US)
+
+
+def test_predicted_capacity_is_the_calculated_one_and_lists_only_runs_with_checks() -> None:
+    case = CASES["execution"]
+    found = search(case.settings, "5/s", "200/s")
+    assert 0.9 * case.capacity < float(found.passed.value.removesuffix("/s")) < case.capacity
+    assert found.passed.row.load.keeps_up
+    assert {trial.row.verdict for trial in found.trials} == {"holds"}
+    assert found.bottleneck.settings[0] == case.setting

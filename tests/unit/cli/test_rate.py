@@ -9,6 +9,8 @@ from pathlib import Path
 import pytest
 
 import chainsim as api
+from chainsim.cli import load_options
+from chainsim.report.wording.summary.rows import load_rows
 from scenarios.loader import load, load_text, resolved_toml
 from tests.unit.cli.conftest import SMALL, Chainsim
 from tests.unit.cli.printed import brief_words
@@ -86,57 +88,71 @@ def test_wrong_load_is_refused_before_any_run(chainsim: Chainsim, arguments, mes
     assert not Path("runs").exists()
 
 
-@pytest.mark.slow
-@pytest.mark.filterwarnings("ignore")
-@pytest.mark.parametrize(
-    ("market", "rate", "settings", "told"),
-    [
-        ("sandbox", 20, [], "20/s offered for 2 s · served 20/s · keeps up"),
-        ("sandbox", 100, ["cpu.execute=20ms"], "'s CPU (cpu.execute)"),
-        ("sandbox", 100, ["genesis.policies.request_window=2"], "the clients' windows (not the"),
-        ("sandbox", 100, TINY_BLOCKS, "limit: consensus.block_max_txs"),
-        ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=0s for=4s"], "limit: an outage"),
-        ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=2700ms for=9s"], "keeps up until an outage"),
-        ("sandbox", "1.25", [], "1.25/s offered for 2 s · served 1.25/s"),
-        ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=2s for=2s"], "after 1 s without service"),
-        ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=2s"], "served unknown · falls behind"),
-        ("sandbox", 40, ["--fault=partition groups=bank-a at=1s for=5s"], "a client without"),
-        ("sandbox", 20, HUGE_PAYMENTS, "ran out of cash"),
-        ("programme", 60, [], "limit: waits for earlier steps (not the network"),
-        ("programme", 10, ["workload[0].start=20s"], "30 transactions/s served 10 trades/s"),
-    ],
-)
-def test_row_says_whether_the_network_kept_up_and_why_not(market, rate, settings, told):
-    run = api.run(market, [*CHEAP[1::2], *settings], rate=rate, duration="2s")
-    assert told in brief_words(run.summary, run.scenario)
+@pytest.mark.parametrize(("rates", "warns"), [("2,500/s", True), ("500,3000", False)])
+def test_list_that_reads_as_one_number_keeps_its_rates_and_gets_a_warning(capsys, rates, warns):
+    values, _ = load_options._rates(rates)
+    assert len(values) == 2
+    assert ("comma" in capsys.readouterr().err) == warns
 
 
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore")
-def test_row_of_a_load_that_fell_behind_stays_on_a_full_screen():
+def test_row_of_a_load_gives_its_verdict_and_its_limit(golden):
+    cases = [
+        ("sandbox", 20, []),
+        ("sandbox", "1.25", []),
+        ("sandbox", 100, ["cpu.execute=20ms"]),
+        ("sandbox", 100, ["genesis.policies.request_window=2"]),
+        ("sandbox", 100, TINY_BLOCKS),
+        ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=0s for=4s"]),
+        ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=2s for=5m"]),
+        ("sandbox", 20, ["--fault=crash nodes=v1,v2 at=2s"]),
+        ("sandbox", 20, ["--fault=partition groups=bank-a at=1s"]),
+        ("sandbox", 20, ["--fault=crash node=bank-a at=2s"]),
+        ("sandbox", 20, HUGE_PAYMENTS),
+        ("programme", 10, ["workload[0].start=20s"]),
+    ]
+    parts = []
+    for market, rate, settings in cases:
+        run = api.run(market, [*CHEAP[1::2], *settings], rate=rate, duration="2s")
+        (row,) = load_rows(run.summary)
+        parts.append(f"# {market} {' '.join(settings)}".rstrip() + f"\n{row.text}\n")
+    golden("load-rows.txt", "\n".join(parts))
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore")
+def test_row_of_a_load_test_stays_on_a_full_screen():
     faults = [f"--fault=crash node=v{n % 4} at={2 + n}s for=3s" for n in range(6)]
     run = api.run("sandbox", [*CHEAP[1::2], *HUGE_PAYMENTS, *faults], rate=20, duration="4s")
     printed = brief_words(run.summary, run.scenario)
     assert " more " in printed
-    assert "falls behind" in printed
+    assert words(next(load_rows(run.summary)).text) in printed
 
 
 @pytest.mark.slow
-def test_short_summary_has_one_rate_and_json_keeps_the_others(chainsim: Chainsim, small: str):
-    printed = words(chainsim("run", small, CHAINSIM_BRIEF="1").stdout)
-    assert "served 10/s" in printed
-    assert printed.count("/s ") == 2  # offered and served
+def test_short_summary_has_one_line_for_a_load_and_json_keeps_the_other_rates(chainsim, small: str):
+    printed = chainsim("run", small, CHAINSIM_BRIEF="1").stdout
+    assert [line.split()[0] for line in printed.splitlines() if "0/s" in line] == ["load"]
+    assert [line.split()[0] for line in printed.splitlines() if "p50" in line] == ["finality"]
     figures = json.loads(chainsim("run", small, "--json").stdout)["figures"]
     assert figures["final_rate"] < figures["load_throughput"] == 36_000
 
 
 @pytest.mark.slow
+def test_load_test_prints_one_median(chainsim: Chainsim):
+    printed = chainsim("run", "--rate", "5", "--duration", "3s", *CHEAP, CHAINSIM_BRIEF="1").stdout
+    assert printed.count("p50") == 1
+
+
+@pytest.mark.slow
 def test_second_load_that_falls_behind_gets_a_row_too():
     burst = '[[workload]]\nkind = "transfers"\nrate = "100/s"\nstart = "3s"\nstop = "5s"\n'
-    run = api.run(SMALL + burst, ["cpu.execute=20ms"])
-    printed = brief_words(run.summary, run.scenario)
-    assert "workload[0]: 10/s offered for 1 s · served 10/s · keeps up" in printed
-    assert "workload[1]: 100/s offered for 2 s" in printed
+    summary = api.run(SMALL + burst, ["cpu.execute=20ms"]).summary
+    _, second = summary.load.steady
+    assert (second.keeps_up, second.probed_us) == (False, None)
+    assert second.bottleneck.settings == ("cpu.execute",)
+    assert [row.style for row in load_rows(summary)] == ["", "warning"]
 
 
 @pytest.mark.slow
@@ -153,13 +169,13 @@ def test_lists_give_a_row_for_each_size_and_rate_with_the_figures_of_single_runs
     lists = ("run", "--rate", "10,100", "--validators", "4,7", "--jobs", "1", *options)
     done = chainsim(*lists, "--chart", "load.svg", CHAINSIM_BRIEF="1")
     heading, *rows = (line.split() for line in done.stdout.splitlines()[:5])
-    assert heading == ["validators", "offered", "served", "p50", "p95", "p99", "limit"]
+    assert heading == ["validators", "offered", "served", "p50", "p95", "p99", "keeps", "up"]
     assert [(row[0], row[1], row[-1]) for row in rows] == [
-        *(("4", "10/s", "up"), ("4", "100/s", "CPU")),
-        *(("7", "10/s", "up"), ("7", "100/s", "CPU")),
+        *(("4", "10/s", "yes"), ("4", "100/s", "CPU")),
+        *(("7", "10/s", "yes"), ("7", "100/s", "CPU")),
     ]
     single = words(chainsim("run", "--rate", "100", *options, CHAINSIM_BRIEF="1").stdout)
-    assert f"served {rows[1][2]} · falls behind p50 {rows[1][3]}" in single
+    assert f"served about {rows[1][2].removeprefix('~')} p50 {rows[1][3]}" in single
     assert f"limit: {rows[1][-2]} CPU" in single
     chart = Path("load.svg").read_text()
     assert all(label in chart for label in ("validators 7", "falls behind", "served"))

@@ -122,7 +122,7 @@ def test_vary_moves_columns_that_do_not_fit_to_a_further_table(
     narrow = chainsim("run", small, *varied).stdout.splitlines()
     assert max(map(len, narrow)) <= 80
     wide = chainsim("run", small, *varied, COLUMNS="200").stdout.splitlines()
-    _, heading, quiet, failing, _ = wide
+    _, heading, quiet, failing, *_ = wide
     assert quiet.split("holds")[0].strip() == "none"
     assert failing.split("holds")[0].strip() == "pause v1 + crash v1"
     headings = [line for line in narrow if line.split()[:1] == ["faults"]]
@@ -278,10 +278,10 @@ def test_capacity_search_reports_bottleneck_load_and_seeds_in_every_output_forma
     monkeypatch.setattr("chainsim.studies.planning.variation.MAX_RUNS", sized(3, MAX_RUNS))
     search = ("run", small, "--set", "cpu.execute=100ms", "--limit", "finality_p99 <= 1s")
     search += ("--vary", "workload[0].rate=8/s..11/s")
-    monkeypatch.setattr("chainsim.api.capacity.measure", remembering(measure))
+    monkeypatch.setattr("chainsim.studies.planning.capacity.measure", remembering(measure))
     text = " ".join(chainsim(*search, "--seeds", "2").stdout.split())
     assert re.search(r"bottleneck the CPU of v\d, \d+ % busy \(executing", text)
-    assert re.search(r"\d\d s of load, lengthened from 1 s", text)
+    assert re.search(r"\(confirmed for \d+ s\).* lengthened from 1 s", text)
     assert re.search(r"seeds .* with (all )?2", text)
     found = json.loads(chainsim(*search, "--json").stdout)
     assert found["bottleneck"]["work"] == "executing"
@@ -298,7 +298,7 @@ def test_vary_prints_one_table_on_a_terminal_and_all_tables_with_verbose(
     varied = ("run", small, "--vary", "consensus.protocol=pbft,qbft")
     piped = chainsim(*varied).stdout
     monkeypatch.setattr(output, "on_terminal", lambda: True)
-    _, heading, pbft, _, hint = chainsim(*varied).stdout.splitlines()
+    _, heading, pbft, _, hint, _estimate = chainsim(*varied).stdout.splitlines()
     assert heading.split()[:5] == ["protocol", "verdict", "served", "p50", "p99"]
     assert piped.splitlines()[2].split()[:6] == pbft.split()[:6]
     assert "--verbose" in hint
@@ -316,7 +316,7 @@ def test_interrupted_search_prints_its_bounds_and_exits_with_130(
             raise KeyboardInterrupt
         return measure(scenario, point, load)
 
-    monkeypatch.setattr("chainsim.api.capacity.measure", until_the_third_value)
+    monkeypatch.setattr("chainsim.studies.planning.capacity.measure", until_the_third_value)
     search = ("run", small, "--vary", "cpu.execute=1ms..900ms", "--burst")
     search += ("--limit", "finality_p99 <= 1s")
     done = chainsim(*search)

@@ -257,7 +257,7 @@ def test_capacity_search_gives_its_bounds_when_the_time_is_up(chainsim, clock, m
         clock[0] += HOUR_NS * (point != ("cpu.execute=1ms",))
         return measure(scenario, point, load)
 
-    monkeypatch.setattr("chainsim.api.capacity.measure", slow_after_the_first)
+    monkeypatch.setattr("chainsim.studies.planning.capacity.measure", slow_after_the_first)
     Path("base.toml").write_text(QUICK)
     search = ("--vary", "cpu.execute=1ms..900ms", "--burst", "--limit", "finality_p99 <= 1s")
     done = chainsim("run", "./base.toml", *search, "--time", "1m", "--json")

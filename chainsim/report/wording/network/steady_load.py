@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.steady_load import WINDOW_SETTING, Bottleneck, Delay, ServedLoad
 from chainsim.support.text.names import shown_node
 from chainsim.support.text.quantities import long_duration, per_second
+from scenarios.reading.by_hand import DURATION
 from scenarios.tables.metrics import LOAD_PERCENTILES
+from scenarios.values.units import SECOND_US
 
 GAP: Final = " · "
-KEEPS_UP: Final = "keeps up"
+TOO_SHORT: Final = "too short to tell"
 UNKNOWN: Final = "unknown"
 WHOLE_FROM_PER_HOUR: Final = 100 * 3600
 """From this rate on, tenths are noise."""
@@ -67,42 +69,60 @@ def limit_of(load: ServedLoad) -> Limit | None:
     return _OF_DELAYS[load.delay]
 
 
-def load_outcome(load: ServedLoad) -> str:
-    """A table's cell: that the network kept up, or else what limited it."""
+def keeps_up_cell(load: ServedLoad) -> str:
+    """A table's answer to whether the network keeps up, with the limit if it doesn't."""
     if limit := limit_of(load):
-        return limit.name
-    if not load.keeps_up:
-        return UNKNOWN
-    return "ends in an outage" if load.ends_in_outage else KEEPS_UP
+        return f"no: {limit.name}"
+    if load.keeps_up:
+        return "yes"
+    return TOO_SHORT if load.needs_us else UNKNOWN
 
 
-def load_text(load: ServedLoad, figures: Mapping[str, Measured]) -> str:
-    """The text of the summary's row. ``figures`` has the load's percentiles, if it has any."""
-    things = "trades" if load.transactions_each > 1 else ""
-    offered = f"{rate(load.offered_per_hour, things)} offered for {long_duration(load.length_us)}"
-    served = f"served {rate(load.served_per_hour, things)}"
-    if load.keeps_up is not None:
-        served += GAP + (KEEPS_UP if load.keeps_up else "falls behind")
-    if load.keeps_up and load.ends_in_outage:
-        served += " until an outage"
-    lines = [f"{offered}{GAP}{served}"]
-    if things:
+def load_text(
+    load: ServedLoad, figures: Mapping[str, Measured], moment: Callable[[int], str]
+) -> str:
+    """The text of the summary's row in a load test. ``figures`` has the load's percentiles, if it
+    has any, and ``moment`` words a time of the run."""
+    lines = [_rates(load)]
+    if load.transactions_each > 1:
         transactions = rate(load.transactions_each * load.offered_per_hour, "transactions")
-        lines = [f"{offered}, which is {transactions}", served]
+        lines.append(f"the offer is {transactions}")
     times = (f"{it} {figures[name]}" for it, name in LOAD_PERCENTILES.items() if name in figures)
-    lines += [GAP.join(times), GAP.join(_shortfalls(load))]
-    if limit := limit_of(load):
-        lines.append(f"limit: {limit.name}" + (f" ({limit.detail})" if limit.detail else ""))
-    if note := outage_note(load):
-        lines.append(note)
+    lines += [GAP.join(times), GAP.join(_shortfalls(load)), _verdict(load, moment)]
+    if load.probed_us:
+        length = long_duration(load.probed_us)
+        lines.append(f"rate served and verdict come from a longer load of {length}")
     return "\n".join(filter(None, lines))
 
 
-def outage_note(load: ServedLoad) -> str:
-    """Warns that a load which fell behind after an outage may only have been too short."""
-    if not load.outage_us or load.open:
+def brief_load_text(load: ServedLoad) -> str:
+    """The text of the summary's row if the load is only a part of the scenario."""
+    return "\n".join(filter(None, (_rates(load), _falling_behind(load))))
+
+
+def _rates(load: ServedLoad) -> str:
+    things = "trades" if load.transactions_each > 1 else ""
+    offered = f"{rate(load.offered_per_hour, things)} offered for {long_duration(load.length_us)}"
+    served = rate(load.served_per_hour, things)
+    if load.served_per_hour is not None and not load.keeps_up:
+        served = f"about {served}"
+    return f"{offered}{GAP}served {served}"
+
+
+def _falling_behind(load: ServedLoad) -> str:
+    if (limit := limit_of(load)) is None:
         return ""
-    return f"after {long_duration(load.outage_us)} without service; a longer load may catch up"
+    return f"falls behind{GAP}limit: {limit.name}" + (f" ({limit.detail})" if limit.detail else "")
+
+
+def _verdict(load: ServedLoad, moment: Callable[[int], str]) -> str:
+    if load.needs_us:
+        return f"{TOO_SHORT} whether it keeps up; try {DURATION} {load.needs_us // SECOND_US}s"
+    if not load.kept_up_us:
+        return _falling_behind(load)
+    is_after_fault = load.kept_up_us < (load.probed_us or load.length_us)
+    text = f"kept up for {'the last ' if is_after_fault else ''}{long_duration(load.kept_up_us)}"
+    return text + (f"{GAP}backlog cleared at {moment(load.cleared_us)}" if load.cleared_us else "")
 
 
 def _shortfalls(load: ServedLoad) -> Iterator[str]:

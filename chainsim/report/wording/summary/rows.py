@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterator, Sequence
+from functools import partial
 from typing import Final, Literal
 
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.network.faults import moment
 from chainsim.report.wording.network.fork import side
-from chainsim.report.wording.network.steady_load import load_text
+from chainsim.report.wording.network.steady_load import brief_load_text, load_text
 from chainsim.report.wording.outcome.concerns import UNTESTED, UNTESTED_LIMIT, business_wait
 from chainsim.report.wording.outcome.harms import on_branch
 from chainsim.report.wording.outcome.remarks import missed_aside, remarks, uncounted_wait
@@ -145,20 +146,16 @@ def load_rows(summary: RunSummary) -> Iterator[Row]:
     loads = summary.load.steady
     for load in loads:
         is_first, is_behind = load is loads[0], load.keeps_up is False
+        is_tested = is_first and load.is_tested
         if is_behind or (is_first and load.arrivals > 1):
-            text = load_text(load, summary.measured if is_first else {})
+            text = brief_load_text(load)
+            if is_tested:
+                text = load_text(load, summary.measured, partial(moment, summary))
             if len(loads) > 1:
                 text = f"workload[{load.workload}]: {text}"
             # A mere figure gives way to losses on a full screen; the answer to a load test doesn't.
-            noun = "load" if is_behind or _is_all_load(summary) else "figure"
+            noun = "load" if is_behind or is_tested else "figure"
             yield Row("load", text, noun, "warning" if is_behind else "")
-
-
-def _is_all_load(summary: RunSummary) -> bool:
-    """Whether 99 % of the transactions belong to the first steady load, so that their percentiles
-    would only repeat those of its row."""
-    arrivals = summary.load.steady[0].arrivals if summary.load.steady else 0
-    return arrivals > 1 and 100 * arrivals >= 99 * summary.transactions.offered
 
 
 def _untested(summary: RunSummary) -> Iterator[Row]:
@@ -292,7 +289,8 @@ def figure_rows(summary: RunSummary, gap: str = GAP) -> dict[str, str]:
 
 
 def _finality(summary: RunSummary) -> str:
-    repeated = PERCENTILES if _is_all_load(summary) else ()
+    # A load test's own row has the percentiles. Those of all transactions would differ a little.
+    repeated = PERCENTILES if any(load.is_tested for load in summary.load.steady) else ()
     words = GAP.join(
         f"{PERCENTILES.get(figure.name, figure.metric.label)} {figure}"
         for figure in summary.shown("row")

@@ -1,4 +1,8 @@
-"""Decides whether the backlog, the number of requests that are due but not final, grows."""
+"""Measures the growth of the backlog, the number of requests that are due but not final.
+
+That is a figure of one run. Whether a network keeps up is decided in ``latency_trend``, because a
+backlog also grows while a sustainable load warms up.
+"""
 
 from __future__ import annotations
 

@@ -1,18 +1,17 @@
 """Measures the rate at which the network served each workload that has a rate.
 
-Counting the results within the load's period would overstate what a network sustains, because near
-clients run ahead of far ones. Dividing all results by the time to the last one would understate it,
-because that includes one latency. So the rate depends on whether the network kept up:
+``latency_trend`` gives the verdict, and the rate follows from it:
 
-- If it did, the rate is the number of results divided by the load's duration.
-- If not, it is the *pace*: the rate of results from the first to the last.
+- If the network kept up, the rate is the number of results divided by the load's duration.
+- Otherwise it is the offer, less the part that the growth of latency shows to be queueing.
+- If even that growth is unknown, the times of the results give a rough estimate.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from fractions import Fraction
 from typing import Final, NamedTuple
 
@@ -20,9 +19,12 @@ from msgspec.structs import replace
 
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.backlog import backlog_of
+from chainsim.results.tables.requests.latency_trend import Trend, Wait, long_load_us, trend_of
 from chainsim.results.tables.requests.table import Requests
-from chainsim.results.values.spans import Spans
+from chainsim.results.values.nodes import FaultLine
+from chainsim.results.values.spans import NEVER_US, Spans
 from chainsim.results.values.steady_load import Delay, ServedLoad
+from nodes.client import QUEUE_FULL
 from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS, OK
 from scenarios.calendar.opening_hours import total_us
 from scenarios.plan.openings import hours_of, real_weeks_of
@@ -31,9 +33,10 @@ from scenarios.values.units import HOUR_US
 from scenarios.workload.steady import Steady
 
 MIN_SERVED_SHARE: Final = Fraction(98, 100)
-"""A network falls behind if its backlog grows, and its pace is below this share of the offer."""
+"""A rough estimate takes a pace of this share of the offer for the whole offer."""
 OPENING_STEPS: Final = ("DVP_PROPOSE", "DVP_ACCEPT")
 """The transactions of a trade that another one follows."""
+_WORST_FIRST: Final = (False, None, True)
 
 
 class Period(NamedTuple):
@@ -41,10 +44,7 @@ class Period(NamedTuple):
 
     planned_us: tuple[int, int]
     rows: Sequence[RequestRow]
-    results: int
-    pace_us: int
-    """The time from the first result to the last."""
-    is_behind: bool
+    trend: Trend
 
 
 def arrivals_of(rows: Sequence[RequestRow], index: int) -> list[RequestRow]:
@@ -53,21 +53,43 @@ def arrivals_of(rows: Sequence[RequestRow], index: int) -> list[RequestRow]:
     return [row for row in own if row.type not in OPENING_STEPS and not row.is_superseded]
 
 
+def fault_changes_us(scenario: Scenario, lines: Iterable[FaultLine]) -> list[int]:
+    """The times at which faults began or ended. A fault that repeats counts as one lasting fault,
+    because no load could outlast it otherwise."""
+    starts_us: dict[int, int] = {}
+    ends_us: dict[int, int | None] = {}
+    for line in lines:
+        if line.began:
+            starts_us.setdefault(line.index, line.from_us)
+            fault = scenario.faults[line.index]
+            ends_us[line.index] = fault.until if fault.every else line.until_us
+    return [*starts_us.values(), *filter(None, ends_us.values())]
+
+
 def served_loads(scenario: Scenario, requests: Requests, end_us: int) -> Iterator[ServedLoad]:
     """The outcome of each workload with a rate, as far as it was offered up to ``end_us``."""
     for index, workload in enumerate(scenario.workload):
         if isinstance(workload, Steady):
-            rows = arrivals_of(requests.rows, index)
-            planned = workload.periods(hours_of(scenario), real_weeks_of(scenario))
-            periods = list(_periods(requests, workload, rows, planned, end_us))
-            unplanned = 0
-            if workload.SKIPS:
-                wanted = workload.rate * total_us(planned) // HOUR_US
-                unplanned = max(0, wanted - len(arrivals_of(requests.planned, index)))
-            yield replace(_served(requests, index, workload, periods), unplanned=unplanned)
+            yield served_load(scenario, requests, index, end_us)
+
+
+def served_load(scenario: Scenario, requests: Requests, index: int, end_us: int) -> ServedLoad:
+    """The outcome of the workload ``index``, as far as it was offered up to ``end_us``."""
+    workload = scenario.workload[index]
+    assert isinstance(workload, Steady)
+    planned = workload.periods(hours_of(scenario), real_weeks_of(scenario))
+    rows = arrivals_of(requests.rows, index)
+    periods = list(_periods(scenario, requests, workload, rows, planned, end_us))
+    unplanned = 0
+    if workload.SKIPS:
+        wanted = workload.rate * total_us(planned) // HOUR_US
+        unplanned = max(0, wanted - len(arrivals_of(requests.planned, index)))
+    served = _served(requests, index, workload, periods)
+    return replace(served, unplanned=unplanned, is_tested=bool(scenario.load_test))
 
 
 def _periods(
+    scenario: Scenario,
     requests: Requests,
     workload: Steady,
     rows: Sequence[RequestRow],
@@ -77,6 +99,7 @@ def _periods(
     """Judges each period by itself, because a night would drain any backlog."""
     lag_us = workload.last_step_us
     starts_us = [start_us + lag_us for start_us, _ in planned]
+    changes_us = fault_changes_us(scenario, requests.history.faults)
     groups: list[list[RequestRow]] = [[] for _ in planned]
     for row in rows:
         groups[max(0, bisect_right(starts_us, row.due_us) - 1)].append(row)
@@ -84,16 +107,26 @@ def _periods(
         stop_us = min(planned_stop_us, end_us - lag_us)
         if start_us >= stop_us:
             continue
-        times_us = [row.final_us for row in own if row.final_us is not None]
-        due = start_us + lag_us, stop_us + lag_us
-        first_us, last_us = min(times_us, default=due[0]), max(times_us, default=due[0])
-        # An outage before the first result would otherwise turn its backlog into a high pace.
-        pace_us = last_us - first_us + requests.outages.within(due[0], first_us)
-        is_fast = (len(times_us) - 1) * HOUR_US >= MIN_SERVED_SHARE * workload.rate * pace_us
-        is_complete = len(times_us) == len(own)
-        backlog = backlog_of(requests, own, due, is_random=workload.arrivals == "random")
-        is_behind = backlog.growing and not (is_fast and is_complete)
-        yield Period((start_us, stop_us), own, len(times_us), pace_us, is_behind)
+        trend = trend_of(
+            list(_waits(requests, own)),
+            (start_us + lag_us, stop_us + lag_us),
+            changes_us=changes_us,
+            end_us=requests.end_us,
+            long_us=long_load_us(workload.requests_per_hour),
+            block_interval_us=scenario.consensus.block_interval,
+        )
+        if any(row.reason == QUEUE_FULL for row in own):  # The backlog can grow no further.
+            trend = Trend(False, trend.judged_us, trend.growth or None)
+        yield Period((start_us, stop_us), own, trend)
+
+
+def _waits(requests: Requests, rows: Iterable[RequestRow]) -> Iterator[Wait]:
+    """The latencies for which the network answers: not the time in which a client was down."""
+    for row in rows:
+        if row.final_us is not None:
+            yield Wait(row.due_us, row.final_us - row.due_us - requests.client_down_us(row))
+        elif row.open and requests.end_us - 1 not in requests.downtime.get(row.client, Spans()):
+            yield Wait(row.due_us, NEVER_US)
 
 
 def _served(
@@ -102,41 +135,79 @@ def _served(
     rows = [row for period in periods for row in period.rows]
     codes = Counter(row.code for row in rows if row.final_us is not None)
     results, still_open = codes.total(), sum(row.open for row in rows)
-    length_us = sum(stop_us - start_us for start_us, stop_us in (it.planned_us for it in periods))
-    behind = [period for period in periods if period.is_behind]
-    counted = Fraction(results * HOUR_US, max(1, length_us))
-    # The last arrival's interval may reach past the end, which must not raise the rate.
-    served: Fraction | None = min(counted, Fraction(workload.rate))
-    if behind:
-        # The periods in which the network kept up say nothing about its limit.
-        paced_us = sum(period.pace_us for period in behind)
-        gaps = sum(max(0, period.results - 1) for period in behind)
-        served = Fraction(gaps * HOUR_US, paced_us) if paced_us else None
-    keeps_up: bool | None = not behind
-    if still_open or len(rows) < 2:  # A single arrival has no rate.
-        served, keeps_up = None, False if behind else None
-    return ServedLoad(
+    load = ServedLoad(
         workload=index,
         transactions_each=workload.each,
         offered_per_hour=workload.rate,
-        length_us=length_us,
+        length_us=total_us([period.planned_us for period in periods]),
         results=results,
-        served_per_hour=None if served is None else (2 * served + 1) // 2,
-        keeps_up=keeps_up,
+        served_per_hour=None,
+        keeps_up=None,
         open=still_open,
         dropped=len(rows) - results - still_open,
         refused=results - codes[OK] - codes["REPEAT"],
         lacked_funds=codes[E_FREE_BAL] + codes[E_FUNDS],
-        behind_us=behind[0].planned_us if behind else None,
-        outage_us=requests.outages.within(*behind[0].planned_us) if behind else 0,
         ends_in_outage=any(row.due_us in requests.outages for row in rows[-1:]),
-        delay=_main_delay(requests, index, behind[0]) if behind else None,
     )
+    if len(rows) < 2:  # A single arrival has no rate.
+        return load
+    worst = min(periods, key=lambda period: _WORST_FIRST.index(period.trend.keeps_up))
+    trend = worst.trend
+    since_us, until_us = trend.judged_us
+    if trend.growth:
+        load = replace(load, served_per_hour=round(workload.rate / (1 + trend.growth)))
+    elif not still_open:
+        unmeasured = (period for period in periods if period.trend.growth is None)
+        slow = [period for period in unmeasured if _is_slow(requests, workload, period)]
+        served = _pace(requests, workload, slow) if slow else load.counted_per_hour
+        load = replace(load, served_per_hour=served)
+    if trend.keeps_up is None:
+        return replace(load, needs_us=trend.needs_us)
+    if not trend.keeps_up:
+        behind_us = since_us - workload.last_step_us, until_us - workload.last_step_us
+        return replace(
+            load,
+            keeps_up=False,
+            behind_us=behind_us,
+            outage_us=requests.outages.within(*worst.planned_us),
+            delay=_main_delay(requests, index, behind_us[0], until_us),
+        )
+    if still_open:  # Their client is down, so the network was never offered the whole load.
+        return load
+    cleared_us = max((it.trend.cleared_us or 0 for it in periods), default=0) or None
+    kept_up_us = total_us([period.trend.judged_us for period in periods])
+    return replace(load, keeps_up=True, kept_up_us=kept_up_us, cleared_us=cleared_us)
 
 
-def _main_delay(requests: Requests, index: int, period: Period) -> Delay:
+def _pace(requests: Requests, workload: Steady, periods: Iterable[Period]) -> int | None:
+    """The hourly rate of results from the first of each period to its last."""
+    gaps = paced_us = 0
+    for period in periods:
+        times_us = [row.final_us for row in period.rows if row.final_us is not None]
+        if times_us:
+            gaps += len(times_us) - 1
+            # An outage before the first result would otherwise turn its backlog into a high pace.
+            due_us = period.planned_us[0] + workload.last_step_us
+            paced_us += (
+                max(times_us) - min(times_us) + requests.outages.within(due_us, min(times_us))
+            )
+    return round(Fraction(gaps * HOUR_US, paced_us)) if paced_us else None
+
+
+def _is_slow(requests: Requests, workload: Steady, period: Period) -> bool:
+    """Whether the pace estimates a period's rate better than the count of its results does. Unless
+    a backlog built up, the pace only reflects the latencies of the first and the last request."""
+    start_us, stop_us = (at_us + workload.last_step_us for at_us in period.planned_us)
+    is_random = workload.arrivals == "random"
+    if not backlog_of(requests, period.rows, (start_us, stop_us), is_random=is_random).growing:
+        return False
+    pace = _pace(requests, workload, [period])
+    is_complete = all(row.final_us is not None for row in period.rows)
+    return not is_complete or (pace is not None and pace < MIN_SERVED_SHARE * workload.rate)
+
+
+def _main_delay(requests: Requests, index: int, since_us: int, until_us: int) -> Delay:
     """The reason for most of the time that the workload's requests of a period waited."""
-    since_us, until_us = period.planned_us[0], period.rows[-1].due_us
     of_faults: Counter[Delay] = Counter()
     of_stages: Counter[Delay] = Counter({"network": 0})
     total_us = 0

@@ -1,0 +1,147 @@
+"""Decides whether a network keeps up with a steady load, by the trend of its latency.
+
+A queue that grows makes each request wait longer than the one before, whatever the network's usual
+latency is. Counts of results can't show that, because a short load fits into the queues.
+
+1. Split the load since a fault last began or ended into thirds by due time, and take each third's
+   median latency. Latency *grew* if the last clearly exceeds an earlier one.
+2. The network *keeps up* if latency didn't grow, and is short in relation to the time observed.
+3. It *falls behind* if latency grew in both steps, either steeply or for a long time.
+4. Otherwise, the load is too short to tell.
+
+The thresholds come from comparisons with loads of several minutes. Don't loosen them: one Raft
+network's latency rose for 25 s and then stayed flat.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from fractions import Fraction
+from math import ceil
+from statistics import median_low
+from typing import Final, NamedTuple
+
+from chainsim.results.values.spans import NEVER_US
+from scenarios.values.units import HOUR_US, SECOND_US
+
+SHORTEST_US: Final = 2_000_000
+SHORTEST_BLOCKS: Final = 3
+"""A load needs this time, and this many block intervals, for each third to have a typical wait."""
+GROWN: Final = Fraction(3, 2)
+NEGLIGIBLE: Final = Fraction(1, 100)
+"""Latency grew if it rose by the factor ``GROWN``, and by this share of the time observed."""
+LATENCIES: Final = 8
+"""A load must last this many latencies. An overload of 15 % then can't pass for a steady state."""
+STEEP: Final = Fraction(1, 2)
+MILD: Final = Fraction(1, 50)
+"""The growth of latency, in seconds per second, that is an overload in a short and a long load."""
+LONG_US: Final = 60_000_000
+LONG_REQUESTS: Final = 10_000
+"""A load is long, so that warming up can't explain a growth, if it reaches either of these."""
+DRAIN_US: Final = 60_000_000
+"""A request that lacks a result this long after the load shows that the network fell behind."""
+
+
+class Wait(NamedTuple):
+    """One arrival of a load. Without a result, its latency is ``NEVER_US``."""
+
+    due_us: int
+    latency_us: int
+
+
+class Trend(NamedTuple):
+    """The verdict on one period of a load."""
+
+    keeps_up: bool | None
+    judged_us: tuple[int, int]
+    """The part of the period on which the verdict rests."""
+    growth: Fraction | None = None
+    """The growth of latency, in seconds per second; None if it can't be measured. The network
+    serves ``1 / (1 + growth)`` of the offer."""
+    needs_us: int | None = None
+    """Without a verdict: a length of the load that may give one."""
+    cleared_us: int | None = None
+    """The time by which the backlog of a fault had cleared."""
+
+
+def long_load_us(requests_per_hour: int) -> int:
+    """The length from which a load at this rate is long."""
+    return min(LONG_US, LONG_REQUESTS * HOUR_US // requests_per_hour)
+
+
+def trend_of(
+    waits: Sequence[Wait],
+    period: tuple[int, int],
+    *,
+    changes_us: Sequence[int],
+    end_us: int,
+    long_us: int,
+    block_interval_us: int,
+) -> Trend:
+    """Judges the ``waits`` of a ``period``, in order of due time. ``changes_us`` are the times at
+    which faults began or ended, and ``end_us`` is the end of the run."""
+    start_us, stop_us = period
+    has_waited = end_us >= stop_us + DRAIN_US
+    is_stalled = has_waited and _lacks_result(waits[2 * len(waits) // 3 :])
+    drained_us = max((min(end_us, it.due_us + it.latency_us) for it in waits), default=0)
+    since_us = max(
+        (at_us for at_us in changes_us if start_us < at_us < drained_us), default=start_us
+    )
+    span_us = stop_us - since_us
+    judged_us = (since_us, stop_us) if span_us > 0 else period
+
+    def undecided(wanted_us: int, growth: Fraction | None = None) -> Trend:
+        if is_stalled:
+            return Trend(False, judged_us, growth)
+        wanted_us = max(wanted_us, 2 * span_us, 2 * SHORTEST_US, LATENCIES * block_interval_us)
+        seconds = ceil(Fraction(since_us - start_us + wanted_us, SECOND_US))
+        return Trend(None, judged_us, growth, needs_us=seconds * SECOND_US)
+
+    thirds = _parts(waits, since_us, stop_us, 3)
+    if span_us < max(SHORTEST_US, SHORTEST_BLOCKS * block_interval_us) or not all(thirds):
+        return undecided(0)
+    first_us, second_us, last_us = map(median_low, thirds)
+    if NEVER_US in (first_us, second_us, last_us):
+        return undecided(long_us)
+
+    lower_us = min(first_us, second_us)
+    if last_us > max(GROWN * lower_us, lower_us + NEGLIGIBLE * span_us):
+        third_us = Fraction(span_us, 3)
+        growth = max(0, last_us - first_us) / (2 * third_us)
+        least_rise_us = (MILD if span_us >= long_us else STEEP) * third_us
+        if min(second_us - first_us, last_us - second_us) >= least_rise_us:
+            return Trend(False, judged_us, growth)
+        return undecided(long_us, growth)
+    if _lacks_result(waits):
+        return undecided(0)
+    if span_us < LATENCIES * last_us:
+        # Two latencies more leave room for a latency that has yet to settle.
+        return undecided(min((LATENCIES + 2) * last_us, LONG_US), Fraction(0))
+    cleared_us = _cleared_us(waits, since_us, stop_us) if since_us > start_us else None
+    return Trend(True, judged_us, Fraction(0), cleared_us=cleared_us)
+
+
+def _lacks_result(waits: Sequence[Wait]) -> bool:
+    return any(wait.latency_us == NEVER_US for wait in waits)
+
+
+def _parts(waits: Sequence[Wait], since_us: int, until_us: int, count: int) -> list[list[int]]:
+    """The latencies in each of ``count`` equal parts of a period."""
+    parts: list[list[int]] = [[] for _ in range(count)]
+    for due_us, latency_us in waits:
+        if since_us <= due_us < until_us:
+            parts[count * (due_us - since_us) // (until_us - since_us)].append(latency_us)
+    return parts
+
+
+def _cleared_us(waits: Sequence[Wait], since_us: int, stop_us: int) -> int | None:
+    """The last result that took much longer than any at the end of the load. None if there is no
+    such result, or if latency is still falling at the end, so that its usual value is unknown."""
+    *_, earlier, later = _parts(waits, since_us, stop_us, 6)
+    if not (earlier and later):
+        return None
+    if median_low(earlier) - median_low(later) > NEGLIGIBLE * (stop_us - since_us):
+        return None
+    usual_us = GROWN * max(*earlier, *later)
+    delayed = (wait for wait in waits if wait.latency_us > usual_us)
+    return max((wait.due_us + wait.latency_us for wait in delayed), default=None)

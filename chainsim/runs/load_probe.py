@@ -1,0 +1,142 @@
+"""Tries a steady load for longer than a run did, until the trend of its latency gives a verdict.
+
+A *probe* is a further simulation without checks or results. It is offered one continuing load, and
+judges ever longer beginnings of it, so that it ends as soon as one of them has a verdict.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.results.tables.requests.latency_trend import DRAIN_US, SHORTEST_US, long_load_us
+from chainsim.results.tables.requests.steady_loads import arrivals_of, fault_changes_us, served_load
+from chainsim.results.tables.requests.table import Requests
+from chainsim.results.values.steady_load import ServedLoad
+from chainsim.runs.bottleneck import identify
+from chainsim.runs.build import Simulation, build
+from chainsim.runs.joint_load import SteadyLoad, steady_load
+from chainsim.runs.users_errors import keeping_origin
+from chainsim.runs.utilisation import Utilisation
+from chainsim.simulation.scheduler import gc_disabled
+from chainsim.simulation.status import Progress
+from chainsim.support.stopping import abandonable, checkpoint
+from scenarios.schema import Scenario
+from scenarios.values.units import HOUR_US
+
+FIRST_SPAN_US: Final = 5_000_000
+"""In a shorter load, warming up makes the rate served a third too low, and hides the bottleneck."""
+POLL_US: Final = 250_000
+
+OnProgress = Callable[[Progress], None] | None
+
+
+def with_probe(
+    scenario: Scenario, requests: Requests, loads: Sequence[ServedLoad], progress: OnProgress
+) -> Sequence[ServedLoad]:
+    """The ``loads`` of a finished load test. If the first was too short to tell, or fell behind for
+    no fault, a probe gives its verdict, its rate and its bottleneck."""
+    tested, *others = loads
+    if tested.needs_us is None and tested.metered_us is None:
+        return loads
+    # A fault that the recorded load never met must not decide its verdict.
+    own = (row for row in requests.rows if row.workload == tested.workload)
+    drained_us = max(map(requests.ended_us, own), default=0)
+    met = [line for line in requests.history.faults if line.began and line.from_us < drained_us]
+    changes_us = fault_changes_us(scenario, met)
+    faults = tuple(scenario.faults[index] for index in sorted({line.index for line in met}))
+    load = steady_load(replace(scenario, faults=faults), f"workload[{tested.workload}]")
+    assert load is not None
+
+    # The load continues for a long time after the last fault, unless that is itself far away.
+    long_us = long_load_us(load.workloads[tested.workload].requests_per_hour)
+    stop_us = min(max([load.start_us, *changes_us]) + long_us, load.stop_us + 2 * long_us)
+    since_us = max([load.start_us, *(at_us for at_us in changes_us if at_us < drained_us)])
+    if stop_us <= max(load.stop_us, since_us):
+        return loads
+    span_us = max(FIRST_SPAN_US, 2 * (load.stop_us - since_us))
+    probed = _probe(load.lasting(stop_us - load.start_us), since_us, span_us, progress)
+    served_per_hour = probed.served_per_hour
+    if probed.keeps_up:  # A beginning of random arrivals has more or fewer than its share.
+        served_per_hour = tested.counted_per_hour
+    tested = replace(
+        tested,
+        probed_us=probed.length_us,
+        keeps_up=probed.keeps_up,
+        served_per_hour=served_per_hour,
+        kept_up_us=probed.kept_up_us,
+        cleared_us=probed.cleared_us,
+        needs_us=probed.needs_us,
+        behind_us=probed.behind_us,
+        outage_us=probed.outage_us,
+        delay=probed.delay,
+        bottleneck=probed.bottleneck,
+    )
+    return (tested, *others)
+
+
+def rough_rate(load: SteadyLoad) -> int:
+    """The hourly rate that a network serves of the main workload. It is some per cent too low under
+    an overload, because the probe doesn't wait for the last results. Raises ``Abandoned``."""
+    with abandonable(), keeping_origin(load.scenario):
+        served = _probe(load, load.start_us, SHORTEST_US, checkpoint, is_rough=True)
+    return served.served_per_hour or 0
+
+
+def _probe(
+    load: SteadyLoad, since_us: int, span_us: int, progress: OnProgress, *, is_rough: bool = False
+) -> ServedLoad:
+    """The outcome of the main workload in the shortest beginning of ``load`` that has a verdict, or
+    else in all of it. The first beginning ends ``span_us`` after ``since_us``, and each further one
+    twice as long after it. A rough probe names no bottleneck."""
+    index, lag_us = load.main, load.workloads[load.main].last_step_us
+    simulation = build(load.scenario, memoise=True, baseline="unread", has_checks=False)
+    served_until = partial(_served_until, simulation, index, progress, is_rough=is_rough)
+    try:
+        stop_us = min(since_us + span_us, load.stop_us)
+        meters = None
+        if not is_rough:
+            meters = Utilisation(simulation, (since_us + stop_us) // 2, load.stop_us)
+        with gc_disabled():
+            served = served_until(stop_us + lag_us)
+            # A load that waits for the scenario's own steps catches up once those are done.
+            while (served.needs_us or served.delay == "earlier-steps") and stop_us < load.stop_us:
+                stop_us = min(2 * stop_us - since_us, load.stop_us)
+                served = served_until(stop_us + lag_us)
+        if served.served_per_hour is None:  # Too many results are missing to measure a growth.
+            until_us = min(simulation.world.now_us, load.stop_us)
+            served = replace(served, served_per_hour=_pace(simulation, index, since_us, until_us))
+        if meters is not None and served.metered_us:
+            served = replace(served, bottleneck=identify(meters))
+        return served
+    finally:
+        simulation.discard()
+
+
+def _pace(simulation: Simulation, index: int, since_us: int, until_us: int) -> int:
+    """The hourly rate of a workload's results in a period."""
+    rows = arrivals_of(simulation.measurement.requests(simulation.world.now_us).rows, index)
+    results = sum(since_us < (row.final_us or 0) <= until_us for row in rows)
+    return results * HOUR_US // (until_us - since_us)
+
+
+def _served_until(
+    simulation: Simulation, index: int, progress: OnProgress, due_us: int, *, is_rough: bool
+) -> ServedLoad:
+    """Runs until the arrivals before ``due_us`` have their results, or count as lost."""
+    world, scenario = simulation.world, simulation.scenario
+    now_us = max(world.now_us, due_us)
+    while True:
+        world.run(now_us, progress=progress)
+        requests = simulation.measurement.requests(now_us)
+        requests = replace(requests, rows=[row for row in requests.rows if row.due_us < due_us])
+        served = served_load(scenario, requests, index, due_us)
+        # Without a verdict, only the arrivals of a client that is down can be open here.
+        can_end_early = served.needs_us is None and (is_rough or served.keeps_up is None)
+        if not served.open or can_end_early or now_us >= due_us + DRAIN_US:
+            return served
+        # Reading the requests takes time too, so the steps grow with the wait.
+        now_us += max(POLL_US, (now_us - due_us) // 4)
