@@ -88,7 +88,7 @@ class LiveVerbs:
         if VERBS[verb.kind].may_upgrade and verb.at is not None:
             later = {step.type for step in self._simulation.plan if step.at_us >= verb.at}
             version = self.planner.governance.rules_before(verb.at)
-            return upgrade_warning(version, VERBS[verb.kind].oldest_rules, later)
+            return upgrade_warning(version, VERBS[verb.kind].oldest_rules_for(verb), later)
         return price_warning(self.planner.names, verb)
 
     def add(self, verb: Verb, on_done: Callable[[VerbOutcome], None] | None = None) -> SentVerb:

@@ -39,6 +39,8 @@ ExcessReason = Literal[
 """``lowered-limit`` includes a new one. A sale is incomplete if allotments that counted towards
 100 % have lapsed, or have not settled yet."""
 
+_MEASURED: Final = ("max_abroad_e4", "max_share_e4", "max_investors")
+"""The limits for which ``_Holdings`` has a figure. A series can't be above any other."""
 _REASONS: Final[dict[str, ExcessReason]] = {
     "SERIES_RESTRICT": "lowered-limit",
     "FORCED_TRANSFER": "seizure",
@@ -117,7 +119,7 @@ class _Holdings:
     def excesses(self) -> Counter[str]:
         """By how much each limit is exceeded. Limits that are kept are left out."""
         excesses = Counter[str]()
-        for field in self.limits.keys() - {"hold_days"}:
+        for field in self.limits.keys() & _MEASURED:
             allowed = self.allowed(field)
             excesses[field] = sum(max(0, used - allowed) for used in self.uses(field))
         return +excesses
@@ -193,6 +195,8 @@ def _measured(
     )
     if field == "hold_days":
         return replace(limit, held=amount(locked))
+    if field not in _MEASURED:
+        return limit
     used, allowed = max(holdings.uses(field), default=0), holdings.allowed(field)
     headroom = max(0, allowed - used)
     limit = replace(limit, is_above=used > allowed)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 import msgspec
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.values.records import LIMITS_BY_NAME
 from nodes.ledger.versions import RULES_V1
 from scenarios.verbs.spec import OWN_FIELDS, Verb, VerbError, placeholder_of
 
@@ -122,6 +123,10 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
         """Whether the verb is a single transfer. Only the payer acts, and the ledger itself
         compares the transfer with an earlier one that has its reference."""
         return [tx.TYPES[sent.body] in tx.TRANSFERS for sent in self.transactions] == [True]
+
+    def oldest_rules_for(self, verb: Verb) -> int:
+        """``oldest_rules``, or the later version that one of a verb's limits needs."""
+        return max([self.oldest_rules, *(LIMITS_BY_NAME[name].since for name in verb.limits)])
 
     def check_fields(self, verb: Verb) -> None:
         """Raise ``VerbError`` if a field is missing, or would be ignored."""

@@ -175,10 +175,8 @@ class Planner:
         if kind.is_governance:
             self.governance.check_names(verb)
         parts = kind.parts(self._planning, Request(verb, id_, at_us))
-        version, first_version = (
-            kind.oldest_rules,
-            self._planning.surroundings.genesis.rules_version,
-        )
+        version = kind.oldest_rules_for(verb)
+        first_version = self._planning.surroundings.genesis.rules_version
         if first_version >= version:
             return parts
         if verb.typed:
