@@ -12,12 +12,12 @@ from chainsim.results.figures.highlights.unserved import unserved_parties
 from chainsim.results.figures.measures import Measures
 from chainsim.results.figures.money.totals import condense
 from chainsim.results.tables.log_table import LogLine
-from chainsim.results.tables.requests.held_back import is_expected, overtaker, waits_for_orders
+from chainsim.results.tables.requests.held_back import held_back
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.values.acts import AssetTotal
 from chainsim.results.values.changes import Changes
-from chainsim.results.values.fork import Fork
-from chainsim.results.values.highlights import Divergence, Unserved
+from chainsim.results.values.fork import Fork, all_culprits
+from chainsim.results.values.highlights import Divergence, HeldBack, Unserved
 from chainsim.results.values.money.clock import RealCalendar
 from chainsim.results.values.money.market import LogDelays
 from chainsim.results.values.money.obligations import Obligations, ValueDate
@@ -91,15 +91,13 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     above_limits: tuple[HolderLimit[AssetTotal], ...] = ()
     """The limits on holders that are exceeded after the last block."""
 
-    @property
-    def has_untested_order(self) -> bool:
-        """Whether a step overtook a delayed order, or was made to wait for it and then blocked."""
-        if not (self.scenario and self.scenario.faults):
-            return False
+    @lazy
+    def held_back(self) -> HeldBack | None:
+        """The first step that waited for a delayed step of another party, or overtook an order."""
+        if self.scenario is None:
+            return None
         tables = self.measures.tables
-        waits = waits_for_orders(self.scenario, tables.requests, tables.settlements)
-        is_blocked = not all(is_expected(step, row) for step, _, row in waits)
-        return is_blocked or overtaker(tables.requests, tables.settlements) is not None
+        return held_back(self.scenario, tables.requests, tables.settlements)
 
     @property
     def ok(self) -> bool:
@@ -143,7 +141,7 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @property
     def culprits(self) -> tuple[str, ...]:
         """The validators against which the run recorded signed proof."""
-        return tuple(dict.fromkeys(culprit for culprit, _ in self.measures.evidence))
+        return all_culprits(self.measures.history.culprits, self.fork)
 
     @property
     def owed(self) -> Sequence[Movement]:

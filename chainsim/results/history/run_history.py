@@ -211,6 +211,11 @@ class History:
             yield from_us, until_us, view, is_entered
 
     @property
+    def culprits(self) -> tuple[NodeId, ...]:
+        """The validators that were proven to cheat during the run."""
+        return tuple(dict.fromkeys(culprit for culprit, _ in self.evidence))
+
+    @property
     def views_entered(self) -> int:
         """The number of new views that at least one validator entered."""
         return sum(bool(change.entered) for change in self.view_changes.values())

@@ -16,10 +16,24 @@ from chainsim.support.exit_codes import ExitCode
 SAFETY_KINDS: Final = ("safety", "money")
 CHECK_GROUPS: Final = {"safety": SAFETY_KINDS, "money": ("money",)}
 """The kinds of checks that each group covers. "liveness" is no group, but the name of a check."""
+_CACHE_KEY: Final = "_outcome"
 
 
 def outcome_of(run: RunResult | RunSummary) -> Outcome:
-    """The outcome of a fresh or stored run."""
+    """The outcome of a fresh or stored run. That of a summary is derived once.
+
+    A summary's own field can't be used: older releases knew fewer concerns, and a caller may have
+    replaced the expectations since.
+    """
+    if not isinstance(run, RunSummary):
+        return _judge(run)
+    cache: dict[str, Outcome] = run.__dict__
+    if _CACHE_KEY not in cache:
+        cache[_CACHE_KEY] = _judge(run)
+    return cache[_CACHE_KEY]
+
+
+def _judge(run: RunResult | RunSummary) -> Outcome:
     checks: Sequence[CheckResult | CheckLine] = run.checks
     if run.ended == "interrupted":
         checks = [check for check in checks if check.kind != "coverage"]
@@ -52,7 +66,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
         "resisted": any(fault.refusers and not fault.behaviour for fault in run.faults),
         "dropped": run.transactions.dropped > 0,
         "held": run.transactions.held > 0,
-        "untested-order": run.has_untested_order,
+        "untested-order": run.held_back is not None and run.held_back.leaves_order_untested,
         "liveness-not-judged": _is_liveness_unjudged(run),
         "idle-faults": not violated and bool(idle_faults(run)),
         "untested-faults": bool(untested_faults(run)),

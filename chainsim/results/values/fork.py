@@ -1,5 +1,6 @@
 """The part of a run's summary that describes a fork."""
 
+from collections.abc import Iterable
 from typing import Literal
 
 import msgspec
@@ -110,3 +111,8 @@ class Fork(msgspec.Struct, frozen=True, kw_only=True):
     def ledgers(self) -> int:
         """The number of branches that honest validators still hold."""
         return len([branch for branch in self.branches if branch.validators])
+
+
+def all_culprits(proven: Iterable[str], fork: Fork | None) -> tuple[str, ...]:
+    """The validators ``proven`` to cheat during a run, or by the inquiry into its fork."""
+    return tuple(dict.fromkeys((*proven, *(fork.culprits if fork else ()))))

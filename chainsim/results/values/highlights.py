@@ -166,6 +166,11 @@ class HeldBack(msgspec.Struct, frozen=True, kw_only=True):
     is_expected: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if the scenario expects the refusal of all these steps."""
 
+    @property
+    def leaves_order_untested(self) -> bool:
+        """Whether a step overtook a delayed order, or was made to wait for it and then blocked."""
+        return bool(self.blocked) and not self.is_expected
+
 
 class OpenRequest(msgspec.Struct, frozen=True):
     """A request that was sent, and how long it had waited for a result when the run ended."""

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 import msgspec
 from msgspec.structs import replace
 
@@ -39,6 +41,11 @@ class NodeLine(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def removed(self) -> bool:
         return bool(self.terms) and self.terms[-1].until_height is not None
+
+    def lag(self, validators: Iterable[NodeLine]) -> int:
+        """The number of blocks by which this node ends behind the highest of ``validators``."""
+        top = max((validator.height for validator in validators), default=0)
+        return max(0, top - self.height)
 
 
 class WatcherLine(msgspec.Struct, frozen=True, kw_only=True):

@@ -24,9 +24,10 @@ from chainsim.results.values.checks import (
     Shown,
     Subject,
 )
-from chainsim.results.values.fork import Fork
+from chainsim.results.values.fork import Fork, all_culprits
 from chainsim.results.values.highlights import (
     Divergence,
+    HeldBack,
     Highlights,
     OrderFate,
     Unserved,
@@ -107,7 +108,7 @@ class Baseline(msgspec.Struct, frozen=True, kw_only=True):
     """The balances and receipts that differ; None without assets, and up to release 0.4.0."""
 
 
-class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
+class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The summary of a finished or interrupted run, as stored in ``summary.json``."""
 
     scenario: str
@@ -215,16 +216,15 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         """The validators against which the run recorded signed proof."""
         proven = [*(self.highlights or Highlights()).culprits]
         proven += (line.node for line in self.misbehaviour)
-        return tuple(dict.fromkeys((*proven, *(self.fork.culprits if self.fork else ()))))
+        return all_culprits(proven, self.fork or None)
 
     @property
     def divergences(self) -> tuple[Divergence, ...]:
         return (self.highlights and self.highlights.divergences) or ()
 
     @property
-    def has_untested_order(self) -> bool:
-        step = self.highlights and self.highlights.held_back
-        return bool(step and step.blocked and not step.is_expected)
+    def held_back(self) -> HeldBack | None:
+        return (self.highlights and self.highlights.held_back) or None
 
     @property
     def order_fates(self) -> tuple[OrderFate, ...]:
@@ -317,11 +317,10 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
 
     def waits(self) -> dict[str, str]:
         """Describe what each lagging or view-changing node waits for; in a stall, every node."""
-        top = max((node.height for node in self.nodes), default=0)
         return {
             node.id: node.waits_for
             for node in self.nodes
-            if node.waits_for and (self.ends_stalled or node.height < top or not node.active)
+            if node.waits_for and (self.ends_stalled or node.lag(self.nodes) or not node.active)
         }
 
     def is_muted(self, node: NodeLine) -> bool:

@@ -119,7 +119,7 @@ def _rerouted(scenario: Scenario, sender: str, route: tuple[str, ...]) -> Scenar
 
 
 def _observe(plan: AttackPlan, run: ExcerptRun, members: Members) -> Demonstration:
-    executions, at_us, fork = run.executions(0), plan.excerpt.at_us, run.result.fork
+    executions, at_us = run.executions(0), plan.excerpt.at_us
     # Up to f members can do nothing without the lead, so such a run would prove nothing.
     needs_lead = len(members.seated) <= members.tolerated
     attacked = any(deeds.began_as_leader or not needs_lead for deeds in run.attacks())
@@ -136,7 +136,7 @@ def _observe(plan: AttackPlan, run: ExcerptRun, members: Members) -> Demonstrati
         attacked=attacked,
         wait_us=executions[0].at_us - at_us if executions else None,
         code=executions[0].receipt.code if executions else "",
-        convicted=tuple(sorted({*run.result.culprits, *(fork.culprits if fork else ())})),
+        convicted=tuple(sorted(run.result.culprits)),
     )
 
 

@@ -76,7 +76,7 @@ def recorded_losses(summary: RunSummary) -> Iterator[str]:
 
 def expected_wait(summary: RunSummary) -> Iterator[str]:
     """Say that a step had no chance to overtake the order that was expected to block it."""
-    step = summary.highlights and summary.highlights.held_back
+    step = summary.held_back
     if step and step.is_expected:
         order = tx.NOUNS[step.censored_type]
         others = f" ({step.count - 1:,} more waited likewise)" if step.count > 1 else ""
@@ -105,13 +105,12 @@ def lag(
     A validator with a Byzantine behaviour is never named, since it need not follow the chain.
     """
     byzantine = {id_ for fault in faults if fault.behaviour and fault.began for id_ in fault.nodes}
-    top = max((node.height for node in nodes), default=0)
     for kind, group in (("", nodes), ("observer ", observers)):
         following = (it for it in group if it.up and not it.removed and it.id not in byzantine)
-        if behind := [it for it in following if top - it.height >= MIN_LAG and not it.standing]:
+        if behind := [it for it in following if it.lag(nodes) >= MIN_LAG and not it.standing]:
             last = min(behind, key=lambda node: node.height)
             others = f" ({plural(len(behind) - 1, 'other')} behind too)" if behind[1:] else ""
-            yield f"{kind}{last.id} ends {top - last.height:,} blocks behind{others}"
+            yield f"{kind}{last.id} ends {last.lag(nodes):,} blocks behind{others}"
 
 
 def saturation(resources: Sequence[ResourceUse]) -> Iterator[str]:

@@ -186,7 +186,7 @@ def escapes(story: Story) -> Iterator[str]:
 
 def held_back(summary: RunSummary, names: Names) -> Iterator[str]:
     """State the cooperation on which the result rests, and how to run without it."""
-    step = summary.highlights and summary.highlights.held_back
+    step = summary.held_back
     if not step or step.is_expected:
         return
     censored_party = names.party(step.censored_party)

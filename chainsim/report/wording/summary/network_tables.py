@@ -54,7 +54,6 @@ def _state(summary: RunSummary, node: NodeLine) -> Cell:
 
 def _main_state(summary: RunSummary, node: NodeLine) -> Cell:
     """The first state that applies. After a fork, or without a trace, heights say nothing."""
-    top = max((member.height for member in summary.nodes), default=0)
     if branch := side(summary, node):
         return Cell(f"✗ {branch}", "warning")
     if node.untraced:
@@ -65,8 +64,8 @@ def _main_state(summary: RunSummary, node: NodeLine) -> Cell:
         return Cell("✗ down", "bad")
     if node.id in summary.culprits:
         return Cell("✗ proven to have cheated", "bad")
-    if node.height < top:
-        return Cell(f"✗ {top - node.height} behind", "warning")
+    if lag := node.lag(summary.nodes):
+        return Cell(f"✗ {lag} behind", "warning")
     if summary.ends_stalled:
         is_growing = summary.service.periods[-1].reason.kind == "empty-blocks"
         return Cell("✗ decides only empty blocks" if is_growing else "✗ stalled", "warning")

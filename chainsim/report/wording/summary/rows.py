@@ -28,7 +28,7 @@ from chainsim.results.judging.outcome import idle_faults, outcome_of, untested_f
 from chainsim.results.values.acts import Act
 from chainsim.results.values.highlights import Highlights
 from chainsim.results.values.money.totals import COLUMN_OF, Breach
-from chainsim.results.values.service.periods import OUTAGE_STATES, spans_of
+from chainsim.results.values.service.periods import spans_of
 from chainsim.results.values.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
 from chainsim.results.values.window import labelled
 from chainsim.results.wording.branches import scope
@@ -177,7 +177,6 @@ def _lost_service(summary: RunSummary) -> Iterator[Row]:
     """The time that parties lost while the network served the others, the longest first."""
     service = summary.service
     by_entry = [client for client in service.clients if (client.entry_us or 0) >= NOTABLE_ENTRY_US]
-    served = ~service.spans(*OUTAGE_STATES)
     alike: dict[tuple[int, str, str], list[str]] = {}
     idle = {fault.index for fault in idle_faults(summary)}
     for client in service.clients:
@@ -186,14 +185,13 @@ def _lost_service(summary: RunSummary) -> Iterator[Row]:
         felt = [it for it in absences if not (it.began_by and it.began_by.fault in idle)]
         if absences and not felt:
             continue
-        absent = spans_of(felt)
-        lost_us = (absent & served).within(0, service.length_us)
+        lost_us = service.lost_alone(felt).within(0, service.length_us)
         if lost_us < MIN_DELAY_US and client not in by_entry:
             continue
         # A party that always had some entry node was still served, but late.
         label, length_us = ("no service", lost_us) if lost_us else ("waited", client.entry_us or 0)
         words = long_duration(length_us)
-        if lost_us < absent.within(0, service.length_us):
+        if lost_us < spans_of(felt).within(0, service.length_us):
             words += " while others had service"
         if client in by_entry:  # no lane shows why
             entry_us, cause = client.entry_us or 0, entry_failure(client.entry_nodes or {})
@@ -361,10 +359,10 @@ def _refused(summary: RunSummary) -> str:
 
 def _states(summary: RunSummary, nodes: Sequence[NodeLine]) -> Iterator[str]:
     """Names the nodes that did not end in good order, by their state."""
-    top = max((node.height for node in summary.nodes), default=0)
     states: dict[str, list[str]] = {}
     for node in nodes:
-        is_behind = node.height < top and not side(summary, node)  # a fork's drawing has the sides
+        # A fork's drawing has the sides.
+        is_behind = node.lag(summary.nodes) > 0 and not side(summary, node)
         state = "down" if not node.up else "behind" if is_behind else ""
         if node.up and summary.is_muted(node):
             state = "no longer voting"

@@ -29,7 +29,6 @@ from chainsim.results.figures.validators.membership_votes import contested_votes
 from chainsim.results.history.receipts import Receipts
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.history.run_history import History
-from chainsim.results.tables.requests.held_back import held_back
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.requests.verbs import failed_issues
 from chainsim.results.tables.settlements.movement import Movement
@@ -84,7 +83,6 @@ def highlights_of(result: RunResult) -> Highlights:
     moves = (
         Move(it.at_us, it.node, it.city, it.node not in result.end.nodes) for it in history.moves
     )
-    held = held_back(result.scenario, requests, table) if result.scenario else None
     fates = (order_fate(escape, steps, table) for escape in result.money.escapes or ())
     completion, omits_blocked = _completion(result)
     licence_changes = _licence_changes(result)
@@ -97,13 +95,13 @@ def highlights_of(result: RunResult) -> Highlights:
         moved=_moved(table),
         nettings=sum(int(dict(receipt.data)["payments"]) > 1 for receipt in nettings),
         attacks=attacks,
-        culprits=result.culprits,
+        culprits=history.culprits,
         reconfigurations=tuple(reconfigurations(history, result.end.untraced)),
         repairs={event: tuple(nodes) for event, nodes in history.repairs.items()},
         tolerated=history.committee.max_byzantine,
         completion=completion,
         completion_omits_blocked=omits_blocked or UNSET,
-        held_back=held or UNSET,
+        held_back=result.held_back or UNSET,
         order_fates=tuple(fates) or UNSET,
         moves=tuple(moves) or UNSET,
         divergences=tuple(_divergences(history, requests)) or UNSET,

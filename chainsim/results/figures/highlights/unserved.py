@@ -8,7 +8,6 @@ from typing import Final
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.highlights import Unserved
-from chainsim.results.values.service.periods import OUTAGE_STATES, spans_of
 from scenarios.plan.censoring import ROUTINE
 
 LONG_WAIT_US: Final = 60_000_000
@@ -17,8 +16,7 @@ LONG_WAIT_US: Final = 60_000_000
 def unserved_parties(requests: Requests) -> tuple[Unserved, ...]:
     """The parties whose own absence took over ``LONG_WAIT_US`` of a planned request's wait, the
     longest wait first. An outage hits all parties and is told by itself, so it doesn't count."""
-    served = ~requests.service.spans(*OUTAGE_STATES)
-    absent = {client: spans_of(own) & served for client, own in requests.absences.items()}
+    absent = {client: requests.service.lost_alone(own) for client, own in requests.absences.items()}
     waiting = defaultdict[tuple[str, str], list[RequestRow]](list)
     for row in requests.rows:
         if row.client not in absent or not row.plan or row.type in ROUTINE or row.is_credit:

@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterator, Sequence
 from chainsim.checks.sometimes import NOT_APPLICABLE, hidden_events
 from chainsim.results.judging.expectations.facts import NOT_DUE, Facts, line, unjudged
 from chainsim.results.judging.outcome import SAFETY_KINDS
+from chainsim.results.values.fork import all_culprits
 from chainsim.results.values.summary import IGNORED, ExpectationLine
 from chainsim.support.text.quantities import plural
 from scenarios.schema import Scenario, declared
@@ -66,7 +67,7 @@ def culprits(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         wanted, got = sorted(set(scenario.expect.culprits)), sorted(set(facts.culprits))
         # Scenarios from before runs named a fork's culprits list only the others, and still pass.
         if got != wanted:
-            got = sorted({*facts.culprits, *(facts.fork.culprits if facts.fork else ())})
+            got = sorted(all_culprits(facts.culprits, facts.fork))
         covered = "only misbehaviour that signed messages prove"
         if declared(scenario).opaque:
             covered = "the protocol shows no votes that could prove misbehaviour"

@@ -305,6 +305,10 @@ class Service(msgspec.Struct, frozen=True):
         """The intervals in which the service was in any of these states."""
         return Spans((it.from_us, it.until_us) for it in self.periods if it.state in states)
 
+    def lost_alone(self, absences: Iterable[Absence]) -> Spans:
+        """The times of a party's ``absences`` in which the network served the others."""
+        return spans_of(absences) & ~self.spans(*OUTAGE_STATES)
+
     def outages(self) -> list[Outage]:
         runs = groupby(self.periods, key=lambda period: period.state in OUTAGE_STATES)
         parts = (tuple(periods) for is_outage, periods in runs if is_outage)
