@@ -16,7 +16,7 @@ from chainsim.studies.planning.variation import Limit, Point, Search, parse_limi
 from chainsim.studies.stress.runs import seeded
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.stopping import POLL_S, Abandoned, checkpoint, is_interrupted, time_limit
-from chainsim.support.text.quantities import long_duration, per_second, seconds
+from chainsim.support.text.quantities import long_duration, per_second, rounded_us, seconds
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting
@@ -205,7 +205,7 @@ class Capacity(Variation):
         else:
             value = row.metrics[metric]
             is_time = METRICS[metric].unit == "duration"
-            is_clear = is_time and seconds(value) != seconds(self.limit.bound)
+            is_clear = is_time and rounded_us(value) != rounded_us(self.limit.bound)
             text = seconds(value) if is_clear else shown(metric, value)
             reason = f"{metric} is {'over ' if metric in row.rising else ''}{text}"
         return reason + (f" in {long_duration(row.load_us)} of load" if row.load_us else "")

@@ -14,7 +14,7 @@ from chainsim.api.run_outcome import Outcome
 from chainsim.api.table import Table
 from chainsim.runs.forecast import Watch
 from chainsim.studies.planning.cost_figures import Costs as Figures
-from chainsim.studies.planning.cost_figures import YearCosts
+from chainsim.studies.planning.cost_figures import YearCosts, cities_of
 from chainsim.studies.planning.costs import measure, measure_trades
 from chainsim.studies.planning.horizon import MAX_YEARS, YEAR_DAYS, Period, horizon_of
 from chainsim.studies.planning.trades import Kind, Trades
@@ -109,7 +109,7 @@ class Costs(Outcome):
         """The bytes sent from city to city in a business day, and over all projected years."""
         horizon = self.report.horizon
         day, whole = map(self.report.traffic, (horizon.business_day, horizon.whole))
-        rows = ((*link.split(" > ", 1), day[link], whole[link]) for link in day)
+        rows = ((*cities_of(link), day[link], whole[link]) for link in day)
         return Table.of(("source", "target", "bytes_per_day", "total_bytes"), rows)
 
     @cached_property

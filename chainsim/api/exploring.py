@@ -173,7 +173,7 @@ def _sweep(
 
 def _resumption_notice(journal: Journal, job: Job, plan: Plan, title: str) -> str:
     """Says why ``--resume`` uses no saved result, or that another version saved them."""
-    if journal.changed == "hash seed":
+    if journal.changed == "hash-seed":
         return "PYTHONHASHSEED has changed, so all seeds of this sweep run again."
     if journal.changed:
         kinds = dict.fromkeys(users_code(job.base, job.model.behaviours).values())

@@ -118,6 +118,7 @@ class StressJob:
         analysis = self._write(ranking)
         if self._preview:
             self._preview(analysis, self.folder / PAGE)
+            self._say(CONFIRMING)
 
     def run(
         self,
@@ -179,7 +180,7 @@ class StressTest(Variation):
         """The typed findings, which ``stress --json`` has under the same name."""
         self.page: Final = job.folder / PAGE
         """The path of the HTML page; the rows and the journal are beside it."""
-        self.notes: Final = tuple(note for note in notes if note != CONFIRMING)
+        self.notes: Final = tuple(notes)
         """The sentences on how the test was run, which the command prints before its findings."""
         first = wordings(analysis)[0]
         verdicts = [verdict for verdict, _ in opening.verdicts(self.findings, first.money)]

@@ -149,4 +149,4 @@ def _sentence(fault: Fault, actors: tuple[str, ...]) -> str:
         )
         # The docstring says what the behaviour tries, which this run need not have achieved.
         return f"{phrase}. Its plan: {str(module.__doc__).splitlines()[0]}{chosen}"
-    return f"{phrase}." if who in phrase else f"At {who}, {phrase}."
+    return f"{phrase}." if "{who}" in fault.PHRASE else f"At {who}, {phrase}."

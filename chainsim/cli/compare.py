@@ -26,16 +26,9 @@ NAME_WIDTH: Final = 30
 
 MAX_ITEMS: Final = 10
 """If more fields of obligations and value dates differ, only ``--all`` lists them."""
-HASH_ROWS: Final = ("digest", "state root")
+HASHES: Final = ("digest", "state_root")
 DIGITS: Final = 16
 """Maximum number of hash digits shown on a terminal; HTML and JSON have the full value."""
-RELEASED_LABELS = {
-    "transactions refused": "transactions failed",
-    "slowest": "finality max",
-    "main offered rate": "offered rate of the main workload",
-    "main final rate": "final rate of the main workload",
-}
-"""The earlier labels of figures, by which programs find their rows in ``--json``."""
 
 
 @click.command("compare")
@@ -113,13 +106,11 @@ def _write(compared: Comparison, folders: list[Path], target: Path) -> None:
 
 
 def _fields(compared: Comparison) -> dict[str, object]:
-    from chainsim.report.comparison.differences import MONEY, NOT_LATE
-
     fields = ("section", "name", "values", "change", "equal")
-    rows = [{name: getattr(row, name) for name in fields} for row in compared.rows]
-    for row in rows:
-        name = RELEASED_LABELS.get(row["name"], row["name"])
-        row["name"] = name.replace(NOT_LATE, "on time") if row["section"] == MONEY else name
+    rows = [
+        {field: getattr(row, field) for field in fields} | {"name": row.released_name or row.name}
+        for row in compared.rows
+    ]
     return {
         "equal": compared.equal,
         "runs": compared.runs,
@@ -145,7 +136,7 @@ def _sections(
     from rich.text import Text
 
     def cells(row: ComparedRow, room: int = DIGITS) -> list[str]:
-        values = [it[: min(room, DIGITS)] if row.name in HASH_ROWS else it for it in row.shown]
+        values = [it[: min(room, DIGITS)] if row.topic in HASHES else it for it in row.shown]
         return [f"{' ' if row.equal else '≠'} {_place(row)[1]}", *values, row.change]
 
     def table(lines: Sequence[Sequence[str]], style: str = "") -> Table:
@@ -169,19 +160,17 @@ def _sections(
 def _show(compared: Comparison, *, everything: bool) -> None:
     from rich.text import Text
 
-    from chainsim.report.comparison.compared_settings import ABSENT
     from chainsim.report.comparison.differences import MONEY, verdict
-    from scenarios.tables.metrics import LOAD_THROUGHPUT, METRICS, WHOLE_RUN_RATES
+    from scenarios.tables.metrics import LOAD_THROUGHPUT, WHOLE_RUN_RATES
 
     console = output.console()
     if compared.words:
         console.print(Text(compared.title, style="bold"))
         console.print(Text(f"{compared.words}\n"))
     rows = compared.rows if everything else compared.differing
-    served = (row for row in compared.rows if row.name == METRICS[LOAD_THROUGHPUT].label)
-    if not everything and any(ABSENT not in row.values for row in served):
-        understated = {METRICS[name].label for name in WHOLE_RUN_RATES}
-        rows = tuple(row for row in rows if row.name not in understated)
+    has_load = any(row.topic == LOAD_THROUGHPUT and row.is_in_all for row in compared.rows)
+    if has_load and not everything:  # The rates of the whole run understate a steady load.
+        rows = tuple(row for row in rows if row.topic not in WHOLE_RUN_RATES)
     money = [row for row in compared.rows if row.section == MONEY] if rows else []
     items = sum(row.itemises_money for row in rows)
     is_folded = not everything and items > (0 if any(not it.equal for it in money) else MAX_ITEMS)

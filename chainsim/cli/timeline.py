@@ -73,7 +73,7 @@ def show_timeline(
         body = [*view.View(steps, ends, width, length, index=height).lines(shown)]
     notes = []
     if first is not None:
-        where = f"{seconds(first.at_us)}, {first.node}".removesuffix(", ")
+        where = ", ".join(filter(None, (seconds(first.at_us), first.node)))
         notes.append(f"✗ {first.check} at {where}: {first.meaning}")
     if steps[0].number > 1 or timeline.is_cut:
         span = f"{seconds(steps[0].at_us)} to {seconds(steps[-1].at_us)}"

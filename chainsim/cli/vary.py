@@ -29,7 +29,7 @@ from chainsim.cli.variation_table import (
 )
 from chainsim.runs.joint_load import MAX_REQUESTS
 from chainsim.studies.planning.variation import Point, RunRow, grid
-from chainsim.studies.stress.confirmation import ScreenedRuns
+from chainsim.studies.stress.confirmation import CONFIRMING, ScreenedRuns
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.outages.ranges import START_PATH, is_range
 from chainsim.studies.stress.outages.variants import Variants, Varied
@@ -123,7 +123,13 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
     runs = Runs(variants, request.seeds)
     if screens:
         confirms = [leading_rows, quoted_rows] if _is_page(request.chart) else [leading_rows]
-        runs = ScreenedRuns(variants, request.seeds, output.note, confirms=confirms)
+        runs = ScreenedRuns(
+            variants,
+            request.seeds,
+            output.note,
+            confirms=confirms,
+            preview=lambda _ranking: output.note(CONFIRMING),
+        )
     on_fallback = None if request.jobs else output.note
     with watching("runs") as show:
         stop_code = until_stopped(partial(runs.run, jobs, show, on_fallback=on_fallback), jobs)

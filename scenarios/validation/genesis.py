@@ -58,8 +58,7 @@ def checked_genesis(
         return None, found
     genesis = stated_genesis(scenario, keys)
     places = _Places(scenario.genesis, merged(scenario))
-    for problem in genesis.problems():
-        path, _, message = problem.partition(": ")
+    for path, message in genesis.problems_by_path():
         if path == "first_business_day":
             found.append(ScenarioError("calendar.start", message))
         elif path != "validators":  # reported by the rule for [[validators]]

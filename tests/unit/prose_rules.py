@@ -9,9 +9,28 @@ PACKAGES = (
     *("results", "report", "checks", "dashboard"),
     *("studies/planning", "studies/stress", "chain/proofs"),
 )
-TERMINAL = SOURCE / "report/terminal"
-"""Not under the rule: it fits finished text to the screen, and decides nothing."""
+OUTPUTS = ("api", "cli", "studies/attack")
+"""Further packages under the rule, which have no part in a run's summary."""
+FORMATTERS = ("support/text", "report/wording")
+"""The packages whose functions return prose, if they return a string."""
+LAYOUT = {
+    "api/junit.py:to_xml": "puts a message on one line",
+    "api/table.py:_cell": "puts a cell on one line",
+    "cli/variation_table.py:_split": "aligns the one column of words to the left",
+    "cli/variation_table.py:two_lines": "breaks a heading at a space",
+    "report/drawing/figure_files.py:literal": "escapes a text for Matplotlib",
+    "report/terminal/scenario.py:__rich_console__": "wraps a paragraph",
+}
+"""The functions that fit a finished text to its medium, and decide nothing."""
 PARSERS = {
+    "api/junit.py:_row": "a verdict's code in the JSON of --vary",
+    "api/ledger_tables.py:_local": "a time in ISO 8601",
+    "api/values.py:_entries": "the path of a setting",
+    "cli/deploy.py:command": "the hosts that the user typed",
+    "cli/exhaust.py:memory_bytes": "a size that the user typed",
+    "cli/load_options.py:_rates": "the rates that the user typed",
+    "cli/selftest/bench/catalogue.py:_overheads": "a command line",
+    "cli/stress.py:_targets": "the targets that the user typed",
     "checks/conformance/specification.py:_rule": "the rule that heads the specification's answer",
     "checks/liveness/facts/claims.py:last_claims": "the key of a protocol's claim",
     "checks/liveness/facts/messages.py:carrying": "the tokens in a protocol's message",
@@ -23,12 +42,14 @@ PARSERS = {
     "dashboard/model/prompt.py:_complete": "a command that the user typed",
     "dashboard/panels/events.py:_matching": "a filter that the user typed",
     "dashboard/sentences/wording.py:with_names": "the node ids in a cause or other traced text",
-    "studies/planning/cost_figures.py:is_between_cities": "a key of lines in the JSON of costs",
+    "studies/planning/cost_figures.py:cities_of": "a key of lines in the JSON of costs",
     "chain/proofs/file.py:_calls_itself_a_proof": "the field format in the JSON of a proof",
     "studies/stress/page/heat_map.py:_label_starts": "a time in the notation of scenarios",
     "results/values/money/ending.py:stored_failure": "a settlement's reason in a summary",
     "results/values/service/reasons.py:recorded_reason": "the cause of a period in a stored run",
     "report/wording/outcome/steps.py:_short": "a step's place in the loader's notation",
+    "report/wording/outcome/remarks.py:_is_concern": "a note of a check in a stored run",
+    "results/values/service/reasons.py:worded": "the states of nodes in a stored reason",
     "results/values/summary.py:_with_subject": "the name of an expectation in a stored run",
 }
 """The only functions that may read text, each with the fixed text that it parses."""

@@ -60,7 +60,7 @@ def money(source: Source, amount: Amount) -> str:
 
 def unit(source: Source, asset: str) -> str:
     """The unit of a column of amounts, such as ``PKR of TB-91``."""
-    return source.subjects.units.text(0, asset).partition(" ")[2]
+    return source.subjects.units.name(asset)
 
 
 def restricted(partitions: dict[str, Amount]) -> str:

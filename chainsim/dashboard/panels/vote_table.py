@@ -171,7 +171,8 @@ def running(scene: Scene, heading: str, field: str) -> Column:
 def details(scene: Scene) -> Iterator[Column]:
     """Yields the columns that a wide screen adds, the most useful first."""
     nodes = scene.info.nodes
-    yield running(scene, scene.info.say("view"), "view")
+    if not scene.info.protocol.opaque:  # or else the view is among the main columns
+        yield running(scene, scene.info.say("view"), "view")
     if scene.info.names:  # events, filters and breakpoints have ids
         yield Column("id", {node.id: node.id for node in nodes})
     yield Column("role", {node.id: node.role for node in nodes})

@@ -140,7 +140,7 @@ def _table(
     lead = max(name_cells + state_cells, min(space, max(map(len, labels), default=0)))
     for column in _further_columns(scene) if width >= WIDE else ():
         wide = _width(column, groups)
-        if lead + wide <= space and all(column.heading != it.heading for it in columns):
+        if lead + wide <= space:
             sized.append((column, wide))
             space -= wide
     headings = "".join(column.heading.ljust(wide) for column, wide in sized)

@@ -117,7 +117,7 @@ class Journal:
             hash_seed=hash_seed.of(job.base.consensus.protocol),
         )
         self.is_new: Final = not self.path.exists()
-        self.changed: Literal["", "program", "schema", "hash seed"] = ""
+        self.changed: Literal["", "program", "schema", "hash-seed"] = ""
         """What has changed since the journal was begun, so that no saved result is used."""
         self.version = __version__
         """The version of chainsim that began the journal."""
@@ -209,7 +209,7 @@ class Journal:
         elif header.schema and header.schema != self._header.schema:
             self.changed = "schema"
         elif header.hash_seed not in (None, self._header.hash_seed):
-            self.changed = "hash seed"
+            self.changed = "hash-seed"
         if header.schema and header.schema != self._header.schema:
             return  # the failures are those of a scenario with another meaning
         self._failures.update((failure.seed, failure) for failure in header.failures)

@@ -8,6 +8,7 @@ their block's time, so they stay the same when shrinking removes other blocks.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from enum import StrEnum
 from itertools import groupby
 from operator import attrgetter
 from typing import Final
@@ -57,10 +58,16 @@ MAX_SKIP: Final = 3
 """The largest gap that a client leaves in its request numbers, in request windows."""
 COMPARE_EVERY: Final = 4
 """After this many blocks, a run with probes compares the ledger's entries with the audit's."""
-SNAPSHOTS: Final = "the installation of a snapshot between two blocks"
-IRREGULAR: Final = "a request that no honest client sends"
-DISTURBANCES: Final = (SNAPSHOTS, IRREGULAR)
-"""The draws of a run that its script doesn't show."""
+
+
+class Disturbance(StrEnum):
+    """A draw of a run that its script doesn't show."""
+
+    SNAPSHOTS = "the installation of a snapshot between two blocks"
+    IRREGULAR = "a request that no honest client sends"
+
+
+DISTURBANCES: Final = tuple(Disturbance)
 
 
 def run_probed(base: Scenario, seed: int) -> Outcome:
@@ -141,8 +148,10 @@ class _Run:
         self._keys: Final = keys
         restores = stream.pick((0, 0, 0, PPM // 20, PPM // 4))
         abuse = stream.pick((0, PPM // 20, PPM // 5))
-        self._restores: Final = 0 if without == SNAPSHOTS else restores
-        self._clients: Final = _Clients(genesis, keys, 0 if without == IRREGULAR else abuse)
+        if without == Disturbance.IRREGULAR:
+            abuse = 0
+        self._restores: Final = 0 if without == Disturbance.SNAPSHOTS else restores
+        self._clients: Final = _Clients(genesis, keys, abuse)
         self.chain: Final = BareChain(Ledger(genesis, None, verifier, protocol), keys)
         self._lagging = Ledger(genesis, None, verifier, protocol)
         self.transactions = 0

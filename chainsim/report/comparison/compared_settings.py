@@ -157,7 +157,7 @@ def _is_same_moment(setting: Setting, wordings: Sequence[Settings]) -> bool:
     path, *texts = setting
     if not all(own.is_clock_time(path) for own in wordings):
         return False
-    return len({own.value(path, text) for own, text in zip(wordings, texts, strict=True)}) == 1
+    return len({own.moment(text) for own, text in zip(wordings, texts, strict=True)}) == 1
 
 
 def _setting(setting: Setting, wordings: Sequence[Settings], *, is_change: bool) -> str:

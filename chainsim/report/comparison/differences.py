@@ -39,8 +39,13 @@ from scenarios.tables.metrics import METRICS
 
 ITEM_KEYS: Final = ("kind", "series", "reference", "debtor", "creditor", "bid")
 """The fields that identify an obligation, auction, bid or log row in a list of the settlement."""
-NOT_LATE: Final = "settled, not late"
-"""Replaces "on time" in the name of a row, unless all its settlements had a deadline."""
+RELEASED_LABELS: Final = {
+    "transactions_failed": "transactions failed",
+    "finality_max": "finality max",
+    "main_offered_rate": "offered rate of the main workload",
+    "main_final_rate": "final rate of the main workload",
+}
+"""The earlier labels of figures."""
 MONEY: Final = "money"
 """The section with the totals of the table of settlements."""
 
@@ -55,6 +60,13 @@ class ComparedRow(msgspec.Struct, frozen=True):
     """The difference from the first run to the second, if exactly two numbers are compared."""
     readable: tuple[str, ...] = ()
     """The values with separators and units, if ``values`` are raw fields for ``--json``."""
+    topic: str = ""
+    """The id of what is compared, where outputs select by it: the name of a figure, or a field of
+    the summary."""
+    is_in_all: bool = True
+    """False for a figure that some run lacks."""
+    released_name: str = ""
+    """The earlier ``name``, if any, by which programs find the row in ``--json``."""
 
     @property
     def shown(self) -> tuple[str, ...]:
@@ -117,6 +129,7 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
     for section, values_of in SECTIONS.items():
         readable = [READABLE[section](it) for it in summaries] if section in READABLE else []
         rows += _rows(section, [values_of(summary) for summary in summaries], readable)
+    rows += _identity(summaries)
     if len({summary.version for summary in summaries}) > 1:
         added = _added_checks(summaries)
         rows = [row for row in rows if row.section != "checks" or row.name not in added]
@@ -170,9 +183,11 @@ def _rows(
     ]
 
 
-def _identity(summary: RunSummary) -> dict[str, str]:
-    names = ("scenario", "seed", "version", "digest", "state_root", "ended", "exit_code", "world")
-    return {name.replace("_", " "): str(getattr(summary, name)) for name in names}
+def _identity(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
+    fields = ("scenario", "seed", "version", "digest", "state_root", "ended", "exit_code", "world")
+    for field in fields:
+        values = tuple(str(getattr(summary, field)) for summary in summaries)
+        yield ComparedRow("run", field.replace("_", " "), values, topic=field)
 
 
 def _added_checks(summaries: Sequence[RunSummary]) -> set[str]:
@@ -193,12 +208,12 @@ def _money(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
                 f"{wording.value(it, part, asset)} ({part.count:,})" if part else "0"
                 for it, part in zip(found, parts, strict=True)
             )
-            label = heading
+            label, released = heading, ""
             if column == "on_time" and not all(money.details.had_deadlines for money in found):
-                label = NOT_LATE
+                label, released = "settled, not late", f"{asset} on time"
             elif column == "failed" and any(money.blocked for money in found):
                 label = "failed or blocked"
-            yield ComparedRow(MONEY, f"{asset} {label}", texts)
+            yield ComparedRow(MONEY, f"{asset} {label}", texts, released_name=released)
     # A figure that an earlier release didn't record is no difference between the runs.
     if all(money.total_harm for money in found):
         delays = [_delays(remedy.unblocked(harm)) for harm in like_harms(found)]
@@ -236,7 +251,15 @@ def _figures(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
         if metric.is_listed and not metric.per_asset and any(figures):
             texts = tuple(ABSENT if it is None else str(it) for it in figures)
             exact = [None if it is None or it.at_least else it.value for it in figures]
-            yield ComparedRow("figures", metric.label, texts, _change(exact, FORMATS[metric.unit]))
+            yield ComparedRow(
+                "figures",
+                metric.label,
+                texts,
+                _change(exact, FORMATS[metric.unit]),
+                topic=name,
+                is_in_all=all(figures),
+                released_name=RELEASED_LABELS.get(name, ""),
+            )
     yield from _numbers("of which", [run.finality_stages_us for run in summaries], seconds)
     yield from _numbers("code", [run.transactions.by_code for run in summaries], "{:,}".format)
     yield from _numbers("sent", [run.messages.by_type for run in summaries], "{:,}".format)
@@ -287,7 +310,6 @@ SECTIONS: Final[dict[str, Callable[[RunSummary], dict[str, str]]]] = {
     "misbehaviour": lambda s: {f"{line.node}: {line.kind}": "proven" for line in s.misbehaviour},
     "validators": _validators,
     "settlement": _settlement,
-    "run": _identity,
 }
 """Extracts each section's values from a summary; shown in order after scenario and figures."""
 

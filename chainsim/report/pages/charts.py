@@ -221,13 +221,14 @@ def throughput(observed: Observed) -> Any:
     # Merge bins to a readable width, because single bins are mostly empty.
     merge = max(1, -(-work.bins // 80))
     width = seconds(work.bin_us) * merge
-    for label, bins, colour, dash in (
+    curves = [
         ("offered", work.counted(row.due_us for row in rows), style.INK, "dotted"),
         ("sent", work.counted(row.sent_us for row in rows), style.VERMILION, "dashed"),
         ("final", work.counted(row.final_us for row in rows), style.BLUE, "solid"),
-    ):
-        if label == "offered" and not observed.summary.transactions.offered:
-            continue  # the first releases didn't record it
+    ]
+    if not observed.summary.transactions.offered:  # the first releases didn't record it
+        del curves[0]
+    for label, bins, colour, dash in curves:
         rates = [sum(bins[at : at + merge]) * unit_s / width for at in range(0, len(bins), merge)]
         times = [number * width for number in range(len(rates) + 1)]
         style.steps(drawn, times, [*rates, rates[-1]], label, colour, dash, line_width=2)

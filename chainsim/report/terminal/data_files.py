@@ -167,7 +167,8 @@ class Preview:
             yield f"in all, {self._units.text(givers.total(), asset)} moves{busiest}:"
             for party, _ in turnover.most_common(MAX_SHOWN):
                 out, in_ = (self._figure(it[party], asset) for it in (givers, received[asset]))
-                yield f"  {party} {self._verb(asset).split()[0]} {out} and receives {in_}"
+                verb = "delivers" if asset in self._units.series else "pays"
+                yield f"  {party} {verb} {out} and receives {in_}"
 
     def _verb(self, asset: str) -> str:
         return "delivers to" if asset in self._units.series else "pays"
@@ -180,7 +181,7 @@ class Preview:
 
     def _figure(self, minor: int, asset: str) -> str:
         """An amount without the name of its series."""
-        return self._units.text(minor, asset).removesuffix(f" of {asset}")
+        return self._units.text(minor, self._units.series.get(asset) or asset)
 
 
 def _first(sentences: Iterable[str], heading: str = "first rows, as understood:") -> Iterator[str]:

@@ -16,7 +16,7 @@ from chainsim.report.terminal.layout import ASCII, UNICODE, shown_rows, verdict_
 from chainsim.report.terminal.stall import observations
 from chainsim.report.terminal.tables import row_grid
 from chainsim.report.wording.summary.overview import Overview
-from chainsim.report.wording.summary.table import Row
+from chainsim.report.wording.summary.table import NOUNS, Row, Topic
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.quantities import plural
 
@@ -28,6 +28,8 @@ STEP_LINES: Final = 4
 """The most lines that steps and limits take."""
 MIN_FIGURE_LINES: Final = 5
 """The lines that they leave to the rows of figures in any case."""
+GIVES_WAY: Final = (Topic.PERFORMANCE, Topic.BACKGROUND_LOAD)
+"""The rows that give way to losses on a full screen."""
 
 
 class Fitted(NamedTuple):
@@ -97,12 +99,12 @@ class ShortSummary:
         heights = [len(Text(row.text).wrap(self._console, width, overflow="fold")) for row in rows]
         count = shown_rows(heights, max_lines)
         shown, left_out = rows[:count], rows[count:]
-        figures = [row for row in shown if row.noun == "figure"]
-        if figures and any(row.noun == "amount" for row in left_out):
+        figures = [row for row in shown if row.topic in GIVES_WAY]
+        if figures and any(row.topic is Topic.LOSS for row in left_out):
             # A hidden loss misleads more than a hidden figure of the network, so that gives way.
             others = [row for row in rows if row is not figures[-1]]
-            return self._fitted([*others, figures[-1]._replace(noun="note")], max_lines)
-        if nouns := Counter(row.noun for row in left_out):
+            return self._fitted([*others, figures[-1]._replace(topic=Topic.NOTE)], max_lines)
+        if nouns := Counter(NOUNS[row.topic] for row in left_out):
             counts = [plural(number, f"more {noun}") for noun, number in nouns.items()]
             shown.append(Row("", f"and {', '.join(counts)}"))
         return Fitted(shown, left_out, sum(heights[:count]) + bool(left_out))

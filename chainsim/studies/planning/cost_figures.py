@@ -128,9 +128,15 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
         return {id_: combined(formula, it, idle.get(id_, Work())) for id_, it in self.work.items()}
 
 
+def cities_of(link: str) -> tuple[str, str]:
+    """The sending and the receiving city in a key of ``Costs.lines``, whose form is released."""
+    sender, _, receiver = link.partition(" > ")
+    return sender, receiver
+
+
 def is_between_cities(link: str) -> bool:
     """Whether a key of ``Costs.lines`` names two different cities."""
-    sender, _, receiver = link.partition(" > ")
+    sender, receiver = cities_of(link)
     return sender != receiver
 
 

@@ -12,6 +12,7 @@ from chainsim.report.wording.network.fork import ForkAccount
 from chainsim.report.wording.outcome.recovery import Recovery, interruptions
 from chainsim.report.wording.settlements.parties import PartyTable, party_tables
 from chainsim.report.wording.summary.overview import overview_of
+from chainsim.report.wording.summary.table import Topic
 from chainsim.report.wording.summary.validator_rows import cut_off_by
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.changes import Cause
@@ -24,7 +25,7 @@ from consensus.types import Quorum
 from scenarios.schema import Scenario
 
 MAX_FAULTS: Final = 7
-ROUTINE: Final = ("blocks", "finality", "refused", "repair", "hint")
+ROUTINE: Final = (Topic.PERFORMANCE, Topic.ROUTINE)
 """The rows that say nothing of harm."""
 
 
@@ -106,5 +107,5 @@ def stored_story(summary: RunSummary, scenario: Scenario) -> StoredStory:
         alarms=(overview.opening,),
         faults=tuple(timeline.fault_texts(MAX_FAULTS)) if timeline else (),
         moves=tuple(lane.remark for lane in timeline.standbys) if timeline else (),
-        rows=tuple((row.label, row.text) for row in rows if row.label not in ROUTINE),
+        rows=tuple((row.label, row.text) for row in rows if row.topic not in ROUTINE),
     )

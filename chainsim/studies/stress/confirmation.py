@@ -38,6 +38,7 @@ MAX_BATCH: Final = 64
 MAX_SHARED_RUNS: Final = 8
 """The most markets whose shared runs stay in memory, however many jobs there are."""
 CONFIRMING: Final = "All rows are screened; the worst now run in full. Ctrl-C keeps the ranking."
+"""What a command says after the preview."""
 
 
 class ScreenedRuns(Runs):
@@ -102,7 +103,6 @@ class ScreenedRuns(Runs):
         self._screenings.close()
         if self._unconfirmed():
             self._preview(self.ranking(asks_screening=True, is_provisional=True))
-            self._say(CONFIRMING)
         # A full run may cost less than its estimate, which brings another row to the top.
         while wanted := self._unconfirmed():
             self._planned += len(wanted)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from chainsim.support.text.quantities import seconds
+from chainsim.support.text.quantities import rounded_us, seconds
 from consensus.lazy import lazy
 from nodes.ledger.conventions.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
 from scenarios.calendar.real_weeks import RealWeeks
@@ -67,6 +67,14 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             return found.isoformat(" ", "microseconds")
         return None if found is None else found.isoformat()
 
+    def rounded(self, at_us: int) -> datetime.datetime | int:
+        """The moment that ``time`` shows: to the second with real days, else in microseconds."""
+        moment = self.moment(at_us)
+        if moment is None:
+            return rounded_us(at_us)
+        later = moment + datetime.timedelta(microseconds=SECOND_US // 2)
+        return (later if later.day == moment.day else moment).replace(microsecond=0)
+
     def at(self, at_us: int, *, exact: bool = False) -> str:
         """A point in time: ``2027-03-29 10:15`` with real days, ``50 s (2021-03-04)`` with
         compressed ones, else ``50 s``. ``exact`` gives microseconds."""
@@ -80,8 +88,7 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             return f"{at_us // SECOND_US}.{at_us % SECOND_US:06d} s" if exact else seconds(at_us)
         if exact:
             return f"{moment:%H:%M:%S.%f}"
-        rounded = moment + datetime.timedelta(microseconds=SECOND_US // 2)
-        text = f"{rounded if rounded.day == moment.day else moment:%H:%M:%S}"
+        text = f"{self.rounded(at_us):%H:%M:%S}"
         # Beside "00:00:02", a short run's "00:01" would read as one second.
         return text if SECOND_US <= at_us < HOUR_US else text.removesuffix(":00")
 
@@ -90,10 +97,10 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         A date that both ends share is given once."""
         if until_us is None:
             return f"{self.at(from_us)} to the end"
-        if self.at(from_us) == self.at(until_us):
-            return self.at(from_us)
         if self.date(from_us) != self.date(until_us):
             return f"{self.at(from_us)} to {self.at(until_us)}"
+        if self.rounded(from_us) == self.rounded(until_us):
+            return self.at(from_us)
         if self.is_real:
             return f"{self.at(from_us)} to {self.time(until_us)}"
         return f"{self.time(from_us)} to {self.at(until_us)}"

@@ -3,18 +3,43 @@
 from __future__ import annotations
 
 
+def rounded_us(us: int) -> int:
+    """The duration that ``seconds`` shows. A reader can't tell equal ones apart."""
+    if us < 1000:
+        return us
+    if us < 999_950:  # more would be rounded to 1000 ms
+        return _nearest(us, 100)
+    if us < 100_000_000:
+        return _nearest(us, 10_000)
+    whole_us = _nearest(us, 1_000_000)
+    return whole_us if whole_us < 3_600_000_000 else long_rounded_us(us)
+
+
+def long_rounded_us(us: int) -> int:
+    """The duration that ``long_duration`` shows."""
+    if us < 300_000_000:
+        return rounded_us(us)
+    minutes = _nearest(us, 60_000_000) // 60_000_000
+    return 60_000_000 * (minutes if minutes < 48 * 60 else _nearest(minutes, 60))
+
+
+def _nearest(value: int, step: int) -> int:
+    return (value + step // 2) // step * step
+
+
 def seconds(us: int | None) -> str:
     """Formats microseconds, rounding half up: ``41.3 ms``, ``2.5 s``, ``12 min 5 s``, ``4 h 2 min``
     or ``3 d 5 h``; ``never`` for None."""
     if us is None:
         return "never"
+    us = rounded_us(us)
     if us < 1000:
         return f"{us} us" if us else "0 s"
-    if us < 999_950:  # more would be rounded to 1000 ms
+    if us < 1_000_000:
         return f"{_tenths(us, 1000)} ms"
     if us < 100_000_000:
         return f"{_tenths(us, 1_000_000, places=2)} s"
-    whole = (us + 500_000) // 1_000_000
+    whole = us // 1_000_000
     if whole < 600:
         return f"{whole} s"
     if whole < 3600:
@@ -30,14 +55,14 @@ def _tenths(us: int, unit: int, places: int = 1) -> str:
 
 def long_duration(us: int) -> str:
     """Like ``seconds``, but from five minutes on ``48 min``, ``4 h 2 min`` or ``3 d 5 h``."""
-    minutes = (us + 30_000_000) // 60_000_000
     if us < 300_000_000:
         return seconds(us)
+    minutes = long_rounded_us(us) // 60_000_000
     if minutes < 60:
         return f"{minutes} min"
     if minutes < 48 * 60:
         return "{} h {} min".format(*divmod(minutes, 60)).removesuffix(" 0 min")
-    return "{} d {} h".format(*divmod((minutes + 30) // 60, 24)).removesuffix(" 0 h")
+    return "{} d {} h".format(*divmod(minutes // 60, 24)).removesuffix(" 0 h")
 
 
 def per_second(per_hour: int, things: str = "") -> str:

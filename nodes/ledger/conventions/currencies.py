@@ -95,8 +95,11 @@ def amount(
     places = places_of(unit or asset, decimals)
     whole, part = divmod(abs(minor), 10**places)
     number = f"{whole:,}.{part:0{places}d}" if places else f"{whole:,}"
-    text = f"{'-' if minor < 0 else ''}{number} {unit or asset}"
-    return f"{text} of {asset}" if unit and asset else text
+    return f"{'-' if minor < 0 else ''}{number} {_unit_name(asset, unit)}"
+
+
+def _unit_name(asset: str, unit: str) -> str:
+    return f"{unit} of {asset}" if unit and asset else unit or asset
 
 
 class Units(msgspec.Struct, frozen=True):
@@ -110,6 +113,11 @@ class Units(msgspec.Struct, frozen=True):
     def knows(self, asset: str) -> bool:
         """Whether ``asset`` is a currency, a commodity's unit, or the chain's token or series."""
         return asset in self.series or places_of(asset, self.decimals, default=-1) >= 0
+
+    def name(self, asset: str) -> str:
+        """The unit of a column of amounts, such as ``PKR of TB-91``."""
+        name = _unit_name(asset, self.series.get(asset, ""))
+        return name if self.knows(asset) else f"{name} (in minor units)".lstrip()
 
     def text(self, minor: int, asset: str) -> str:
         """Formats an amount of any asset, and marks one whose unit is unknown."""

@@ -177,3 +177,9 @@ def test_short_summary_names_an_outage_that_causes_its_warning_mark(length, is_n
     words = brief_words(api.run("sandbox", settings).summary)
     assert ("! no violation found" in words) == is_named
     assert ("service stopped for 10." in words) == is_named
+
+
+def test_result_and_summary_name_the_same_culprits_if_only_a_forks_inquiry_finds_one():
+    run = api.run("fork-bond")
+    assert run.summary.highlights.culprits == ("exchange-a",)
+    assert run.result.culprits == run.summary.culprits == ("exchange-a", "exchange-b")

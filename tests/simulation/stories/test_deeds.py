@@ -13,7 +13,7 @@ from chainsim.dashboard.app import App
 from chainsim.report.wording.network.nodes import what_each_did
 from chainsim.report.wording.summary.network_tables import fault_table
 from chainsim.report.wording.summary.overview import overview_of
-from chainsim.report.wording.summary.table import Row
+from chainsim.report.wording.summary.table import Row, Topic
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import RunSummary, from_json, to_json
 from chainsim.runs.build import build
@@ -187,7 +187,7 @@ def test_an_attack_that_slows_nothing_has_the_usual_waits() -> None:
 def test_a_validator_that_repaired_itself_has_a_row(event: str, deed: str) -> None:
     summary = never_led()
     repaired = replace(summary, highlights=replace(summary.highlights, repairs={event: ("v2",)}))
-    assert Row("repair", f"v2 {deed}") in overview_of(repaired).details
+    assert Row("repair", f"v2 {deed}", Topic.ROUTINE) in overview_of(repaired).details
 
 
 def test_the_dashboard_shows_the_deeds_of_each_validator_while_the_fault_is_active() -> None:

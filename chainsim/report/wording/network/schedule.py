@@ -64,15 +64,16 @@ def ending(run: ScheduleRun) -> str:
 def rows(account: Sequence[Line]) -> Iterator[tuple[str, Line, str]]:
     """Yield each line with its sentence, and with its round where that changes."""
     has_indexes = any(line.index > 1 for line in account if line.round is not None)
-    shown, index = "", ""
+    shown, index = None, 0
     for line in account:
         label = ""
         if line.round is not None and line.action != "late":
             if has_indexes and line.index:
-                index = f"index {line.index}, "
-            label = f"{index}round {line.round}"
-        yield ("" if label == shown else label), line, sentence(line)
-        shown = label or shown
+                index = line.index
+            if (index, line.round) != shown:
+                label = f"index {index}, round {line.round}" if index else f"round {line.round}"
+            shown = index, line.round
+        yield label, line, sentence(line)
 
 
 def chains(account: Sequence[Line]) -> list[str]:

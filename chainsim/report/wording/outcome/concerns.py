@@ -14,6 +14,7 @@ from chainsim.results.judging.outcome import (
     untested_faults,
 )
 from chainsim.results.values.highlights import Unserved
+from chainsim.results.values.money.setbacks import Setback
 from chainsim.results.values.outcome import Concern
 from chainsim.results.values.service.periods import LONG_OUTAGE_US, OUTAGE_STATES, Outage, Service
 from chainsim.results.values.summary import FaultLine, RunSummary
@@ -34,6 +35,8 @@ class Phrase(NamedTuple):
 
     topic: Concern | Literal["alarm", "default", "blocked", "money", "stranded", "repair"]
     text: str
+    setbacks: Sequence[Setback] = ()
+    """The setbacks whose cause the phrase gives."""
 
 
 def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:

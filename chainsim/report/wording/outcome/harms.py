@@ -42,9 +42,9 @@ def _harms(run: RunResult | RunSummary) -> Iterator[Phrase]:
     found, totals = outcome_of(run).concerns, run.money
     is_cut_short = run.ended in ("interrupted", "failed")
     failed = wording.failed(totals, is_cut_short=is_cut_short)
-    harms = [failed, wording.late(totals) if "late" in found else ""]
+    late = wording.late(totals) if "late" in found else ""
     waiting = wording.still_open(totals) if "open" in found else ""
-    harms_lead = any(harms) and totals.has_harm_by_faults
+    harms_lead = bool(failed or late) and totals.has_harm_by_faults
     changed = wording.changed(run.changes, with_party=not harms_lead) if run.changes else ""
     others = wording.missed_bids(totals), wording.extra(totals)
     if escaped := wording.escaped(totals):
@@ -53,15 +53,16 @@ def _harms(run: RunResult | RunSummary) -> Iterator[Phrase]:
     if not is_cut_short and (default := wording.defaulted(totals)):
         yield Phrase("default", default)
         if wording.is_only_default(totals):
-            harms.remove(failed)
+            failed = ""
     if totals.blocked and (run.exit_code == ExitCode.EXPECTATION or totals.extension):
         yield Phrase("blocked", wording.blocked(totals))
+    harms = [failed, late, waiting]
     if harms_lead:
-        before, causes, after = [*harms, waiting], totals.causes, [changed, *others]
+        before, causes, after = harms, totals.causes, [changed, *others]
     else:
         balances = run.changes.balances if run.changes else ()
         causes = tuple(balance.causes[0] for balance in balances if balance.causes)
-        before, after = [changed], [*harms, waiting, *others]
+        before, after = [changed], [*harms, *others]
     yield from (Phrase("money", words) for words in before if words)
     if causes:
         yield Phrase("money", wording.main_cause(causes) + outage_of(causes[0]))

@@ -30,12 +30,17 @@ def missed_aside(run: RunResult | RunSummary) -> Iterator[str]:
 def remarks(summary: RunSummary) -> Iterator[str]:
     """The notes that are neither about settlements nor a concern of the outcome."""
     yield from losses(summary)
-    yield from summary.notes
+    yield from (note for note in summary.notes if not _is_concern(note))
     yield from expected_wait(summary)
     yield from (fault.note for fault in summary.faults if fault.note)
     yield from full_windows(summary.service)
     yield from saturation(summary.resources)
     yield from laggards(summary)
+
+
+def _is_concern(note: str) -> bool:
+    """Whether a stored note repeats the concern ``liveness-not-judged``. Notes have no topics."""
+    return note.startswith("liveness is not judged: ")
 
 
 def uncounted_wait(summary: RunSummary) -> Iterator[str]:

@@ -24,12 +24,14 @@ class FailedStep(NamedTuple):
 def failed_steps(summary: RunSummary, names: Names) -> list[FailedStep]:
     """The verbs with an unexpected outcome; those with the same root cause follow the first."""
     by_root: dict[object, list[FailedStep]] = {}
+    first_source: dict[object, str] = {}
     for line in _unexpected(summary):
         if not (step := line.step):
             continue
         root = line.root_cause
         rows = by_root.setdefault(root or line, [])
-        is_dependent = bool(root and rows and rows[0].place == _short(root.source))
+        first = first_source.setdefault(root or line, step.source)
+        is_dependent = bool(root and rows and first == root.source)
         absent = _absent_party(line, names)
         outcome = f"{f'{absent} was absent' if absent else step.fate()} ({step.code})"
         if is_dependent:

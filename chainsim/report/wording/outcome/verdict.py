@@ -95,8 +95,7 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
     They precede the result, unless it is a violation or a fork, or outweighs them."""
     before, after = list[str](), list[str]()
     for place, phrase in enumerate(_serious(summary)):
-        # Without these two, the line would read as if all had been paid and served.
-        if place >= MAX_PHRASES and phrase.topic not in ("default", "censored"):
+        if not _is_in_headline(place, phrase):
             continue
         leads = {
             ExitCode.OK: phrase.topic != "repair",
@@ -107,6 +106,11 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
         after += still_waiting(summary)
     result = "; ".join((f"{result_of(summary)}: {_counts(summary)}", *failures(summary)))
     return (*before, result, *after, *quorum_verdict(summary), *proof(summary))
+
+
+def _is_in_headline(place: int, phrase: Phrase) -> bool:
+    # Without these two, the line would read as if all had been paid and served.
+    return place < MAX_PHRASES or phrase.topic in ("default", "censored")
 
 
 def failures(run: RunResult | RunSummary) -> Iterator[str]:
@@ -130,10 +134,12 @@ def notes(summary: RunSummary) -> list[str]:
 
 def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
     """The phrases of the closing line, and the notes that follow it."""
+    serious = list(_serious(summary))
+    told = {*outcome_of(summary).concerns, *(phrase.topic for phrase in serious)}
     found = (
-        *(phrase.text for phrase in _serious(summary)),
-        on_branch(summary, wording.blocked(summary.money)),
-        on_branch(summary, wording.late(summary.money)),
+        *(it.text for place, it in enumerate(serious) if not _is_in_headline(place, it)),
+        "" if "blocked" in told else on_branch(summary, wording.blocked(summary.money)),
+        "" if "late" in told else on_branch(summary, wording.late(summary.money)),
         on_branch(summary, still_due(summary.obligations)),
         on_branch(summary, wording.delayed(summary.money)),
         *missed_aside(summary),
@@ -143,7 +149,7 @@ def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
         *(f"warning: {it}" for it in summary.warnings),
     )
     line = list(headline(summary))
-    rest = [it for it in dict.fromkeys(found) if it and it not in line]
+    rest = list(dict.fromkeys(filter(None, found)))
     free = max(0, MAX_PHRASES + 1 - len(line))  # one phrase is the result
     return line + rest[:free], rest[free:]
 

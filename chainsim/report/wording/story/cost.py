@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from chainsim.report.wording.business import CASH_ISSUE, NOUNS, counted, noun_of, verb_noun
 from chainsim.report.wording.names import Names
+from chainsim.report.wording.outcome.concerns import Phrase
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.settlements.grounds import ledger_reason
 from chainsim.report.wording.settlements.obligations import hours
@@ -45,18 +46,19 @@ class Explanation(NamedTuple):
     """Whether it is the only account of a loss, which the short summary therefore needs."""
 
 
-def explanations(story: Story, told: Sequence[str]) -> Iterator[Explanation]:
-    """Explain the losses, and then setbacks such as what an order rightly blocked. What the opening
-    has ``told`` is left out."""
+def explanations(story: Story, opening: Sequence[Phrase]) -> Iterator[Explanation]:
+    """Explain the losses, and then setbacks such as what an order rightly blocked. What the
+    ``opening`` has told is left out."""
+    told = [phrase.setbacks for phrase in opening]
     losses, own = _losses(story), _of_origin(story.money, "anyway", "unknown")
     groups = losses + _grouped(each for each in own if not _is_loss(story, each))
     for group in groups[:MAX_SETBACKS]:
+        if group in losses and _is_default(group):  # The opening has all of ``defaults``.
+            continue
         clauses = list(filter(None, _passage(story, group)))
         is_main = group in losses and not (story.is_in_doubt or group[0].is_rightly_blocked)
-        # The opening may have the first clause in another form, which names the payer.
-        if clauses[0] in told or explained(story, group) in told:
-            clauses = [clause for clause in clauses[1:] if clause not in told]
-            is_main = False
+        if group in told:  # The opening has the first clause.
+            clauses, is_main = clauses[1:], False
         if clauses:
             yield Explanation("; ".join(clauses), is_main)
     rest = (setback for group in groups[MAX_SETBACKS:] for setback in group)

@@ -84,12 +84,14 @@ def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
     is_told = wording.defaulted(money) and wording.is_only_default(money)
     if ("unpaid" in found or "failed" in found) and not is_told:
         failures = cost.breaches(story, "failed")
-        clause = cost.explained(story, failures) or wording.failed_or_blocked(summary.money)
-        add(Phrase("failed", clause), [it for it in failures if not it.is_rightly_blocked])
+        phrase = Phrase("failed", cost.explained(story, failures), failures)
+        if not phrase.text:
+            phrase = Phrase("failed", wording.failed_or_blocked(summary.money))
+        add(phrase, [it for it in failures if not it.is_rightly_blocked])
     if "late" in found:
         late = cost.breaches(story, "late")
-        clause = cost.explained(story, late) or wording.late(summary.money)
-        add(Phrase("late", clause), late)
+        phrase = Phrase("late", cost.explained(story, late), late)
+        add(phrase if phrase.text else Phrase("late", wording.late(summary.money)), late)
     return [phrase for _, phrase in sorted(losses, key=lambda loss: loss[0])]
 
 

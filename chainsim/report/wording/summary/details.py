@@ -16,7 +16,7 @@ from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.settlements.obligations import still_due
 from chainsim.report.wording.story import cost
 from chainsim.report.wording.story.facts import Story
-from chainsim.report.wording.summary.table import Row
+from chainsim.report.wording.summary.table import Row, Topic
 from chainsim.report.wording.summary.validator_rows import faulty_validators
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.judging.tolerance import shielding, voters_of
@@ -48,11 +48,12 @@ def details(
     opening: Sequence[Phrase],
 ) -> Iterator[Row]:
     """Yield the facts that neither the short summary nor a table has. Some have no text."""
-    told = [phrase.text for phrase in opening]
-    for clause in cost.escapes(story):
-        if clause not in told:
-            yield Row("escaped", on_branch(summary, clause))
-    for cause in cost.explanations(story, told):
+    escapes = list(cost.escapes(story))
+    # The opening has the first clause on a single escape, but only the sum of several.
+    if len(story.money.escapes or ()) == 1 and any(it.topic == "escaped" for it in opening):
+        del escapes[0]
+    yield from (Row("escaped", on_branch(summary, clause)) for clause in escapes)
+    for cause in cost.explanations(story, opening):
         if not cause.is_main:
             yield Row("cause", on_branch(summary, cause.text))
     for clause in credit_wording.caveats(summary.money, names.party):
@@ -78,8 +79,8 @@ def details(
     if scenario and scenario.network.loss:
         yield Row("links", f"set to lose {100 * scenario.network.loss / PPM:g} % of all messages")
     yield from (Row("warning", text, style="warning") for text in summary.warnings)
-    yield Row("hint", cost.comparison_hint(summary, story))
-    yield Row("hint", _spared_standbys(summary, scenario))
+    yield Row("hint", cost.comparison_hint(summary, story), Topic.ROUTINE)
+    yield Row("hint", _spared_standbys(summary, scenario), Topic.ROUTINE)
 
 
 def _unsettled_auctions(summary: RunSummary) -> Iterator[Row]:
@@ -155,7 +156,7 @@ def _validators(summary: RunSummary) -> Iterator[Row]:
         if event == "state-transferred":  # Every newcomer does so; it is no recovery from a fault.
             nodes = [node for node in nodes if node not in joined]
         if nodes:
-            yield Row("repair", f"{node_names(nodes)} {deed}")
+            yield Row("repair", f"{node_names(nodes)} {deed}", Topic.ROUTINE)
 
 
 def _spared_standbys(summary: RunSummary, scenario: Scenario | None) -> str:

@@ -194,7 +194,7 @@ def _when(summary: RunSummary, periods: Sequence[FaultLine]) -> str:
     start = clock_time(summary, from_us)
     if any(it.until_us is None and it.kind not in EVENTS for it in periods):
         words = f"{start} to the end"
-    elif start == clock_time(summary, until_us):
+    elif summary.clock.rounded(from_us) == summary.clock.rounded(until_us):
         words = f"at {start}"
     elif not periods[1:] and any(it.last_us == until_us for it in periods[0].deeds or ()):
         # These are the times of a cheat's acts; its fault may have begun earlier.

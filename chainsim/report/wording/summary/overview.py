@@ -52,8 +52,7 @@ def overview_of(
     labelled, story = with_labels(summary, summary.party_names), story_of(summary, names)
     phrases = opening(labelled, story, names)
     told = {phrase.topic for phrase in phrases}
-    said = [phrase.text for phrase in phrases]
-    causes = [cause.text for cause in explanations(story, said) if cause.is_main]
+    causes = [cause.text for cause in explanations(story, phrases) if cause.is_main]
     heading = story.fork.heading if story.fork else ""
     return Overview(
         setting=_setting(summary),
@@ -69,7 +68,8 @@ def overview_of(
 
 
 def _distinct(rows: list[Row]) -> list[Row]:
-    """The rows that have a text, each once."""
+    """The rows that have a text. Two facts that read alike, such as the notes on two periods of
+    a fault, share a line."""
     return [row for row in dict.fromkeys(rows) if row.text]
 
 

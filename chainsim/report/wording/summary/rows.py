@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator, Sequence
 from functools import partial
-from typing import Final, Literal
+from typing import Final, Literal, NamedTuple
 
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.network.faults import moment
@@ -23,7 +23,7 @@ from chainsim.report.wording.story.opening import warnings
 from chainsim.report.wording.summary import validator_rows
 from chainsim.report.wording.summary.check_tables import FAILS, MISSED
 from chainsim.report.wording.summary.lanes import clock_time
-from chainsim.report.wording.summary.table import Row
+from chainsim.report.wording.summary.table import Row, Topic
 from chainsim.results.judging.outcome import idle_faults, outcome_of, untested_faults
 from chainsim.results.values.acts import Act
 from chainsim.results.values.highlights import Highlights
@@ -36,7 +36,7 @@ from chainsim.results.wording.changes import entry_failure
 from chainsim.support.text.holder_limits import excess
 from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import first_few, listed
-from chainsim.support.text.quantities import long_duration, plural, seconds
+from chainsim.support.text.quantities import long_duration, long_rounded_us, plural, seconds
 from chainsim.support.text.scales import spoken
 from consensus.protocol import known
 from nodes.ledger.values.codes import OK
@@ -59,6 +59,7 @@ SHOWN_ELSEWHERE: Final = (
     "unserved",
     "idle-faults",
     "untested-faults",
+    "liveness-not-judged",
 )
 """The concerns that the timeline, the table of steps or rows of their own show."""
 
@@ -70,7 +71,7 @@ def unexpected(summary: RunSummary, names: Names) -> Iterator[Row]:
         return
     roots, dependent = list[Row](), list[Row]()
     for step in failed_steps(summary, names):
-        row = Row(step.place, f"{step.text}: {step.outcome}", "step")
+        row = Row(step.place, f"{step.text}: {step.outcome}", Topic.STEP)
         (dependent if step.is_dependent else roots).append(row)
     yield from roots
     unmet = [line for line in summary.expectations if not (line.is_met or line.step)]
@@ -78,7 +79,7 @@ def unexpected(summary: RunSummary, names: Names) -> Iterator[Row]:
     for line in sorted(unmet, key=lambda line: (line.ok, line.subject not in OF_WORKLOAD)):
         text = f"{line.title}: wanted {line.shown.wanted}, got {line.shown.got}"
         mark = MISSED if line.ok else FAILS
-        yield Row(mark.text, text, "expectation", mark.style)
+        yield Row(mark.text, text, Topic.EXPECTATION, mark.style)
     yield from dependent
 
 
@@ -89,56 +90,55 @@ def figures(
     notes. Some have no text. ``told`` has the topics of the opening, which no warning repeats, and
     ``causes`` explain the losses that it doesn't."""
     yield from load_rows(summary)
-    yield Row("blocks", _blocks(summary), "figure")
-    yield Row("finality", _finality(summary), "figure")
+    yield Row("blocks", _blocks(summary), Topic.PERFORMANCE)
+    yield Row("finality", _finality(summary), Topic.PERFORMANCE)
     yield Row("settled", _settled(summary))
     yield from _losses(summary)
     yield from _holder_limits(summary)
     # What a pass leaves out comes next, because no other part of the summary shows it.
-    yield from (Row("set aside", text, "warning") for text in missed_aside(summary))
+    yield from (Row("set aside", text, Topic.WARNING) for text in missed_aside(summary))
     yield from _untested(summary)
     for phrase in warnings(summary):
         if phrase.topic == "liveness-not-judged" and phrase.topic not in told:
-            yield Row("warning", phrase.text, "warning", "warning")
+            yield Row("warning", phrase.text, Topic.WARNING, "warning")
     # No figure shows that an amount went astray, so this warning comes before the delays.
     for line in summary.expectations:
         for remark in line.warnings:
             if remark.kind == "old-account":
-                yield Row("warning", f"{line.name}: {remark.text}", "warning", "warning")
+                yield Row("warning", f"{line.name}: {remark.text}", Topic.WARNING, "warning")
     if "overnight" not in told:
         owed = on_branch(summary, credit_wording.overnight_explained(summary.money))
-        yield Row("overnight", owed, "amount", "warning")
+        yield Row("overnight", owed, Topic.LOSS, "warning")
     delays_us = [it.longest_us for it in summary.money.setbacks or () if it.result == "delayed"]
     if summary.effective_faults and max(delays_us, default=0) >= MIN_DELAY_US:
-        yield Row("delayed", wording.delayed(summary.money), "amount")
+        yield Row("delayed", wording.delayed(summary.money), Topic.LOSS)
     yield from validator_rows.outage_rows(summary, scenario)
     faulty = validator_rows.faulty_validators(summary, scenario)
     if faulty.exceeds_tolerance or "safety" in outcome_of(summary).violated:
         yield faulty.row
     yield from validator_rows.censorship_rows(summary)
     yield from validator_rows.divergence_rows(summary)
-    yield from (Row("cause", text, "cause") for text in causes)
+    yield from (Row("cause", text, Topic.CAUSE) for text in causes)
     yield from _lost_service(summary)
     yield Row("validators", GAP.join(_states(summary, summary.nodes)))
     if summary.unserved and "unserved" not in told:
         who = listed(first_few(line.party for line in summary.unserved))
-        yield Row("waited", f"{who}: {business_wait(summary.unserved)}", "warning", "warning")
+        yield Row("waited", f"{who}: {business_wait(summary.unserved)}", Topic.WARNING, "warning")
     for text in _warnings(summary, told):
-        yield Row("warning", text, "warning", "warning")
+        yield Row("warning", text, Topic.WARNING, "warning")
     if summary.culprits and not summary.fork:
         yield Row("evidence", f"signed proof that {listed(first_few(summary.culprits))} cheated")
     yield Row("observers", GAP.join(_states(summary, summary.observers)))
     for fault in idle_faults(summary) if "idle-faults" in outcome_of(summary).concerns else ():
         text = f"the {fault.kind} fault{_who_and_when(summary, fault)} did nothing"
-        yield Row("untested", f"{text}: {fault.no_effect}", "warning", "warning")
+        yield Row("untested", f"{text}: {fault.no_effect}", Topic.WARNING, "warning")
     for sale in sorted(summary.settlement.auctions, key=lambda sale: -sale.differing):
         if sale.compared:
             share = f"{sale.compared - sale.differing} of {sale.compared}"
             yield Row("auction", f"{sale.series}: {share} figures as published")
     yield from (Row("credit", text) for text in credit_wording.totals(summary.money))
-    yield Row("refused", _refused(summary))
-    warned = {phrase.text for phrase in warnings(summary)}
-    yield from (Row("note", text) for text in remarks(summary) if text not in warned)
+    yield Row("refused", _refused(summary), Topic.ROUTINE)
+    yield from (Row("note", text) for text in remarks(summary))
 
 
 def load_rows(summary: RunSummary) -> Iterator[Row]:
@@ -154,18 +154,18 @@ def load_rows(summary: RunSummary) -> Iterator[Row]:
             if len(loads) > 1:
                 text = f"workload[{load.workload}]: {text}"
             # A mere figure gives way to losses on a full screen; the answer to a load test doesn't.
-            noun = "load" if is_behind or is_tested else "figure"
-            yield Row("load", text, noun, "warning" if is_behind else "")
+            topic = Topic.LOAD if is_behind or is_tested else Topic.BACKGROUND_LOAD
+            yield Row("load", text, topic, "warning" if is_behind else "")
 
 
 def _untested(summary: RunSummary) -> Iterator[Row]:
     """One row for the faults that met no request, and one for the limits that so show nothing."""
     if faults := untested_faults(summary):
         named = first_few(f"{fault.kind}{_who_and_when(summary, fault)}" for fault in faults)
-        yield Row("untested", f"{listed(named)} {UNTESTED}", "warning", "warning")
+        yield Row("untested", f"{listed(named)} {UNTESTED}", Topic.WARNING, "warning")
     if titles := first_few(line.title for line in summary.expectations if line.untested):
         text = f"the limit on {listed(titles)}: {UNTESTED_LIMIT}"
-        yield Row("untested", text, "warning", "warning")
+        yield Row("untested", text, Topic.WARNING, "warning")
 
 
 def _who_and_when(summary: RunSummary, fault: FaultLine) -> str:
@@ -173,11 +173,24 @@ def _who_and_when(summary: RunSummary, fault: FaultLine) -> str:
     return who + (f" at {moment(summary, fault.from_us)}" if fault.began else "")
 
 
+class _LostTime(NamedTuple):
+    """What a party lost while the network served the others. Equal losses share a row."""
+
+    length_us: int
+    was_served: bool
+    """A party that always had some entry node was still served, but late."""
+    has_outage: bool
+    """Whether the party was also absent during an outage, which doesn't count."""
+    entry_us: int
+    """The notable time that failed entry nodes cost, rounded as it is shown."""
+    entry_nodes: tuple[tuple[str, str], ...]
+
+
 def _lost_service(summary: RunSummary) -> Iterator[Row]:
     """The time that parties lost while the network served the others, the longest first."""
     service = summary.service
     by_entry = [client for client in service.clients if (client.entry_us or 0) >= NOTABLE_ENTRY_US]
-    alike: dict[tuple[int, str, str], list[str]] = {}
+    alike: dict[_LostTime, list[str]] = {}
     idle = {fault.index for fault in idle_faults(summary)}
     for client in service.clients:
         # A fault that touched no message has a warning instead of a lane, and cost no time.
@@ -188,24 +201,31 @@ def _lost_service(summary: RunSummary) -> Iterator[Row]:
         lost_us = service.lost_alone(felt).within(0, service.length_us)
         if lost_us < MIN_DELAY_US and client not in by_entry:
             continue
-        # A party that always had some entry node was still served, but late.
-        label, length_us = ("no service", lost_us) if lost_us else ("waited", client.entry_us or 0)
-        words = long_duration(length_us)
-        if lost_us < spans_of(felt).within(0, service.length_us):
+        entry_us = (client.entry_us or 0) if client in by_entry else 0
+        lost = _LostTime(
+            length_us=lost_us or entry_us,
+            was_served=not lost_us,
+            has_outage=lost_us < spans_of(felt).within(0, service.length_us),
+            entry_us=long_rounded_us(entry_us),
+            entry_nodes=tuple((client.entry_nodes or {}).items()) if entry_us else (),
+        )
+        alike.setdefault(lost, []).append(shown_node(client.id))
+    for lost, ids in sorted(alike.items(), reverse=True):
+        words = long_duration(lost.length_us)
+        if lost.has_outage:
             words += " while others had service"
-        if client in by_entry:  # no lane shows why
-            entry_us, cause = client.entry_us or 0, entry_failure(client.entry_nodes or {})
-            is_part = length_us > entry_us and long_duration(entry_us) != long_duration(length_us)
-            words += f"; {cause}" + (f" for {long_duration(entry_us)}" if is_part else "")
-        alike.setdefault((length_us, label, words), []).append(shown_node(client.id))
-    for (_, label, words), ids in sorted(alike.items(), reverse=True):
-        yield Row(label, f"{fit_names(ids, NAME_CELLS, ' and {} more')}: {words}", "warning")
+        if lost.entry_us:  # no lane shows why
+            words += f"; {entry_failure(dict(lost.entry_nodes))}"
+            if lost.entry_us < long_rounded_us(lost.length_us):
+                words += f" for {long_duration(lost.entry_us)}"
+        who = fit_names(ids, NAME_CELLS, " and {} more")
+        yield Row("waited" if lost.was_served else "no service", f"{who}: {words}", Topic.WARNING)
 
 
 def _losses(summary: RunSummary) -> Iterator[Row]:
     money = summary.money
     if escaped := wording.escaped_value(money):
-        yield Row("escaped", on_branch(summary, escaped), "amount", "warning")
+        yield Row("escaped", on_branch(summary, escaped), Topic.LOSS, "warning")
     columns: list[Literal[Breach, "open"]] = ["failed", "late", "open"]
     if not any(it.caused("failed") for it in money.totals):  # what the faults cost comes first
         columns.sort(key=lambda it: it != "late" or not money.has_harm_by_faults)
@@ -218,22 +238,22 @@ def _losses(summary: RunSummary) -> Iterator[Row]:
             if column == "failed" and money.blocked:
                 text += f"; of the total, {wording.blocked(money)}"
             text += _planned(summary, column)
-            yield Row(wording.heading(money, column, summary.is_cut_short), text, "amount")
+            yield Row(wording.heading(money, column, summary.is_cut_short), text, Topic.LOSS)
     if money.count("extra"):  # it offsets what failed because of the faults
-        yield Row("extra", wording.extra(money), "amount", "warning")
+        yield Row("extra", wording.extra(money), Topic.LOSS, "warning")
     for firm in (summary.highlights or Highlights()).custody or ():
         if firm.is_stranded:
             decimals = money.details.decimals
             amounts = (spoken(it.amount, it.asset, it.unit, decimals) for it in firm.holdings)
             text = on_branch(summary, f"{listed(first_few(amounts))} at {firm.custodian}")
-            yield Row("stranded", text, "amount", "warning")
+            yield Row("stranded", text, Topic.LOSS, "warning")
 
 
 def _holder_limits(summary: RunSummary) -> Iterator[Row]:
     """The limits that the run ends above, and the first refusal or lapse at each limit."""
     highlights = summary.highlights or Highlights()
     for limit in highlights.above_limits or ():
-        yield Row("limit", on_branch(summary, excess(limit)), "amount", "warning")
+        yield Row("limit", on_branch(summary, excess(limit)), Topic.LOSS, "warning")
     by_limit: dict[object, list[Act]] = {}
     for act in sorted(highlights.all_acts, key=lambda act: act.first_us or 0):
         if act.detail and act.kind != "ruling":
@@ -242,7 +262,7 @@ def _holder_limits(summary: RunSummary) -> Iterator[Row]:
         text = str(first.detail)
         if (count := first.count + sum(act.count for act in others)) > 1:
             text += f" (the first of {count:,} refusals)"
-        yield Row("limit", on_branch(summary, text), "refusal")
+        yield Row("limit", on_branch(summary, text), Topic.REFUSAL)
 
 
 def _planned(summary: RunSummary, column: Literal[Breach, "open"]) -> str:
@@ -382,6 +402,7 @@ def verb_warnings(summary: RunSummary) -> list[str]:
         for remark in line.warnings:
             if remark.kind == "left-behind":
                 left_behind.append(f"{line.name}: {remark.text}")
-            elif not line.step:  # or else the row of the unexpected step has the remark
+            # The row of an unexpected step has its remarks, and an old account has an earlier row.
+            elif not line.step and remark.kind != "old-account":
                 others.append(f"{line.name}: {remark.text}")
     return left_behind + others

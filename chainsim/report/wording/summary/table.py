@@ -3,17 +3,56 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Literal, NamedTuple
+from enum import Enum, auto
+from typing import Final, Literal, NamedTuple
 
 Style = Literal["", "good", "warning", "bad", "dim"]
 
 
+class Topic(Enum):
+    """What a row is about. Outputs select rows by this, and never by their label or text."""
+
+    STEP = auto()
+    EXPECTATION = auto()
+    LOAD = auto()
+    """The answer to a load test."""
+    BACKGROUND_LOAD = auto()
+    """A steady load that the network kept up with, beside other business."""
+    PERFORMANCE = auto()
+    LOSS = auto()
+    REFUSAL = auto()
+    """A refusal at a limit on holders."""
+    CAUSE = auto()
+    DIVERGENCE = auto()
+    WARNING = auto()
+    NOTE = auto()
+    ROUTINE = auto()
+    """A note that says nothing of harm."""
+
+
+NOUNS: Final = {
+    Topic.STEP: "step",
+    Topic.EXPECTATION: "expectation",
+    Topic.LOAD: "load",
+    Topic.BACKGROUND_LOAD: "figure",
+    Topic.PERFORMANCE: "figure",
+    Topic.LOSS: "amount",
+    Topic.REFUSAL: "refusal",
+    Topic.CAUSE: "cause",
+    Topic.DIVERGENCE: "divergence",
+    Topic.WARNING: "warning",
+    Topic.NOTE: "note",
+    Topic.ROUTINE: "note",
+}
+"""The noun by which a short summary counts the rows that it leaves out."""
+
+
 class Row(NamedTuple):
-    """A labelled fact. A row that a short summary leaves out is counted as one ``noun``."""
+    """A labelled fact."""
 
     label: str
     text: str
-    noun: str = "note"
+    topic: Topic = Topic.NOTE
     style: Style = ""
 
 

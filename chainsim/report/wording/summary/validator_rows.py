@@ -9,7 +9,7 @@ from typing import NamedTuple
 from chainsim.report.wording.business import counted, noun_of
 from chainsim.report.wording.network.faults import moment
 from chainsim.report.wording.outcome.recovery import interruptions
-from chainsim.report.wording.summary.table import Row
+from chainsim.report.wording.summary.table import Row, Topic
 from chainsim.results.judging.outcome import gravely_censored, outcome_of
 from chainsim.results.judging.tolerance import shielding, voters_of, worst_coalition
 from chainsim.results.values.service.periods import Outage, Period
@@ -158,4 +158,4 @@ def divergence_rows(summary: RunSummary) -> Iterator[Row]:
         error = f"wrong balance of {line.account} in block {line.height:,}"
         error += f", at {moment(summary, line.at_us)}"
         finals = f"{plural(line.finals, 'transaction')} became final meanwhile"
-        yield Row("diverged", f"{line.node}: {error}; {end}; {finals}", "divergence")
+        yield Row("diverged", f"{line.node}: {error}; {end}; {finals}", Topic.DIVERGENCE)

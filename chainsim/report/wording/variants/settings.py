@@ -178,6 +178,12 @@ class Settings:
         """Whether a setting is shown as a date and a time of day."""
         return field_of(path) in TIMES and self._clock.is_real
 
+    def moment(self, text: str) -> object:
+        """The clock time that a setting's value stands for, as it is shown; else the value."""
+        with suppress(UnitError):
+            return parse_moment(text) or self._clock.rounded(parse_duration(text))
+        return text
+
     def _owner(self, array: str, index: int, entry: Raw) -> str:
         """An entry as the owner of a setting. The only workload of its kind needs no number."""
         if array == "workload" and entry.get("kind") and not entry.get("id"):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from chainsim.support.text.quantities import long_duration, seconds
+from chainsim.support.text.quantities import long_duration, long_rounded_us, rounded_us, seconds
 from chainsim.support.text.scales import scale_of, spoken
 
 
@@ -41,3 +41,15 @@ def test_a_duration_of_an_hour_or_more_is_in_hours_and_minutes(length_s, text):
 
 def test_a_time_that_rounds_to_a_second_is_given_in_seconds():
     assert [seconds(999_949), seconds(999_950)] == ["999.9 ms", "1 s"]
+
+
+@pytest.mark.parametrize(
+    ("rounded", "text"), [(rounded_us, seconds), (long_rounded_us, long_duration)]
+)
+def test_two_durations_round_alike_exactly_if_they_read_alike(rounded, text):
+    # Halves of the steps of rounding, away from the five minutes at which "300 s" becomes "5 min".
+    starts_us = (900, 999_000, 99_900_000, 595 * 10**6, 3590 * 10**6, 47 * 3600 * 10**6)
+    steps_us = (1, 50, 5000, 500_000, 30 * 10**6, 1800 * 10**6)
+    times_us = {start + n * step for start in starts_us for step in steps_us for n in range(150)}
+    pairs = {(rounded(us), text(us)) for us in times_us if abs(us - 300 * 10**6) > 10**6}
+    assert len(pairs) == len({value for value, _ in pairs}) == len({words for _, words in pairs})
