@@ -186,7 +186,9 @@ class Capacity(Variation):
             caution = f"as a precaution the search counts only rates up to {self.lowest.overloaded}"
             why = "higher ones passed, but may not catch up once behind"
             yield "overload", f"{run}, {growth}, so {caution}; {why}"
-        yield "bottleneck", self.lowest.bottleneck.description
+        if passed is not None or (failed is not None and failed.row.works):
+            # In a network that stands still, full windows are only a consequence.
+            yield "bottleneck", self.lowest.bottleneck.description
         if self._has_faults:
             yield (
                 "faults",
@@ -197,7 +199,7 @@ class Capacity(Variation):
     def _reason(self, trial: Trial) -> str:
         row, metric = trial.row, self.limit.metric
         if not row.works:
-            reason = f"the verdict is {row.verdict}"
+            return "; ".join((f"the verdict is {row.verdict}", *row.failures[:1]))
         elif trial.failure == "backlog":
             reason = "the network falls behind" if trial.is_behind else "latency has not settled"
         elif metric not in row.metrics:

@@ -86,7 +86,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
     def confirming_us(self) -> int:
         """The least load duration that confirms a predicted capacity. It has so many requests that
         single blocks don't decide."""
-        return self._capped(max(self._resolving_us // 2, 2 * SHORTEST_US))
+        return self._capped(max(self._resolving_us, 2 * SHORTEST_US))
 
     @property
     def overloading_us(self) -> int:

@@ -166,28 +166,39 @@ class CapacitySearch:
         Searching upwards would need long runs, because a short one passes even with a CPU that is
         100 % busy. Under overload, the growth of latency gives the rate at once.
         """
-        low, high = map(search.number, search.answer)
-        load = self._steady(search.text(high))
+        lowest, highest = search.answer
+        low, high = search.number(lowest), search.number(highest)
+        load = self._steady(highest)
         served_per_hour = yield partial(rough_rate, load.lasting(load.overloading_us))
         carried = high * served_per_hour / load.workloads[load.main].rate
+        is_bounded = False
         for _ in range(MAX_OVERLOADS):
-            value = search.text(min(high, max(low, MILD_OVERLOAD * carried)))
+            aimed = search.text(MILD_OVERLOAD * carried)
+            _, value, _ = sorted((lowest, aimed, highest), key=search.number)
             rate = search.number(value)
             has_passed = yield from self._passes(value, self._steady(value).overloading_us)
             search.record(value, has_passed)
-            served = self._trials[value].row.load
-            if rate == (high if has_passed else low) or not (served and served.served_per_hour):
-                break
-            carried = rate * served.served_per_hour / served.offered_per_hour
-            if has_passed:
+            if rate == (high if has_passed else low):
+                return None
+            if has_passed:  # The estimate was wrong, so it says nothing about the next step.
+                if is_bounded:
+                    return None
+                carried = (rate * high).sqrt()
                 continue
+            is_bounded = True
+            served = self._trials[value].row.load
+            if served is None or not served.served_per_hour:
+                return None
+            carried = rate * served.served_per_hour / served.offered_per_hour
             best, _ = search.answer
             candidate = search.below(search.text(carried), PREDICTED_MARGIN)
             if carried == rate or search.number(candidate) <= search.number(best):
-                break
+                return None
             if rate <= DEEP_OVERLOAD * carried:
                 search.reopen(candidate)
                 return candidate
+        if not is_bounded:
+            search.record(highest, (yield from self._passes(highest)))
         return None
 
     def _steady(self, value: str) -> SteadyLoad:

@@ -79,7 +79,8 @@ def measure_trades(
 
 def _idle(scenario: Scenario, horizon: Horizon) -> Idle:
     """Measures the network's resource use without workload and faults, excluding start-up."""
-    if not (horizon.whole.idle_us or scenario.calendar.hours or has_real_days(scenario)):
+    has_days = scenario.calendar.hours or has_real_days(scenario)
+    if not (horizon.whole.idle_us or has_days or scenario.load_test):
         return Idle()
     settings = scenario.consensus
     empty_us = conduct(scenario).empty_block_us or 0
@@ -165,17 +166,22 @@ class _Sample:
         now = State(ledger.entries + replies.entries, costs.state_bytes)
         growth = State(max(0, ledger.entries - self._before.entries), max(0, costs.grown_bytes))
         files = (self._scenario, self._block_file(), self._log_bytes)
-        load_end_us = self.simulation.measurement.load_end_us()
         self.simulation.discard()
         stored, service = sum(map(stored_size, blocks)), requests.service
         has_days = service.hours or has_real_days(self._scenario)
-        window = since_us, service.length_us
-        if self._load and load_end_us and not since_us:
-            # The idle time before the load, and any wait for the end of a fault, are not priced.
-            window = self._load.start_us, load_end_us
-        if has_days and (window_us := service.counted_us(*window)):
+        if self._scenario.load_test and self._load and not since_us:
+            # A load test is priced at its rate, without the idle time before and after its load.
+            load = self._load
+            own = (order for order in orders if order.workload in load.workloads)
+            drained_us = max([load.stop_us, *(order.final_us or 0 for order in own)])
+            window_us = service.counted_us(load.start_us, drained_us)
+        elif has_days:
+            window_us = service.counted_us(since_us, service.length_us)
             if not service.hours and not since_us and window_us > horizon.market_us:
                 window_us = _market_time_us(requests, horizon, timetable_of(self._scenario))
+        else:
+            window_us = 0
+        if window_us:
             excess_us = costs.virtual_time_us - window_us
             stored = idle.deduct(excess_us, stored, idle.archive_bytes)
             costs = costs.without_idle(excess_us)

@@ -329,6 +329,14 @@ def test_search_for_a_rate_needs_one_overload_and_one_confirmation(ends, tried, 
     assert (found.passed and found.passed.value) == passed
 
 
+@pytest.mark.usefixtures("fluid")
+@pytest.mark.parametrize(("high", "least"), [("95.55/s", 95.55), ("100000/s", 90)])
+def test_search_recovers_from_a_probe_that_serves_nothing(monkeypatch, high, least) -> None:
+    monkeypatch.setattr(searching, "rough_rate", lambda load: 0)
+    found = predicted_search("1/s", high)
+    assert least <= float(found.passed.value.removesuffix("/s")) <= 100
+
+
 def test_prediction_that_fails_its_confirmation_is_lowered(model) -> None:
     """Under overload the network serves 100/s, but it loses a little from 90/s on."""
     model(lambda rate, seconds: max(rate - 100, 3 if rate > 90 else 0))
@@ -346,7 +354,7 @@ def test_search_bisects_if_an_overload_makes_the_network_collapse(model) -> None
 def test_search_with_a_fault_keeps_the_long_confirmation() -> None:
     calm = predicted_search("50/s", "400/s")
     faulty = predicted_search("50/s", "400/s", 'faults=[{kind="crash",node="v3",at="2s"}]')
-    assert (calm.passed.row.load_us, faulty.passed.row.load_us) == (11 * SECOND_US, 50 * SECOND_US)
+    assert (calm.passed.row.load_us, faulty.passed.row.load_us) == (21 * SECOND_US, 50 * SECOND_US)
 
 
 def test_predicted_capacity_is_the_calculated_one_and_lists_only_runs_with_checks() -> None:

@@ -117,3 +117,15 @@ def test_costs_of_a_saved_load_test_are_those_of_its_rate(tmp_path, faults):
     assert json.loads((folder / "summary.json").read_text())["load"]["steady"][0]["keeps_up"]
     costs = measure(chainsim.load(folder / "scenario.toml"))
     assert costs.final * SECOND / costs.virtual_time_us == pytest.approx(20, rel=0.08)
+
+
+def test_costs_of_a_load_test_leave_out_the_minute_that_it_adds_to_a_file():
+    costs = measure(chainsim.load("quick", ["--rate=20", "--duration=8s", "stop_early=false"]))
+    assert costs.final * SECOND / costs.virtual_time_us == pytest.approx(20, rel=0.08)
+
+
+def test_network_that_loses_all_messages_is_down_and_has_no_bottleneck():
+    summary = load_test(5, 4, "network.loss=100%").summary
+    load = summary.load.steady[0]
+    assert (load.keeps_up, load.delay, load.bottleneck) == (False, "outage", None)
+    assert summary.figures["uptime_ppm"] < 50_000

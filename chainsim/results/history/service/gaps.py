@@ -283,7 +283,8 @@ class Gaps:
         excess_us = max(0, bounds.queue_us("", "link", since_us, since_us + late_us) - late_us)
         conditions = conditions._replace(step_us=conditions.step_us - excess_us)
         allowed_us = max(late_us, bounds.needed_timeout_us(conditions)) + self._timeout_us
-        if conditions.delivery_ppm < PPM:
+        # Loss excuses a wait only as long as a further attempt can succeed.
+        if conditions.delivery_ppm < PPM and not self._context.loses_all_messages:
             allowed_us = conditions.with_loss(allowed_us + bounds.repair_us)
         if length_us <= allowed_us:
             return []
