@@ -177,7 +177,7 @@ class Simulation(Setup):
 
     def withdraw_faults(self) -> None:
         """Takes the faults out of a run that has not started, until ``adopt`` adds them again."""
-        self._enable_shortcuts()  # they depend on the faults, and can't be enabled later
+        self.enable_shortcuts()  # they depend on the faults, and can't be enabled later
         self.world.faults.withdraw()
 
     def adopt(self, scenario: Scenario) -> None:
@@ -205,7 +205,7 @@ class Simulation(Setup):
             return self.may_stop() or has_failed()
 
         self._progress = progress
-        self._enable_shortcuts()
+        self.enable_shortcuts()
         with gc_disabled():
             if not self._has_settled_early:
                 self.world.run(self.scenario.duration, stop=is_over, progress=progress)
@@ -213,7 +213,7 @@ class Simulation(Setup):
         self.release_child()
         return result
 
-    def _enable_shortcuts(self) -> None:
+    def enable_shortcuts(self) -> None:
         """Speeds up a run whose faults are all known, without changing its result."""
         self.world.faults.expect_no_more()
         if self.session is None:  # its instances share the child, so events must keep their order

@@ -91,8 +91,8 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def overloading_us(self) -> int:
         """The load duration in which a mild overload shows the rate that the network serves."""
-        wanted_us = min(2 * self._resolving_us, long_load_us(self.requests_per_hour))
-        return self._capped(max(wanted_us, 2 * SHORTEST_US))
+        wanted_us = max(2 * self._resolving_us, 3 * SHORTEST_US)
+        return self._capped(min(wanted_us, long_load_us(self.requests_per_hour)))
 
     @property
     def _resolving_us(self) -> int:

@@ -94,6 +94,7 @@ def _probe(
     twice as long after it. A rough probe names no bottleneck."""
     index, lag_us = load.main, load.workloads[load.main].last_step_us
     simulation = build(load.scenario, memoise=True, baseline="unread", has_checks=False)
+    simulation.enable_shortcuts()
     served_until = partial(_served_until, simulation, index, progress, is_rough=is_rough)
     try:
         stop_us = min(since_us + span_us, load.stop_us)

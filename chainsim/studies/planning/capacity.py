@@ -243,7 +243,7 @@ class CapacitySearch:
         return sorted(self._trials.values(), key=lambda trial: search.number(trial.value))
 
     def _passes(self, value: str, first_us: int = 0, *, confirm: bool = False) -> Steps[bool]:
-        """Tries a value. Under a prediction, its first load lasts at least ``first_us``."""
+        """Tries a value. Under a prediction, ``first_us`` may set the length of its first load."""
         point = (f"{self._path}={value}",)
         scenario = self._load(point)
         load = steady_load(scenario, self._path)
@@ -251,7 +251,7 @@ class CapacitySearch:
         if trial is None:
             first = load
             if load is not None and self._is_predicted:
-                first = load.lasting(max(first_us, load.confirming_us))
+                first = load.lasting(first_us or load.confirming_us)
             row = yield partial(measure, first.scenario if first else scenario, point, first)
             failure = "" if self._limit.holds(row) else "limit"
             trial = Trial(value=value, failure=failure, row=row, written_us=None)
@@ -264,7 +264,9 @@ class CapacitySearch:
         """Reruns a trial with ever longer loads, until one of them has a verdict that counts."""
         row, failure = trial.row, trial.failure
         length_us = row.load_us or load.length_us
-        least_us = load.long_us if confirm and not self._is_predicted else load.short_us
+        least_us = load.long_us if confirm else load.short_us
+        if self._is_predicted:
+            least_us = load.confirming_us
         while not failure and length_us < load.longest_us:
             loads = [it for it in row.loads if it.workload in load.workloads]
             if any(it.keeps_up is False for it in loads):
