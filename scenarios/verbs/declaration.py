@@ -138,7 +138,8 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
             key = field.rstrip("_")
             is_given = getattr(verb, field) is not None
             if field in self.required and not is_given:
-                raise VerbError(key, f"`{key}` is missing; expected a party or account")
+                expected = "; expected a party or account" if key in ("from", "to") else ""
+                raise VerbError(key, f"`{key}` is missing{expected}")
             if is_given and field not in self.fields:
                 known = ", ".join(own.rstrip("_") for own in self.fields)
                 problem = f"{self.name} takes no `{key}`, only {known}"
