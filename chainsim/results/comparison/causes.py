@@ -91,6 +91,9 @@ class Causes:
             parts = self._parts(pair)
             known = joint(parts.values()) or race_causes.get(pair.deal)
             cause = known or self._own_cause(pair) or self._cause_elsewhere(pair)
+            if pair.is_deal and not known and cause.kind == "race" and not cause.outage:
+                # A trade that waits for headroom falls behind all later steps, which is no cause.
+                cause = self._inherited(relations.holders(pair, self._limited)) or cause
             self.differences.append((pair, cause))
             self._delays.known[pair.key] = cause
             if pair.undisturbed.succeeded and not pair.disturbed.succeeded:
@@ -188,7 +191,8 @@ class Causes:
             for slow, fast in product(loser.pairs, winner.pairs):
                 was_first = slow.undisturbed.position < fast.undisturbed.position
                 is_last = fast.disturbed.position < slow.disturbed.position
-                if was_first and is_last:
+                # A step that was never sent, because its deal had failed, changed no places.
+                if was_first and is_last and slow.disturbed.code and fast.undisturbed.code:
                     swaps.append((slow, fast))
             if swaps and (cause := self._cause_of_swaps(swaps[0][0], swaps)):
                 yield winner, loser, cause
@@ -362,7 +366,29 @@ class Causes:
         for keys in relations.circles(pair, self._limited):
             found = found or self._through(pair, keys)
         root = self._delays.root(pair) if pair.is_late else None
-        return found or root or _cause("unknown", pair)
+        return found or self._redated_delivery(pair) or root or _cause("unknown", pair)
+
+    def _redated_delivery(self, pair: Pair) -> Cause | None:
+        """The reason why an earlier delivery on a step's accounts fell on another day, or under
+        other limits. Its receipt is the same, but its holding period or its coupon is not."""
+        for key in relations.accounts(pair):
+            for earlier, series in reversed(self._deliveries[key]):
+                if earlier.disturbed.position >= pair.disturbed.position:
+                    continue
+                keys = [("type", "DAY_OPEN"), ("limits", series)]
+                if cause := self._reordering(earlier, Needs(keys, keys), self._related):
+                    return cause
+        return None
+
+    @cached_property
+    def _deliveries(self) -> dict[Key, list[tuple[Pair, str]]]:
+        """By account: the steps that brought it a limited series, each with that series."""
+        deliveries = defaultdict(list)
+        for pair in self.pairs:
+            for posting in pair.disturbed.postings:
+                if posting.asset in self._limited and posting.delta > 0:
+                    deliveries["account", posting.account].append((pair, posting.asset))
+        return deliveries
 
     def _lack_of_funds(self, pair: Pair) -> Cause | None:
         needs, end_us = relations.funds_needed(pair), pair.disturbed.at_us or NEVER

@@ -63,6 +63,7 @@ class Delays:
         self.parts: Final[dict[tuple[tuple[int | None, bool], str], Cause]] = {}
         """For a step that settles a sale: the causes of single participants' parts, by account."""
         self._fates: Final = {pair.deal: pair for pair in pairs if pair.is_deal}
+        self._deals: Final = {pair.row.step: pair.deal for pair in pairs if pair.row}
 
     def trace(self, pairs: Iterable[Pair]) -> None:
         """Add the late deals to ``known``, each after those that funded it without faults."""
@@ -126,7 +127,12 @@ class Delays:
         ended_us = min(until_us, origin.final_us or NEVER)
         if not cause and origin is not row:
             # The backlog of an outage or absence that was over when this step became due.
-            cause = self._impairment([origin], origin.due_us, ended_us)
+            needed = [origin]
+            if origin.offered_us is None:  # It only waited for its own deal, which then failed.
+                needed += (
+                    it.row for it in self._late_steps[self._deals.get(origin.step)] if it.row
+                )
+            cause = self._impairment(needed, origin.due_us, ended_us)
         if not cause and origin.sent_us is not None and ended_us - origin.sent_us > self._late_us:
             cause = Cause("slow")
         # A brief absence can cost a step its turn, so that most of its wait comes afterwards.

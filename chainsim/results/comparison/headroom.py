@@ -6,14 +6,17 @@ from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from operator import attrgetter
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
-from chainsim.results.comparison.outcomes import NEVER, Outcome
+from chainsim.results.comparison.outcomes import Outcome
 from chainsim.results.comparison.pairs import Pair
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.values.records import LIMITS
 from scenarios.plan.order import body_of
-from scenarios.plan.remedies import OVER_LIMIT
+
+_JOINT_CODES: Final = {limit.code for limit in LIMITS.values() if limit.is_joint}
+"""The refusals at limits whose headroom buyers share. No rival can use up any other limit."""
 
 
 class Purchase(NamedTuple):
@@ -24,10 +27,21 @@ class Purchase(NamedTuple):
     """The buyer's account."""
     pairs: Sequence[Pair]
     """The steps of the deal, and last the deal itself if it is a trade."""
-    is_refused: bool
-    """Whether a receipt names the limit. A matched trade only waits, and may lack funds instead."""
-    position: int
-    """Where the chain with faults delivered or refused it; ``NEVER`` if it still waits."""
+    delivery: Outcome
+    stop: Outcome
+    """In the other run: its refusal at a limit, or the match after which it kept waiting."""
+
+    @property
+    def is_refused(self) -> bool:
+        """Whether a receipt names the limit. A trade that only waits may lack funds instead."""
+        return not self.stop.succeeded
+
+    def is_stopped_after(self, delivery: Outcome) -> bool:
+        """Whether a rival's delivery, in the run that stopped this purchase, came first."""
+        if self.is_refused:
+            return delivery.position < self.stop.position
+        # The ledger settles matched trades only at the end of their block.
+        return delivery.at_us <= self.stop.at_us
 
 
 def limited_series(genesis: Genesis, pairs: Iterable[Pair]) -> set[str]:
@@ -46,30 +60,45 @@ def limited_series(genesis: Genesis, pairs: Iterable[Pair]) -> set[str]:
 def rivals(
     deals: Iterable[Sequence[Pair]], limited: set[str]
 ) -> Iterator[tuple[Purchase, Purchase]]:
-    """Yield (winner, loser) for each purchase that settled only without faults. The winner is the
-    last purchase of its series before it that settled only with them."""
+    """Yield (winner, loser) for each two purchases of which, in either run, the first settled and
+    the second met the same limit. The winner is the last such purchase before the loser."""
     winners = defaultdict[str, list[Purchase]](list)
     losers = []
     for pairs in deals:
         undisturbed = [pair.undisturbed for pair in pairs]
         disturbed = [pair.disturbed for pair in pairs]
-        planned, actual = _delivery(undisturbed, limited), _delivery(disturbed, limited)
-        if actual and not planned and _may_lack_headroom(pairs, undisturbed):
-            position = max(outcome.position for outcome in disturbed if outcome.postings)
-            winner = Purchase(*actual, pairs, _refusal(undisturbed) < NEVER, position)
+        if winner := _purchase(pairs, disturbed, undisturbed, limited):
             winners[winner.series].append(winner)
-        elif planned and not actual and _may_lack_headroom(pairs, disturbed):
-            position = _refusal(disturbed)
-            losers.append(Purchase(*planned, pairs, position < NEVER, position))
-    by_position = attrgetter("position")
+        elif loser := _purchase(pairs, undisturbed, disturbed, limited):
+            losers.append(loser)
     for purchases in winners.values():
-        purchases.sort(key=by_position)
+        purchases.sort(key=attrgetter("delivery.position"))
     for loser in losers:
-        if count := bisect_left(winners[loser.series], loser.position, key=by_position):
-            yield winners[loser.series][count - 1], loser
+        purchases = winners[loser.series]
+        count = bisect_left(purchases, True, key=lambda it: not loser.is_stopped_after(it.delivery))
+        if not count:
+            continue
+        winner = purchases[count - 1]
+        codes = {rival.stop.code for rival in (winner, loser) if rival.is_refused}
+        if len(codes) <= 1 and winner.is_stopped_after(loser.delivery):
+            yield winner, loser
 
 
-def _delivery(outcomes: Iterable[Outcome], limited: set[str]) -> tuple[str, str] | None:
+def _purchase(
+    pairs: Sequence[Pair], settled: list[Outcome], stopped: list[Outcome], limited: set[str]
+) -> Purchase | None:
+    """The purchase of a deal that has these outcomes in two runs, if only the first delivered."""
+    holding = _received(settled, limited)
+    if not holding or _received(stopped, limited):
+        return None
+    delivery = [outcome for outcome in settled if outcome.postings][-1]
+    for pair, outcome in zip(pairs, stopped, strict=True):
+        if outcome.code in _JOINT_CODES or (pair.step.type == "DVP_MATCH" and outcome.succeeded):
+            return Purchase(*holding, pairs, delivery, outcome)
+    return None
+
+
+def _received(outcomes: Iterable[Outcome], limited: set[str]) -> tuple[str, str] | None:
     """The limited series that a deal has delivered, and the account that got it."""
     net = Counter[tuple[str, str]]()
     for outcome in outcomes:
@@ -77,15 +106,3 @@ def _delivery(outcomes: Iterable[Outcome], limited: set[str]) -> tuple[str, str]
             if posting.asset in limited:
                 net[posting.asset, posting.account] += posting.delta
     return next((holding for holding, delta in net.items() if delta > 0), None)
-
-
-def _refusal(outcomes: Iterable[Outcome]) -> int:
-    """The position of a deal's refusal at a limit; ``NEVER`` if it has none."""
-    return next((outcome.position for outcome in outcomes if outcome.code in OVER_LIMIT), NEVER)
-
-
-def _may_lack_headroom(pairs: Sequence[Pair], outcomes: Sequence[Outcome]) -> bool:
-    """Whether an unsettled deal was refused at a limit, or was matched and then left waiting."""
-    steps = zip(pairs, outcomes, strict=True)
-    is_matched = any(pair.step.type == "DVP_MATCH" and own.succeeded for pair, own in steps)
-    return is_matched or _refusal(outcomes) < NEVER

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 from chainsim.results.comparison.pairs import Pair
+from nodes.ledger.transactions import SeriesRestrict
 from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
 from nodes.ledger.values.receipts import Posting
 from nodes.ledger.values.records import BalanceKey
@@ -66,10 +67,13 @@ def named(pair: Pair) -> list[Key]:
     keys = [("name", account) for _, account in pair.accounts()]
     for outcome in (pair.undisturbed, pair.disturbed):
         keys += remedies.lacked(pair.step, pair.place, outcome.code)
+    # A limit stops a delivery or lets an allotment lapse, but never changes what a holder is paid.
+    if pair.undisturbed.code != pair.disturbed.code or sale_of(pair.step):
+        keys += (("limits", asset) for asset in _assets(pair))
     return [key for key in keys if key[0] != "account"]
 
 
-def _accounts(pair: Pair) -> list[Key]:
+def accounts(pair: Pair) -> list[Key]:
     """The keys of the accounts whose postings differ, or else of those that the step names."""
     one, other = set(pair.undisturbed.postings), set(pair.disturbed.postings)
     names = sorted({it.account for it in one ^ other}) or remedies.names_of(pair.step, pair.place)
@@ -94,10 +98,23 @@ def _assets(pair: Pair) -> list[str]:
     return list(dict.fromkeys(posting.asset for posting in postings))
 
 
+def _holdings_taken(pair: Pair, limited: set[str]) -> list[Key]:
+    """For a step that takes whatever is there, as a redemption does: the keys of the changes in
+    holdings of limited series that would explain its other amounts."""
+    if not (pair.undisturbed.succeeded and pair.disturbed.succeeded):
+        return []
+    undisturbed, disturbed = (
+        [posting for posting in outcome.postings if posting.asset in limited and posting.delta < 0]
+        for outcome in (pair.undisturbed, pair.disturbed)
+    )
+    return funds(undisturbed, disturbed)
+
+
 def circles(pair: Pair, limited: set[str]) -> Iterator[list[Key]]:
     """The keys that a step depends on, apart from funds; the closest relation comes first."""
     yield shares(pair.step, [("account", it.account) for it in pair.undisturbed.postings])
-    yield from (sale_of(pair.step), named(pair), holders(pair, limited), _accounts(pair), _OF_ALL)
+    yield from (sale_of(pair.step), _holdings_taken(pair, limited))
+    yield from (named(pair), holders(pair, limited), accounts(pair), _OF_ALL)
 
 
 def shares(step: Submission, keys: list[Key]) -> list[Key]:
@@ -108,9 +125,11 @@ def shares(step: Submission, keys: list[Key]) -> list[Key]:
 
 def provided(step: Submission, place: Place | None) -> list[Key]:
     """The keys of the deal, names and accounts that a different outcome of a step can affect."""
+    if step.type == "SERIES_RESTRICT" and isinstance(body := body_of(step), SeriesRestrict):
+        return [("type", step.type), ("limits", body.series)]
     subjects = place.subjects if place else subjects_of(step.party, body_of(step))
-    accounts = [("account", it) for it in subjects.accounts] if subjects else []
-    return [*remedies.provided(step, Place(0, subjects)), *accounts, *sale_of(step)]
+    own = [("account", it) for it in subjects.accounts] if subjects else []
+    return [*remedies.provided(step, Place(0, subjects)), *own, *sale_of(step)]
 
 
 def sale_of(step: Submission) -> list[Key]:

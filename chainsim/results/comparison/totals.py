@@ -54,6 +54,7 @@ def compare(
             cause=cause,
         )
         for winner, loser, cause in found.races[:MAX_ROWS]
+        if table.owner(winner.account) != table.owner(loser.account)
     ]
     return Changes(
         receipts=tuple(_receipt(pair, cause) for pair, cause in differences[:MAX_ROWS]),

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 import chainsim
+from chainsim.results.values.changes import Cause
 from chainsim.testing import WrongUse
 from scenarios.market.genesis import rules_version
 from tests.simulation.steps.limited_market import (
@@ -164,6 +165,37 @@ def test_a_buyer_that_gets_the_headroom_of_an_absent_one_has_escaped_nothing():
     assert (race.winner, race.loser, race.cause.kind) == ("bob", "ann", "absent")
     assert set(summary.changes.by_cause) == {"absent"}
     assert not summary.money.escapes
+
+
+def test_a_purchase_long_after_an_escape_has_its_cause_and_lost_no_race():
+    steps = [LIMIT | {"at": "3s"}, sale("4s", "south", "ann", 30), sale("42s", "north", "bob", 10)]
+    changes = ran(market(steps=steps, faults=[MINISTRY_AWAY], expect=COMPARED)).summary.changes
+    assert {receipt.party for receipt in changes.receipts} == {"ann", "bob", "north", "south"}
+    assert {receipt.cause.root for receipt in changes.receipts} == {Cause("absent", "ministry")}
+    assert not changes.races
+
+
+def test_a_sale_within_a_holding_period_lost_no_race():
+    steps = [
+        sale("10h", "north", "ann", 20),
+        sale("57h", "south", "ann", 20),
+        sale("60h", "ann", "south", 10),
+    ]
+    faults = [{"kind": "crash", "node": "north", "at": "9h", "for": "30h"}]
+    document = market({"max_abroad": "10%", "hold_days": 2}, steps=steps, faults=faults)
+    real_days = {"calendar": {"start": "2027-03-01"}, "workload": [], "duration": "71h"}
+    run = ran(document | real_days | {"expect": COMPARED})
+    assert outcomes(run)[1:] == ["OK", "E_LOCKED"]
+    assert set(run.summary.changes.by_cause) == {"absent"}
+    assert not run.summary.changes.races
+
+
+def test_a_holding_period_that_a_delayed_purchase_shifts_has_the_cause_of_that_delay():
+    steps = [sale("8s", "north", "ann", 20), sale("19s", "ann", "south", 10)]
+    faults = [MINISTRY_AWAY | {"node": "ann", "at": "7s", "for": "11s"}]
+    run = ran(market({"hold_days": 1}, steps=steps, faults=faults, expect=COMPARED))
+    assert outcomes(run) == ["OK", "E_LOCKED"]
+    assert {it.cause.root for it in run.summary.changes.receipts} == {Cause("absent", "ann")}
 
 
 def matched(at: str, seller: str, buyer: str) -> list[dict]:
