@@ -63,7 +63,8 @@ class HolderLimit(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
     limit: Decimal
     """A percentage of the outstanding amount, a number of investors, or a number of days."""
     used: Decimal | None = None
-    """In the unit of ``limit``, with at most two decimals; None for ``hold_days``."""
+    """In the unit of ``limit``; None for ``hold_days``. It has two decimals, or as many as show
+    whether it is above the limit."""
     held: A | None = None
     """The amount that is held abroad, by the largest investor, or within holding periods."""
     headroom: A | int | None = None
@@ -203,7 +204,12 @@ def _measured(
     if field == "max_investors":
         return replace(limit, used=Decimal(used), headroom=headroom)
     headroom -= headroom % holdings.series.denomination
-    percent = round(Decimal(100 * used) / max(1, holdings.by_owner.total()), 2)
+    exact = Decimal(100 * used) / max(1, holdings.by_owner.total())
+    # Rounding must not take the figure to the other side of its limit.
+    decimals = 2
+    while (round(exact, decimals) > stated) != (exact > stated):
+        decimals += 2
+    percent = round(exact, decimals)
     limit = replace(limit, used=percent, held=amount(used), headroom=amount(headroom))
     if field == "max_share_e4":
         largest = (id_ for id_, held in holdings.investors().items() if held == used)

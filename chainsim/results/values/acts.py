@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from decimal import Decimal
 from typing import Final, Literal
 
 import msgspec
@@ -44,12 +45,16 @@ class Act(msgspec.Struct, frozen=True, kw_only=True):
     """The limit at which the ledger refused them, if their code doesn't say which."""
     sender: str = ""
     subject: str = ""
-    """The account or party that a ruling is aimed at, or the investor who moved."""
+    """The account or party that a ruling is aimed at, the investor who moved, or the buyer whom
+    a limit on holders stopped."""
     custodian: str = ""
     """The custodian to which the investor moved."""
     amounts: tuple[AssetTotal, ...] = ()
-    """The totals that moved or were seized, or that the freezes state."""
+    """The totals that moved or were seized, that the freezes state, or that a limit stopped."""
     series: str | msgspec.UnsetType = msgspec.UNSET
     """Set if the acts change a series' limits on holders, or meet one of them."""
     detail: str | msgspec.UnsetType = msgspec.UNSET
     """With ``series``, of the first act: the new limits, or the limit and the amount that fits."""
+    limit_value: Decimal | msgspec.UnsetType = msgspec.UNSET
+    """The percentage or number of investors that stopped the first act. Unset for a holding
+    period, and up to release 0.16.0."""

@@ -38,6 +38,8 @@ def figure(name: LimitName, value: Decimal) -> str:
 def usage(limit: HolderLimit[Any]) -> str:
     """``28 % of 30 %``, ``2 of 200``, or the length of a holding period."""
     stated = figure(limit.name, limit.limit)
+    if limit.is_above and limit.used is not None and limit.used <= limit.limit:
+        return f"over {stated} of {stated}"  # Up to release 0.16.0, rounding could hide an excess.
     return stated if limit.used is None else f"{figure(limit.name, limit.used)} of {stated}"
 
 

@@ -113,16 +113,21 @@ def _act(act: Act, summary: RunSummary, names: Names) -> _Timed:
     if act.sender and party_of(act.sender) != act.subject:
         parties.append(f"by {names.of([act.sender])}")
     event, what = "move", holdings(act.amounts, summary)
+    if what and act.count > 1:
+        what += " in all"
+    # The detail is that of the first act, and the others may have met or set other limits.
+    detail = (act.detail or "") if act.count == 1 else ""
     if act.kind == "ruling":
         event = RULINGS[act.type]
         if act.series:
-            what = f"{act.series} {act.detail}"
-    elif act.kind == "lapse":
-        event, what = "lapsed allotment", act.detail or ""
-    elif act.kind == "refusal":
+            what = f"{act.series} {detail}".rstrip()
+    elif act.kind in ("lapse", "refusal"):
         noun = VERBS[act.verb].noun if act.verb else tx.NOUNS.get(act.type, act.type)
         event = f"refused {noun or 'request'}"  # A malformed request has no type.
-        what = refusal(act.code, act.detail or "", act.limit)
+        if act.kind == "lapse":
+            event = "lapsed allotment"
+        reason = refusal(act.code, detail, act.limit)
+        what = f"{what}, but {reason}" if what else reason
     details = ": ".join(filter(None, (", ".join(filter(None, parties)), what)))
     if act.count > 1:
         last = "" if act.last_us is None else f", the last at {_when(act.last_us, summary)}"

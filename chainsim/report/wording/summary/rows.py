@@ -6,9 +6,12 @@ from collections.abc import Container, Iterator, Sequence
 from functools import partial
 from typing import Final, Literal, NamedTuple
 
+from msgspec import UNSET
+
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.network.faults import moment
 from chainsim.report.wording.network.fork import side
+from chainsim.report.wording.network.permissions import holdings
 from chainsim.report.wording.network.steady_load import brief_load_text, load_text
 from chainsim.report.wording.outcome.concerns import UNTESTED, UNTESTED_LIMIT, business_wait
 from chainsim.report.wording.outcome.harms import on_branch
@@ -34,12 +37,14 @@ from chainsim.results.values.window import labelled
 from chainsim.results.wording.branches import scope
 from chainsim.results.wording.changes import entry_failure
 from chainsim.support.text.holder_limits import excess
+from chainsim.support.text.holder_limits import figure as limit_figure
 from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, long_rounded_us, plural, seconds
 from chainsim.support.text.scales import spoken
 from consensus.protocol import known
 from nodes.ledger.values.codes import OK
+from nodes.ledger.values.records import LIMITS_BY_CODE
 from scenarios.schema import Scenario
 from scenarios.tables.metrics import LOAD_THROUGHPUT
 
@@ -94,7 +99,8 @@ def figures(
     yield Row("finality", _finality(summary), Topic.PERFORMANCE)
     yield Row("settled", _settled(summary))
     yield from _losses(summary)
-    yield from _holder_limits(summary)
+    for limit in (summary.highlights or Highlights()).above_limits or ():
+        yield Row("limit", on_branch(summary, excess(limit)), Topic.LOSS, "warning")
     # What a pass leaves out comes next, because no other part of the summary shows it.
     yield from (Row("set aside", text, Topic.WARNING) for text in missed_aside(summary))
     yield from _untested(summary)
@@ -128,6 +134,8 @@ def figures(
         yield Row("warning", text, Topic.WARNING, "warning")
     if summary.culprits and not summary.fork:
         yield Row("evidence", f"signed proof that {listed(first_few(summary.culprits))} cheated")
+    # A refusal shows that a rule worked, so it must displace no warning and no proof of cheating.
+    yield from _limit_refusals(summary)
     yield Row("observers", GAP.join(_states(summary, summary.observers)))
     for fault in idle_faults(summary) if "idle-faults" in outcome_of(summary).concerns else ():
         text = f"the {fault.kind} fault{_who_and_when(summary, fault)} did nothing"
@@ -249,17 +257,25 @@ def _losses(summary: RunSummary) -> Iterator[Row]:
             yield Row("stranded", text, Topic.LOSS, "warning")
 
 
-def _holder_limits(summary: RunSummary) -> Iterator[Row]:
-    """The limits that the run ends above, and the first refusal or lapse at each limit."""
-    highlights = summary.highlights or Highlights()
-    for limit in highlights.above_limits or ():
-        yield Row("limit", on_branch(summary, excess(limit)), Topic.LOSS, "warning")
+def _limit_refusals(summary: RunSummary) -> Iterator[Row]:
+    """The first refusal or lapse at each limit on holders, with the limit as it stood then."""
     by_limit: dict[object, list[Act]] = {}
-    for act in sorted(highlights.all_acts, key=lambda act: act.first_us or 0):
+    for act in sorted(
+        (summary.highlights or Highlights()).all_acts, key=lambda it: it.first_us or 0
+    ):
         if act.detail and act.kind != "ruling":
             by_limit.setdefault((act.series, act.code), []).append(act)
     for first, *others in by_limit.values():
-        text = str(first.detail)
+        what = holdings(first.amounts, summary) or str(first.series)
+        text = f"{what} for {first.subject}" if first.subject else what
+        text += " lapsed" if first.kind == "lapse" else " was refused"
+        if first.first_us is not None:
+            text += f" at {clock_time(summary, first.first_us)}"
+        if first.limit_value is UNSET:
+            text += f": {first.detail}"
+        else:
+            name = LIMITS_BY_CODE[first.code].name
+            text += f", when {name} was {limit_figure(name, first.limit_value)}"
         if (count := first.count + sum(act.count for act in others)) > 1:
             text += f" (the first of {count:,} refusals)"
         yield Row("limit", on_branch(summary, text), Topic.REFUSAL)

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
+from decimal import Decimal
+from functools import cached_property
 from typing import Final
 
 from msgspec.structs import replace
@@ -11,6 +13,7 @@ from msgspec.structs import replace
 from chainsim.checks.results import body_in
 from chainsim.results.figures.highlights.steps import is_incidental, verb_of
 from chainsim.results.figures.run_result import RunResult
+from chainsim.results.tables.settlements.movement import Leg, Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.acts import RULINGS, Act, AssetTotal, is_refusal
 from chainsim.support.text.amounts import Units
@@ -25,6 +28,7 @@ from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.values import details
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import LIMITS_BY_CODE
 from scenarios.plan.probe import PROBE
 
 MAX_ALIKE: Final = 8
@@ -40,13 +44,19 @@ def acts_of(result: RunResult, attackers: Container[str]) -> tuple[Act, ...]:
         groups[key, act.series].append(act)
     acts: list[Act] = []
     for alike in groups.values():
-        acts += alike if len(alike) <= MAX_ALIKE else [_merged(alike)]
+        if len(alike) <= MAX_ALIKE:
+            acts += alike
+        elif alike[0].limit == HOLDERS:  # The summary gives the first one's buyer and amount.
+            acts += (alike[0], _merged(alike[1:]))
+        else:
+            acts.append(_merged(alike))
     return tuple(acts)
 
 
 def _single_acts(result: RunResult, attackers: Container[str]) -> Iterator[Act]:
     requests, table = result.measures.tables.requests, result.measures.tables.settlements
     rows = {row.position: row for row in requests.rows}
+    deliveries = _Deliveries(table)
     for block in result.chain:
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
             if request.operation == PROBE or receipt.client in attackers:
@@ -56,15 +66,48 @@ def _single_acts(result: RunResult, attackers: Container[str]) -> Iterator[Act]:
             if requests.is_copy(receipt) or (row and is_incidental(row, requests)):
                 continue
             at_us, verb = row.executed_us if row else None, verb_of(row)
-            acts = _act(request, receipt, verb, table), *_lapses(receipt, verb, table)
+            act = _act(request, receipt, verb, table)
+            if act and act.limit == HOLDERS:
+                act = _with_purchase(act, deliveries.of(request), table)
+            acts = act, *_lapses(request, receipt, verb, table, deliveries)
             yield from (replace(act, first_us=at_us, last_us=at_us) for act in acts if act)
 
 
-def _lapses(receipt: Receipt, verb: str, table: SettlementTable) -> Iterator[Act]:
+class _Deliveries:
+    """Finds what a request was to deliver, which the ledger's refusal doesn't state."""
+
+    def __init__(self, table: SettlementTable) -> None:
+        self._table: Final = table
+
+    def of(self, request: Request, lapse_code: str = "") -> Iterator[Leg]:
+        """The legs of a request or of its deal; with ``lapse_code``, only those that lapsed so."""
+        body = body_in(request)
+        if body is None:
+            return
+        for leg in body.legs():
+            yield Leg(leg.source, leg.target, leg.amount.asset, leg.amount.amount)
+        if body.legs() or body.DEAL is None or not body.DEAL.id_field:
+            return
+        for row in self._rows[getattr(body, body.DEAL.id_field)]:
+            if not lapse_code or (row.ending and row.ending.code == lapse_code):
+                yield from filter(None, map(row.delivery, row.amounts))
+
+    @cached_property
+    def _rows(self) -> dict[str, list[Movement]]:
+        by_reference = defaultdict(list)
+        for row in self._table.rows:
+            by_reference[row.reference].append(row)
+        return by_reference
+
+
+def _lapses(
+    request: Request, receipt: Receipt, verb: str, table: SettlementTable, deliveries: _Deliveries
+) -> Iterator[Act]:
     for lapse in limit_lapses(receipt.data).values():
         buyer = table.owner(lapse.account)
         act = Act(kind="lapse", type=receipt.type, code=lapse.code, verb=verb, subject=buyer)
-        yield _with_limit(act, lapse.detail, table)
+        legs = (leg for leg in deliveries.of(request, lapse.code) if leg.target == lapse.account)
+        yield _with_purchase(_with_limit(act, lapse.detail, table), legs, table)
 
 
 def _with_limit(act: Act, detail: str, table: SettlementTable) -> Act:
@@ -75,7 +118,24 @@ def _with_limit(act: Act, detail: str, table: SettlementTable) -> Act:
     refusal = decode_refusal(detail)
     assert isinstance(refusal, details.Detail)
     text = readable(detail, Units(table.units, table.decimals))
-    return replace(act, series=refusal.fields.asset, detail=text)
+    act = replace(act, series=refusal.fields.asset, detail=text)
+    match LIMITS_BY_CODE[act.code].unit:
+        case "percent":
+            return replace(act, limit_value=Decimal(refusal.fields.percent))
+        case "count":
+            return replace(act, limit_value=Decimal(refusal.fields.count))
+    return act
+
+
+def _with_purchase(act: Act, legs: Iterable[Leg], table: SettlementTable) -> Act:
+    """A refusal or a lapse with its buyer and amount, if only one delivery fits it."""
+    purchases = {(leg.target, leg.amount) for leg in legs if leg.asset == act.series}
+    if len(purchases) != 1:
+        return act
+    account, amount = purchases.pop()
+    series = str(act.series)
+    total = AssetTotal(series, table.units.get(series, ""), amount)
+    return replace(act, subject=table.owner(account), amounts=(total,))
 
 
 def _act(request: Request, receipt: Receipt, verb: str, table: SettlementTable) -> Act | None:

@@ -179,7 +179,9 @@ def test_an_investors_page_says_when_it_may_sell(run):
 def test_a_refusal_gives_the_limit_and_the_amount_that_would_have_fitted(run):
     reason = "at most 30 % of NOTE may be held abroad; 40.00 USD of NOTE would have fitted"
     assert [entry.reason for entry in run.chain.find("refused").transactions] == [reason]
-    assert limit_rows(run) == [reason]
+    assert limit_rows(run) == [
+        "50.00 USD of NOTE for elm was refused at 3 Mar 00:00:02, when max_abroad was 30 %"
+    ]
     assert "above_limits" not in json.loads((run.folder / "summary.json").read_text())["highlights"]
 
 
@@ -189,7 +191,9 @@ def test_a_lapsed_allotment_gives_them_too(sale):
     # 200 are abroad already. 340 of 1,140 are within 30 %, but 350 of 1,150 are not.
     reason = "at most 30 % of NOTE may be held abroad; 140.00 USD of NOTE would have fitted"
     assert [entry.reason for entry in run.chain.find("lapsed").transactions] == [reason]
-    assert limit_rows(run) == [reason]
+    [told] = limit_rows(run)
+    assert told.startswith("200.00 USD of NOTE for elm lapsed at")
+    assert told.endswith("when max_abroad was 30 %")
     assert "elm, NOTE: max 30 % abroad; 140.00 USD fits" in frame(run.scenario)
     [row] = (row for row in run.summary.money.details.worst if row.outcome == "failed")
     assert row.reason == "lapsed: E_ABROAD"
