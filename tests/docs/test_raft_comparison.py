@@ -1,4 +1,4 @@
-"""The comparisons with Raft in guides/which-consensus.md and reference/measurements.md."""
+"""The comparisons with Raft in guides/load-and-planning.md and reference/measurements.md."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from tests.etcd import adapter, needs_etcd
 
 pytestmark = pytest.mark.slow
 
-GUIDE = ROOT / "docs/guides/which-consensus.md"
+GUIDE = ROOT / "docs/guides/load-and-planning.md"
 MEASURED = re.compile(r"(?<=<!-- measured -->\n).*?(?=<!-- end -->)", re.DOTALL)
 AFTER_THE_ELECTION = ('workload[0].start="3s"', 'workload[0].stop="10s"')
 
