@@ -63,12 +63,14 @@ _PANELS = [{"name": purpose, "options": names} for purpose, names in OPTION_GROU
     "--rate",
     metavar="200/s",
     help="Offer this steady load, and print the rate served and the latency. 200,1000,3000 "
-    'compares rates. 500..5000 with --limit "p99 < 1s" finds the highest that is sustained.',
+    'compares rates. 500..5000 with --limit "p99 < 1s" finds the highest that is sustained. '
+    "A bare number is per second; 30/m is per minute.",
 )
 @click.option(
     "--duration",
     metavar="20s",
-    help="Length of the steady load, at least 2s.  [default: with --rate, 10s]",
+    help="Length of the steady load: at least 2s, and at most 10 million transactions.  "
+    "[default: with --rate, 10s; for a range without faults, 2s]",
 )
 @click.option("--validators", metavar="N", help="Add or remove validators. 4,7,10 compares sizes.")
 @click.option(
@@ -133,9 +135,15 @@ _PANELS = [{"name": purpose, "options": names} for purpose, names in OPTION_GROU
 @click.option(
     "--burst",
     is_flag=True,
-    help="With --limit: keep the load as short as the scenario has it, and let the backlog grow.",
+    help="With --limit: find the largest burst that queues absorb. The load stays as short as the "
+    "scenario has it, and the backlog may grow. Varying start, stop or duration implies it.",
 )
-@click.option("--time", metavar="5m", help="With --limit: stop after this time, with the bounds.")
+@click.option(
+    "--time",
+    metavar="5m",
+    help="With --limit: stop after this time, with the bounds. Exits with 0, or with 2 if no value "
+    "was fully tested.",
+)
 @click.option(
     "--seeds",
     type=click.IntRange(1, 1000),

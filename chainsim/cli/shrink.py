@@ -28,7 +28,8 @@ if TYPE_CHECKING:
     "--limit",
     "--time",
     metavar="60s",
-    help="Stop after this time.  [default: after a million simulated events]",
+    help="Stop after this time; exits with 2 if the first run outlasts it.  "
+    "[default: after a million simulated events]",
 )
 @options.written_file("Where the scenario goes.  [default: smallest.toml in the run's folder]")
 @click.option(

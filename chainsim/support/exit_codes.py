@@ -18,20 +18,23 @@ class ExitCode(IntEnum):
     """Exit codes of all commands; scripts depend on the numbers."""
 
     OK = 0
+    """No check or expectation fails."""
     EXPECTATION = 1
-    """An expectation of the scenario fails, or a sweep judged no seed."""
+    """An expectation of the scenario fails, or no run of a sweep reached a verdict."""
     USAGE = 2
-    """Bad usage or a bad scenario: nothing ran."""
+    """Bad usage or a bad scenario: nothing ran. Also a report or export that can't be written."""
     SAFETY = 3
     """A safety property is violated."""
     LIVENESS = 4
-    """A liveness property is violated."""
+    """A liveness property is violated, or ``expect.within`` is missed."""
     DIVERGED = 5
     """A replay differs from its recording."""
     INTERNAL = 70
-    """A bug in chainsim or in a user's protocol, a full disk, or no workers left for a sweep."""
+    """A bug in chainsim or in a user's protocol, behaviour or check, which leaves a traceback file;
+    a full disk, except for reports, exports and deployed networks; or a search such as ``explore``
+    that lost its worker processes."""
     INTERRUPTED = 130
-    """Ctrl-C; what was done so far is kept."""
+    """Ctrl-C. What was done so far is kept, but a run that had not begun leaves no folder."""
 
 
 class Refused(Exception):

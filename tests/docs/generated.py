@@ -15,6 +15,7 @@ from chainsim.cli.list import _grouped
 from chainsim.cli.selftest.bench import runner
 from chainsim.cli.selftest.bench.measure import BenchRow
 from chainsim.protocols.external import wire
+from chainsim.support.exit_codes import ExitCode
 from consensus.encoding import encode
 from consensus.pbft.evidence import KINDS
 from consensus.records import HaltedRecord
@@ -249,7 +250,11 @@ GENERATED: dict[str, Callable[[], str]] = {
     "api-functions": api_reference.functions,
     "api-tables": api_reference.tables,
     "submit-json": output_reference.submit,
-    "seats-json": output_reference.seats,
+    "seats-json": partial(output_reference.sections, output_reference.SEATS),
+    "explore-json": partial(output_reference.sections, output_reference.SWEEP),
+    "stress-json": partial(output_reference.sections, output_reference.STRESS),
+    "costs-json": output_reference.costs,
+    "exit-codes": lambda: members("code", ExitCode),
     "protocols": lambda: table(*consensus.compared()),
     "faults": fault_kinds,
     "fault-fields": faults.sections,

@@ -2,9 +2,16 @@
 
 from __future__ import annotations
 
+from chainsim.explore.sweep import worst
+from chainsim.explore.sweep.effect import Effect
+from chainsim.explore.sweep.failures import Group
+from chainsim.explore.sweep.reach import Reach
+from chainsim.explore.sweep.report import SweepReport
 from chainsim.processes.deployed.intents import Result
 from chainsim.results.figures.downtime import yearly
 from chainsim.results.figures.validators.coalitions import Threshold
+from chainsim.studies.planning.cost_figures import Costs
+from chainsim.studies.stress.findings import values as stress_values
 from tests.docs.fields import output_section
 
 SEATS = {
@@ -18,8 +25,28 @@ SEATS = {
 """The structs in ``chainsim seats --json``, by their path in a validator set."""
 
 
-def seats() -> str:
-    return "".join(output_section(f"### {path}", cls) for path, cls in SEATS.items())
+SWEEP = {
+    "A sweep": SweepReport,
+    "groups": Group,
+    "reach": Reach,
+    "worst": worst.Worst,
+    "worst.attacks": worst.WorstAttack,
+    "worst.baseline and worst.attacks.effect": Effect,
+}
+STRESS = {
+    "findings": stress_values.Findings,
+    "findings.scope": stress_values.Scope,
+    "findings.sections": stress_values.Section,
+}
+
+
+def sections(structs: dict[str, type]) -> str:
+    """A section for each struct, under its path in the output."""
+    return "".join(output_section(f"### {path}", cls) for path, cls in structs.items())
+
+
+def costs() -> str:
+    return output_section("## The JSON of costs", Costs)
 
 
 def submit() -> str:

@@ -12,7 +12,6 @@ import rich_click as click
 from chainsim.chain.schema import RUN_TABLES, SCHEMA, SIGNED_SCHEMA
 from chainsim.cli.group import COMMANDS, cli
 from chainsim.results.values import summary as run_summary
-from chainsim.support.exit_codes import ExitCode
 from chainsim.trace import records
 from scenarios import loader
 from tests.cases import sized
@@ -205,12 +204,6 @@ def test_the_assertions_in_the_guide_to_the_ledger_hold() -> None:
     exec(example, {})
     with pytest.raises(AssertionError):
         exec(example.replace("bank-b#2", "bank-b#1"), {})
-
-
-def test_commands_page_lists_every_exit_code() -> None:
-    assert [int(row) for row in rows("docs/reference/commands.md", "## Exit codes")] == [
-        int(c) for c in ExitCode
-    ]
 
 
 @pytest.mark.parametrize(

@@ -20,7 +20,9 @@ class Effect(msgspec.Struct, frozen=True, kw_only=True):
     at_most: int | None = None
     """For a lower bound: an upper one, if it is known."""
     text: str = "unknown"
+    """The value as it is printed."""
     view_changes: int = 0
+    """The number of view changes in the run."""
     culprits: tuple[str, ...] = ()
     """The validators against which the run has evidence."""
     leader: str = ""
@@ -28,6 +30,7 @@ class Effect(msgspec.Struct, frozen=True, kw_only=True):
     escaped: dict[str, int] = {}
     """``value_escaped`` by asset, the home currency first; empty if nothing is known to escape."""
     escaped_text: str = ""
+    """The escaped value as it is printed."""
     over_budget: bool = False
     """Whether a run exceeded its budget of events. A ``value`` is then that of a shorter attack."""
     bridged_us: tuple[int, ...] = ()

@@ -16,17 +16,21 @@ class Group(msgspec.Struct, kw_only=True):
     """Failing runs that share the check, category and exception of their worst violation."""
 
     check: str
+    """The name of the violated check."""
     kind: str
     """The violation's kind: safety, money, liveness or error."""
     faults: tuple[str, ...]
     """The kinds of fault in its first failure."""
     count: int
+    """The number of failures in the group."""
     seed: int
     """The first failing seed."""
     detail: str
+    """The violation of its first failure, in words."""
     also: tuple[str, ...]
     """Other checks that its first failure violates."""
     run_dir: str = ""
+    """The folder of its first failure; empty if no run was saved."""
     shrunk: str = ""
     """The file with the smallest scenario that fails in the same way."""
     scenario: str = ""
@@ -40,13 +44,14 @@ class Group(msgspec.Struct, kw_only=True):
     stall: Stall | None = None
     """The diagnosis and facts of its first failure, if that is a lack of progress."""
     shrunk_failure: Found | None = None
-    """The violation in the scenario ``shrunk``."""
+    """The violation in the scenario ``shrunk``, with its own ``stall``."""
     exception: str = ""
     """The type and line of a ``Node``'s exception."""
     seems_diskless: bool = False
-    """``Found.seems_diskless`` of its first failure."""
+    """Whether a node restarted in its first failure without having written anything."""
     needs_hash_seed: bool = False
-    """Whether the remedy is a fixed ``PYTHONHASHSEED``, so that shrinking is of no use."""
+    """Whether the remedy is a fixed ``PYTHONHASHSEED``, as after a loop over a set, so that
+    shrinking is of no use."""
     recorded_by: str = ""
     """The version that recorded its first failure, if a resumed sweep could not repeat that. The
     failure then stands as recorded, and no run of it is saved."""

@@ -18,15 +18,17 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
     """The extent of some seeds' runs of the protocol alone, and the lines that all runs left."""
 
     runs_by_size: dict[int, int] = {}
-    """Number of validators -> runs."""
+    """The number of runs for each number of validators."""
     decided: int = 0
     """The runs in which an honest validator decided."""
     runs_by_round: dict[int, int] = {}
-    """The highest round in an honest validator's message -> runs, without those that had none."""
+    """The number of runs for each highest round in an honest validator's message, without those
+    that had none."""
     traced: int = 0
     """The runs that belong to ``watched_seeds``."""
     unexecuted: dict[str, tuple[int, ...]] = {}
-    """``FILE:FUNCTION`` -> its lines that no run of these seeds executed, not even a full run."""
+    """For each ``FILE:FUNCTION``, its lines that no run of these seeds executed, not even a full
+    run."""
     watched_seeds: int = 0
     """The seeds whose lines were watched; 0 in journals up to 0.10.0, which only sampled runs."""
     unwatched: tuple[str, ...] = ()
@@ -34,7 +36,8 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
     uncopyable: tuple[str, ...] = ()
     """The attributes that kept trials from copying a node, each with its type."""
     undirected: dict[Undirected, int] = {}
-    """The reason for making no directed runs -> seeds."""
+    """The number of seeds without directed runs, by the reason: ``no-decision`` or
+    ``no-isolation``."""
 
     @property
     def runs(self) -> int:

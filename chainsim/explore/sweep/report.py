@@ -35,55 +35,71 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     """The result of one sweep; ``explore --json`` prints one per combination of ``--vary``."""
 
     scenario: str
+    """The name of the base scenario."""
     strategy: str
+    """The value of ``--strategy``."""
     varied: dict[str, str]
-    """``--vary``: PATH -> the value of this row."""
+    """The value of each path of ``--vary`` in this sweep."""
     first_seed: int
+    """The first seed of the sweep."""
     runs: int
     """The number of finished seeds. A seed may make several runs."""
     failures: int
+    """The number of failing seeds."""
     exit_code: int
+    """The exit code that this sweep calls for."""
     digest: str
     """A hash of all run digests, in seed order."""
     groups: tuple[Group, ...]
+    """The failures, grouped by their worst violation."""
     ungrouped: int = 0
     """A released field that is always 0, because every failure has a group."""
     coverage: dict[str, int]
-    """Event -> in how many runs it happened."""
+    """For each event, the number of runs in which it happened."""
     never_seen: tuple[str, ...]
-    """Events that a sweep should contain and that never happened."""
+    """What a sweep should contain and no run had, such as ``fault-on:client``, ``attack:censor``,
+    ``option:gossip``, ``tx:REDEEM`` or ``field:BID.rate_e4``. With ``--worst``, the methods of
+    attack that were not tried."""
     median_deliveries: int
+    """The median number of messages that a run delivered."""
     seeds_per_s: float
+    """Seeds per second of wall time."""
     seeds_per_core_s: float
+    """Seeds per CPU second. On Linux, an external protocol's CPU time counts too."""
     deliveries_per_s: int
+    """Delivered messages per second of wall time."""
     wall_s: float
+    """The wall time of the sweep, in seconds."""
     resumed: int
     """Seeds taken from the journal of an earlier sweep."""
     interrupted: bool
+    """Whether the sweep was interrupted."""
     states: int = 0
     """Different protocol states reached; counted by ``coverage`` only."""
     lost: str = ""
     """Why the executor stopped; empty if it didn't."""
     specification: bool = True
-    """Whether the specification judged the runs, too."""
+    """Whether PBFT's executable specification judged the runs, too."""
     failures_by_kind: dict[str, int] = {}
-    """The number of runs with a violation of each kind: error, safety, money, liveness."""
+    """The number of seeds with a violation of each kind: error, safety, money, liveness. A seed can
+    have several."""
     late: int = 0
-    """The number of runs that missed ``expect.within``."""
+    """The number of seeds that missed ``expect.within``."""
     late_seeds: tuple[int, ...] = ()
-    """The seeds of the first late runs."""
+    """The first 20 of those seeds."""
     not_judged: tuple[str, ...] = ()
     """``safety`` and ``liveness``, if the base scenario expects or ignores their violation."""
     undecided_seeds: tuple[int, ...] = ()
-    """The runs that ended with open requests and no liveness verdict."""
+    """The seeds that ended with unanswered requests and no verdict on liveness."""
     excluded_features: tuple[str, ...] = ()
     """The features of the ``market`` workload that genesis rules out, each with what it needs."""
     opaque: bool = False
     """Whether the protocol hides its messages, so that no specification can apply."""
     unjudged_by_kind: dict[str, int] = {}
-    """The number of runs in which no check of a kind reached a verdict: safety, money, liveness."""
+    """The number of seeds in which no check of a kind reached a verdict: safety, money,
+    liveness."""
     undecided_runs: tuple[str, ...] = ()
-    """The run folders of the first ``undecided_seeds``."""
+    """The run folders of the first three ``undecided_seeds``."""
     ledger_runs: int = 0
     """The number of runs on a ledger alone, without a network."""
     ledger_transactions: int = 0
@@ -93,27 +109,31 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     property_kinds: tuple[str, ...] = PROPERTY_KINDS
     """The kinds of property that apply to the scenario."""
     stage_runs: int = 0
-    """The number of runs in searches among schedules of stages."""
+    """The number of runs of the strategy ``stages``."""
     aimed_runs: int = 0
-    """The number of short runs with aimed faults."""
+    """The number of runs of the strategies ``aimed`` and ``locks`` together."""
     interrupted_seeds: tuple[int, ...] = ()
     """The seeds that ``--time`` or Ctrl-C ended before they were judged; no part of ``runs``."""
     seeds_left: int = 0
     """The number of seeds, begun or not, that have no result because ``--time`` was up."""
     strategies: dict[str, int] = {}
-    """Strategy -> the seeds in which it ran, without those from the journal of an older release."""
+    """For each strategy, the number of seeds in which it ran, without those from the journal of an
+    older release."""
     strategies_not_tried: tuple[str, ...] = ()
-    """The parts of a default sweep that no seed ran."""
+    """The suitable strategies of a default sweep that no seed ran."""
     never_claimed: tuple[str, ...] = ()
-    """The rules of claims that no run of a user's protocol reached."""
+    """The rules of claims that no run of a user's protocol reached. Few protocols need every
+    rule."""
     attacks_not_made: dict[str, str] = {}
-    """A user's idle attacks, and those not made on a user's protocol, each with the reason."""
+    """The attacks that could not be made on a user's protocol, and a user's own attacks that never
+    changed a message, each with the reason."""
     schedules: int = 0
     """The number of runs of the protocol alone."""
     schedule_events: int = 0
     """The number of handlers that ran in them."""
     nothing_decided: bool = False
-    """Whether no run decided anything and none failed, so that the sweep has tested nothing."""
+    """Whether no run decided anything and none failed, so that the sweep has tested nothing. It
+    then exits with 1."""
     reach: Reach | None = None
     """The progress of the runs without a ledger, and the lines of the user's code that no run
     executed. None if the sweep recorded neither."""
@@ -122,8 +142,8 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     own_checks: dict[str, int] = {}
     """For each of ``expect.checks``, the number of seeds in which it reached a verdict."""
     unspecified: Unspecified | None = None
-    """Why the specification didn't judge the runs on a network; None if it did, or if the strategy
-    makes no such runs."""
+    """Why the specification didn't judge the runs on a network: ``protocol``, ``subclass``,
+    ``quorum`` or ``disabled``. None if it did, or if the strategy makes no such runs."""
     not_drawn: dict[str, str] = {}
     """The faults and options that the sweep's own settings rule out, each with the reason."""
     determinism_not_tested: str = ""

@@ -27,7 +27,9 @@ class WorstAttack(msgspec.Struct, frozen=True, kw_only=True):
     """One of the worst attacks that a search found."""
 
     attackers: tuple[str, ...]
+    """The ids of the attacking validators."""
     effect: Effect
+    """What the attack does to the figure."""
     evidence: bool
     """Whether the run has evidence against an attacker."""
     description: tuple[str, ...]
@@ -44,17 +46,21 @@ class Worst(msgspec.Struct, frozen=True, kw_only=True):
     """The most harmful distinct attacks on one metric, worst first."""
 
     metric: str
+    """The name of the attacked figure."""
     lowest: bool
     """Whether the worst value is the lowest."""
     attackers: int
+    """The number of attackers."""
     no_evidence: bool
+    """Whether the search kept to attacks that leave no proof."""
     baseline: Effect
     """The run without an attack."""
     own_faults: int
     """The number of the scenario's own faults, which every run has, the baseline too."""
     attacks: tuple[WorstAttack, ...]
+    """The attacks, the worst first."""
     unknown: int
-    """The number of runs that aren't ranked, because their figure is unknown."""
+    """The number of seeds that aren't ranked, because their figure is unknown."""
     named: tuple[str, ...] = ()
     """The ids of the attackers, if the user chose them."""
     escape: WorstAttack | None = None

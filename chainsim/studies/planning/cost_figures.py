@@ -52,9 +52,11 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
     final: int
     """The number of transactions that became final."""
     blocks: int
+    """The number of blocks."""
     lines: dict[str, int]
     """Bytes sent per link (``karachi > dubai``), including client traffic."""
     work: dict[NodeId, Work]
+    """The signatures, verifications and CPU time of each node."""
     chain_bytes: int
     """Size of all blocks, without the framing of the block file."""
     state_bytes: int
@@ -71,12 +73,17 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
     bottleneck: Bottleneck | None = None
     """The limit on throughput, if the load was not sustained."""
     archive_bytes_per_year: int = 0
-    """The growth of a file that keeps every block, in the horizon's first year."""
+    """The growth, in the first year, of an archive of every block with its receipts and
+    certificate. Only the ``archive/`` of a deployed node keeps old blocks."""
     validator_disk_bytes: int = 0
-    """The peak disk use of a validator, which prunes old blocks, with today's state."""
+    """The peak size of a validator's files with today's state, reached while it writes a new
+    snapshot. A validator prunes old blocks."""
     validator_disk_bytes_after_a_year: int = 0
+    """That peak with the state after a year."""
     signatures: str = "ed25519"
+    """The signature scheme of the measured run."""
     trade_kind: Kind | None = None
+    """With ``--trades``, the value of ``--kind``."""
     trades_per_day: int | None = None
     """The simulated rate of trades; None for the scenario's own workload."""
     source: str = ""
@@ -84,12 +91,17 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
     validator_disk: DiskUse = DiskUse()
     """The parts of ``validator_disk_bytes``."""
     validator_disk_after_a_year: DiskUse = DiskUse()
+    """The parts of ``validator_disk_bytes_after_a_year``."""
     state_entries: int = 0
     """The number of keys in ``state_bytes``."""
     state_entries_after_a_year: int = 0
+    """The number of keys in the state after a year."""
     horizon: Horizon = ALWAYS_OPEN
+    """The years, business days and market hours that are priced."""
     idle: Idle = Idle()
+    """The measurements of the network without load."""
     years: tuple[YearCosts, ...] = ()
+    """The projection for each year."""
 
     def scaled(self, period: Period, amount: int, idle: int = 0) -> int:
         """Extrapolates to ``period``: ``amount`` (measured under load) over its market hours, plus

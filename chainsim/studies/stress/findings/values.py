@@ -104,12 +104,15 @@ class Section(msgspec.Struct, frozen=True, kw_only=True):
     """The findings in one asset under the first setting; None where no outage does that harm."""
 
     asset: str
+    """The currency or series in which these findings count."""
     worst: Outage | None
     """The worst outage by the figure that ranks the test."""
     hold_up: LargestHoldUp | None
+    """The largest hold-up, with its ``outage``."""
     failure: LargestFailure | None
+    """The largest failure, with its ``outage``."""
     finish: LateFinish | None
-    """The outage after which settlement went on for longest."""
+    """The latest finish: the ``outage`` after which settlement went on for longest."""
     overrun: LateFinish | None
     """The outage in which most value settles after the close. It often starts earlier."""
     targets: tuple[Outage, ...]
@@ -136,13 +139,17 @@ class Scope(msgspec.Struct, frozen=True, kw_only=True):
     """The targets and starts that were tested under the first setting."""
 
     outages: int
+    """The number of tested outages."""
     peaks: int
     """The number of those outages whose start the search has added to the common starts."""
     cities: int
+    """The number of targets that are cities."""
     institutions: int
+    """The number of targets that are institutions."""
     starts: int
     """The number of common starts in one sample."""
     days: int
+    """The number of tested days."""
     samples: int
     """The number of combinations of a varied day and a seed."""
     length_us: int | None
@@ -150,7 +157,9 @@ class Scope(msgspec.Struct, frozen=True, kw_only=True):
     moves_outage: bool
     """False if ``run --vary --rank`` varies neither a fault's target nor its start."""
     hours: str | None
+    """The opening hours, if the scenario has any."""
     has_real_days: bool
+    """Whether a day lasts 24 hours."""
     pairs: int = 0
     """The number of targets that are two institutions together."""
     starts_tried: int = 0
@@ -174,18 +183,27 @@ class Findings(msgspec.Struct, frozen=True, kw_only=True):
     """All that a stress test concludes."""
 
     ranked_by: str
+    """The figure that ranks the outages."""
     is_complete: bool
+    """Whether the test ran to its end."""
     scope: Scope
+    """What was tested."""
     without_outage: Harm
-    """The mean over the samples; empty if it is unknown, or nothing is due."""
+    """The harm without any outage, as the mean over the samples; empty if it is unknown, or nothing
+    is due."""
     halted_by: tuple[str, ...]
-    """The targets whose outage halts the ledger, the longest halt first."""
+    """The targets whose outage halts the ledger for a minute or more, the longest halt first."""
     longest_halt_us: int
+    """The longest halt in any outage."""
     sections: tuple[Section, ...]
     """One for the home currency and for each asset without a rate to it, if they come to harm."""
     remedies: tuple[Remedy, ...]
-    """The compared settings, beginning with the reference; empty if there is only one."""
+    """The compared values of ``--vary``, beginning with the reference; empty if there is only one.
+    Each has its ``setting``, its ``mean`` harm, the ``dishonest_validators`` that it tolerates, and
+    a ``judgement`` that compares it with the first setting. ``on_normal_day`` compares only the
+    harm without an outage, and ``in_outages`` only the harm that outages add."""
     queued_without_outage: tuple[Queued, ...] = ()
-    """The value that waits for cash on a day without an outage, as the mean over the samples."""
+    """The value that waits for cash on a day without an outage, and its mean wait, as the mean over
+    the samples."""
     halts_us: tuple[int, ...] = ()
     """The longest halt of each target in ``halted_by``."""
