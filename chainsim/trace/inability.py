@@ -30,6 +30,8 @@ class Inability(StrEnum):
     """Its side is large enough for a quorum, but too many links within that side are cut."""
     FLAPPING = "flapping"
     """It is apart from the voters while flapping links are down."""
+    ALONE = "alone"
+    """It has left a view in which the others go on. A change of the leader brings it back."""
 
     @property
     def words(self) -> str:
@@ -47,4 +49,5 @@ _WORDS: Final = {
     Inability.SPLIT: "apart from the rest when the network was split",
     Inability.FEW_LINKS: "linked to too few others",
     Inability.FLAPPING: "cut off at times",
+    Inability.ALONE: "waiting alone for a new leader",
 }

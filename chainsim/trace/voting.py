@@ -125,15 +125,21 @@ class Voting:
         return {node for node in self._changing if self._asked_for[node] > self._view}
 
     def alone(self) -> dict[NodeId, int]:
-        """The members that have left a view in which the leader and a quorum go on, each with the
+        """The members that have left a view in which the leader and the others stay, each with the
         time. They vote again only in a later view (PBFT rule 20), whereas a round ends anyway."""
         left = {
             node: at_us
             for node, at_us in self._left_us.items()
             if node in self.working and self._asked_for[node] > self._view
+            # An attacker may vote whatever its replica does, but only while the attack lasts.
+            if not any(isinstance(fault, ByzantineFault) for fault in self.faults_of(node))
         }
+        if not left:
+            return {}
         staying = self.working.difference(left)
-        goes_on = self.leader in staying and len(staying) >= self.committee.quorum
+        # Up to f callers don't draw the others along, even if those are no quorum any more.
+        is_enough = len(staying) >= self.committee.quorum or len(left) <= self.committee.f
+        goes_on = self.leader in staying and is_enough
         return left if goes_on and not self._rounds else {}
 
     def muted(self) -> tuple[NodeId, ...]:
@@ -220,7 +226,6 @@ class Voting:
             case FaultChanged():
                 for node in set(record.nodes).difference(self.honest):  # it may just have turned
                     self._changing.discard(node)
-                    self._left_us.pop(node, None)
                 self.hit[record.index] = record.nodes
                 if not record.active:
                     del self.hit[record.index]
@@ -296,8 +301,9 @@ class Voting:
             self._changing.discard(record.node)
             self._left_us.pop(record.node, None)
             self._on_view(record)
-        elif record.event == "view-change-started" and record.node in self.honest:
-            self._changing.add(record.node)
+        elif record.event == "view-change-started":
+            if record.node in self.honest:
+                self._changing.add(record.node)
             self._asked_for[record.node] = record.view
             self._left_us.setdefault(record.node, record.at_us)
         if self._rounds:

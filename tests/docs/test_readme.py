@@ -32,7 +32,7 @@ def run(command: str, session: Session) -> tuple[int, str]:
     if "--live" in words:
         cheat, expel = re.findall(r"`(:\w[^`]+)`", README)
         with Person(session.folder, "-m", *words) as terminal:
-            terminal.sees("QUORUM")
+            terminal.sees("MONEY")
             terminal.press(f"++{cheat}\r")
             terminal.sees("Exchange B signed conflicting votes")
             terminal.press(f"{expel}\r")

@@ -12,6 +12,7 @@ from scenarios.loader import load, load_text, resolved_toml
 from tests.unit.dashboard.support import (
     HOUR_US,
     finish,
+    first_line,
     in_view,
     karachi_down,
     live,
@@ -117,7 +118,7 @@ def test_status_lines_are_shown_at_every_supported_size(size: tuple[int, int]) -
     for at_us in (0, 1_500_000, 3_500_000):
         until(app.run, at_us)
         text = screen(app, *size)
-        assert " NOW " in text
+        assert first_line(text).startswith(("STARTING", "HEALTHY", "STOPPED"))
         if size[1] >= 16:  # lower screens have room only for what happens now
             assert "MONEY" in text
         if size[1] >= 23:

@@ -137,7 +137,7 @@ def take(shot: Shot) -> str:
         tempfile.TemporaryDirectory() as folder,
         Person(Path(folder), "-m", "chainsim", *shot.arguments, size=shot.size) as person,
     ):
-        person.sees("QUORUM")
+        person.sees("MONEY")
         for keys, words in shot.acts:
             person.press(keys)
             person.sees(*words)

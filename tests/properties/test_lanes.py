@@ -1,7 +1,7 @@
 """Every cell of the dashboard's lanes and charts follows from the trace of a generated run.
 
-The oracle reads the trace file as JSON, and asks of each cell what happened in it. Three facts are
-not in that file: dead links come from their records, and deeds and branches from the run's result.
+The oracle reads the trace file as JSON, and asks of each cell what happened in it. Some facts are
+not in that file: dead links come from their records, deeds, branches and voters from the result.
 """
 
 from __future__ import annotations
@@ -34,9 +34,10 @@ from tests.unit.dashboard.support import until
 pytestmark = pytest.mark.slow
 
 Event = dict[str, Any]
-RANKS = "·▪━█~»?0123456789░ABCDEFGH‼‖╳"  # noqa: RUF001
+RANKS = "·▪━█~»?&_0123456789░ABCDEFGH‼'‖╳"  # noqa: RUF001
 """The glyphs in ascending order of precedence."""
 STOPS = {"down": RANKS[-1], "paused": "‖"}
+ABSENT = {"alone": "&", "catching-up": "»", "flapping": "~", "down": ""}
 NOT_IMPAIRING = {
     "crash", "pause", "isolate", "partition", "late-start", "power-loss", "restart", "change-view",
     "diverge", "bit-rot", "revoke-licence", "add-validator", "remove-validator", "rotate-key",
@@ -226,6 +227,15 @@ def assert_cells(scenario: Scenario, tmp_path: Path) -> None:
     for deeds in (deeds for line in run.model.history.faults for deeds in line.deeds or ()):
         if deeds.counts:
             oracle.periods[deeds.node].append((deeds.first_us, deeds.last_us + 1, "‼"))
+    voters = scene.voters
+    for absence in voters.absences:
+        if glyph := ABSENT.get(absence.why, "_"):
+            oracle.periods[absence.node].append((absence.from_us, absence.until_us or inf, glyph))
+    for earlier, later in pairwise(voters.sets):
+        for node in set(earlier.members) - set(later.members):
+            returns = (it for it in voters.sets if it.from_us > later.from_us)
+            until_us = next((it.from_us for it in returns if node in it.members), inf)
+            oracle.periods[node].append((later.from_us, until_us, "'"))
     for branch in result.fork.branches if result.fork else ():
         for node in branch.validators:
             own = (one for one in events if one["node"] == node and "header_hash" in one)

@@ -109,7 +109,7 @@ def test_validator_that_left_the_view_alone_is_named_until_the_others_follow(tmp
     assert f"not voting v3 since {since}: it waits in a later view than the others |" in told(
         summary
     )
-    assert label(frame(text, 5), "OUT") == "v3 is waiting alone for a new leader."
+    assert ": v3 is waiting alone for a new leader." in label(frame(text, 5), "DEGRADED")
     joined = text_of(PBFT + VIA_V3, 4, deaf, 'kind = "crash", node = "v2", at = "4s"')
     assert "not voting" not in told(run(tmp_path, joined))
 
@@ -170,7 +170,7 @@ def test_new_member_is_a_voter_only_once_it_has_caught_up(protocol, tmp_path):
     assert "3 of 5 could vote, 4 needed (v3 down; new not caught up) |" in told(summary)
     app = App(live(scenario_of(text)), 1_000)
     until(app.run, (late.from_us + late.until_us) // 2)
-    assert "new (not caught up)" in label(screen(app, 140, 30), "QUORUM")
+    assert "new (not caught up)" in label(screen(app, 140, 30), "STOPPED")
 
 
 def test_new_member_that_is_cut_off_is_excluded_by_its_links(tmp_path):

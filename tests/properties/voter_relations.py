@@ -69,7 +69,7 @@ def generate(seed: int) -> str:
     faults = [] if protocol == RAFT else _membership(stream, ids)
     for _ in range(stream.pick((2, 3, 4))):
         at_ms, for_ms = stream.pick(range(300, 3_000)), stream.pick(range(800, 2_800))
-        fault = _impairment(stream, ids, protocol)
+        fault = impairment(stream, ids, protocol)
         faults.append(f'{fault}, at = "{at_ms}ms", for = "{for_ms}ms"')
     return text_of(protocol, size, *faults, seed=seed)
 
@@ -86,7 +86,7 @@ def _membership(stream: Stream, ids: list[str]) -> list[str]:
     return stream.pick((addition, removal, repair))
 
 
-def _impairment(stream: Stream, ids: list[str], protocol: str) -> str:
+def impairment(stream: Stream, ids: list[str], protocol: str) -> str:
     one = stream.pick(ids)
     others = [node for node in ids if node != one]
     some = sorted({stream.pick(others), stream.pick(others)})
@@ -136,12 +136,20 @@ def contradictions(text: str, folder: Path, seen: Counter[str]) -> Iterator[str]
             if voters.spare_at(at_us) >= 0 and not out.keys() >= set(scene.margin.missing):
                 yield f"at {at_us} us: {quorum(scene)!r} is worse than {out}"
             continue
-        if scene.margin.halted:
+        if scene.margin.halted and not scene.margin.needs_byzantine:
             halts.append((from_us, until_us))
         validators = voters.set_at(at_us)
         size = len(validators.members)
         counts = size - len(out), size, validators.quorum
-        if scene.margin.missing != tuple(out) or not _agree(quorum(scene), *counts):
+        # The margin doesn't rely on a validator whose miscalculation is not noticed yet.
+        doomed = {node.id for node in scene.probe.nodes if node.diverged}.difference(out)
+        absent = voters.absent_at(at_us)
+        if doomed.intersection(validators.members):
+            if scene.margin.more > max(0, voters.spare_at(at_us)):
+                yield f"at {at_us} us: {quorum(scene)!r} relies on {doomed}"
+        elif scene.margin.missing != tuple(out) or not _agree(
+            quorum(scene), size - len(absent), size, validators.quorum
+        ):
             yield f"at {at_us} us: {quorum(scene)!r}, but the record has {counts} and {out}"
         # The row tells the beginning of the longest outage's lack of a quorum.
         if "no quorum" in rows and from_us == longest.origin.from_us and voters.spare_at(at_us) < 0:

@@ -30,9 +30,9 @@ class Collector:
         """The number of further failures of honest validators that the quorum can survive."""
         voting = run.voting
         committee, cut = voting.committee, voting.lost_links(run.now_us)
-        byzantine = {node.id for node in probe.nodes if node.byzantine}
+        unreliable = {node.id for node in probe.nodes if node.byzantine or node.diverged}
         with_byzantine = [id_ for id_ in committee.ids if id_ not in voting.out]
-        running = [id_ for id_ in with_byzantine if id_ not in byzantine]
+        running = [id_ for id_ in with_byzantine if id_ not in unreliable]
         key = (running, with_byzantine, cut, committee)
         if self._margin is None or key != self._margin_of:
             known = {node.id: node.role for node in run.model.info.nodes}

@@ -18,9 +18,11 @@ from typing import Final
 from chainsim.report.wording.network.faults import EVENTS
 from chainsim.report.wording.summary.lanes import ABSENCES
 from chainsim.results.history.request_log import RequestRow
+from chainsim.results.values.service.voters import Voters
 from chainsim.results.values.spans import NEVER_US
 from chainsim.runs.build import Simulation
 from chainsim.trace import records
+from chainsim.trace.inability import Inability
 from chainsim.trace.quorums import groups
 from consensus.declaration import LEADER_ELECTED
 from consensus.types import NodeId
@@ -42,10 +44,13 @@ class LaneState(IntEnum):
     IMPAIRED = auto()
     CATCHES_UP = auto()
     WANTS_LEADER = auto()
+    WAITS_ALONE = auto()
+    CANNOT_VOTE = auto()
     SIDE = auto()
     CUT_OFF = auto()
     BRANCH = auto()
     CHEATS = auto()
+    REMOVED = auto()
     FROZEN = auto()
     DOWN = auto()
 
@@ -56,7 +61,28 @@ NO_MARK: Final[Mark] = (LaneState.IDLE, "")
 Stretch = tuple[int, int, Mark]
 """A mark that lasts from one time until just before another."""
 
+ABSENT_STATES: Final = {
+    Inability.ALONE: LaneState.WAITS_ALONE,
+    Inability.CATCHING_UP: LaneState.CATCHES_UP,
+    Inability.FLAPPING: LaneState.IMPAIRED,
+    Inability.DOWN: LaneState.IDLE,  # ``LaneLog`` tells a crash from the wait for the first boot
+}
+"""The absences that a lane doesn't show as ``CANNOT_VOTE``."""
+
 _times = partial(array, "q")
+
+
+def absent_stretches(voters: Voters) -> Iterator[tuple[NodeId, Stretch]]:
+    """Yields the times in which members took no part, and those after their removal."""
+    for absence in voters.absences:
+        state = ABSENT_STATES.get(absence.why, LaneState.CANNOT_VOTE)
+        yield absence.node, (absence.from_us, absence.until_us or NEVER_US, (state, ""))
+    former: set[NodeId] = set()
+    ends_us = [*(each.from_us for each in voters.sets[1:]), NEVER_US]
+    for validators, until_us in zip(voters.sets, ends_us, strict=True):
+        for node in former.difference(validators.members):
+            yield node, (validators.from_us, until_us, (LaneState.REMOVED, ""))
+        former.update(validators.members)
 
 
 class LaneLog:

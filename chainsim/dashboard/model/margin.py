@@ -45,7 +45,7 @@ class Margin(msgspec.Struct, frozen=True):
     critical: tuple[NodeId, ...] = ()
     """The validators whose failure alone halts the network."""
     needs_byzantine: bool = False
-    """Whether a quorum can form only with the votes of Byzantine validators."""
+    """Whether a quorum can form only with the votes of Byzantine or diverged validators."""
     short: int = 0
     """While halted: the number of validators by which the largest group misses a quorum."""
     sides: tuple[tuple[NodeId, ...], ...] = ()

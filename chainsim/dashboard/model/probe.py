@@ -29,6 +29,8 @@ class NodeProbe(msgspec.Struct, frozen=True, kw_only=True):
     up: bool
     paused: bool
     byzantine: bool
+    diverged: bool = False
+    """Whether its ledger is wrong. Its votes then help only until the next checkpoints."""
     loses_fsyncs: bool
     """Whether the disk acknowledges fsyncs without making writes durable."""
     slow: int
@@ -89,6 +91,7 @@ def _node(world: World, host: SimHost) -> NodeProbe:
         up=host.up,
         paused=host.paused,
         byzantine=world.faults.is_hostile(host),
+        diverged=world.faults.miscalculations.has_diverged(host.id),
         loses_fsyncs=host.disk.lies,
         slow=host.factor_ppm // PPM,
         slow_disk=host.fsync_factor_ppm // PPM,

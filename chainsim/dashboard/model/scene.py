@@ -33,6 +33,7 @@ from chainsim.results.values.fork import Fork
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.outcome import Tone
 from chainsim.results.values.service.periods import Service
+from chainsim.results.values.service.voters import Voters
 from chainsim.results.wording.branches import Name
 from chainsim.trace.inability import Inability
 from consensus.lazy import lazy
@@ -57,6 +58,11 @@ class Property(msgspec.Struct, frozen=True):
     unjudged: str = ""
     """The reason why the check has had nothing to evaluate so far; otherwise empty."""
     applicable: bool = True
+
+    @property
+    def is_unsafe(self) -> bool:
+        """Whether a rule of safety or money was violated, which no later event makes good."""
+        return bool(self.breaches) and self.kind in ("money", "safety")
 
 
 class Statement(NamedTuple):
@@ -143,10 +149,26 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def shows_market(self) -> bool:
         return self.tab == "market"
 
+    @property
+    def voters(self) -> Voters:
+        assert self.service.voters, "only the summaries of old releases lack the record"
+        return self.service.voters
+
+    @lazy
+    def absent(self) -> dict[NodeId, Inability]:
+        """The members that take no part now, each with the reason."""
+        return {node: each.why for node, each in self.voters.absent_at(self.now_us).items()}
+
+    @lazy
+    def alone(self) -> list[NodeId]:
+        """The members that count for the margin, but vote again only under a new leader."""
+        able = self.margin.taking_part
+        return [node for node in able if self.absent.get(node) is Inability.ALONE]
+
     @lazy
     def is_serving(self) -> bool:
         """Whether the network serves under an undisputed leader."""
-        if self.fork or self.callers or not self.primary:
+        if self.fork or self.view_change or not self.primary:
             return False
         return all(period.state == "serving" for period in self.service.periods[-1:])
 

@@ -11,11 +11,11 @@ from chainsim.dashboard.model.readings import SERVICE
 from chainsim.dashboard.model.scene import Scene, Statement
 from chainsim.dashboard.panels.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.sentences import situation
+from chainsim.dashboard.sentences.health import Health, judge
 from chainsim.report.wording.network.fork import guilt
 from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
 from chainsim.results.values.measured import Measured
-from chainsim.results.values.money.totals import Column
 from chainsim.results.values.service.periods import LABELS, OUTAGE_STATES
 from chainsim.results.values.window import labelled
 from chainsim.support.text.prose import first_few, listed, sentences
@@ -26,8 +26,8 @@ from scenarios.tables.metrics import METRICS
 LABEL: Final = 8
 """Width of the label of a status line."""
 ORDER: Final = (
-    "fork", "guilt", "leader", "progress", "censorship", "quorum", "attacks", "rejected", "outages",
-    "money", "figures", "verdict", "remarks",
+    "health", "guilt", "leader", "progress", "censorship", "quorum", "attacks", "rejected", "money",
+    "history", "figures", "verdict", "remarks",
 )  # fmt: skip
 """The statements of the top lines, from top to bottom."""
 MIN_ROWS: Final = 8
@@ -40,7 +40,14 @@ LARGE_SCREEN_ROWS: Final = 30
 """The height from which the availability is always shown."""
 MAIN_RATES: Final = ("main_offered_rate", "main_final_rate")
 """The figures that repeat rates of the row LOAD for the largest workload."""
-SAFE: Final = "; balances are safe"
+HEALTH_STYLES: Final = {
+    Health.STARTING: ("calm", ""),
+    Health.HEALTHY: ("calm", ""),
+    Health.DEGRADED: ("warn", "warn"),
+    Health.STOPPED: ("alarm", "bad"),
+    Health.FORKED: ("alarm", "bad"),
+}
+"""The styles of the first line's label and text."""
 TONES: Final = {"good": ("✓", "calm"), "warning": ("!", "warn"), "bad": ("✗", "alarm")}
 """(symbol, style) of each tone of a verdict."""
 TAB: Final = 40
@@ -85,30 +92,38 @@ def status(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the top lines for a screen of this size. A statement is shown whole or not at all: if
     space is short, the least important ones give way."""
     is_failing = scene.view_change or scene.margin.halted or not scene.primary
-    margin_style = "alarm" if scene.margin.halted else "warn" if scene.margin.more == 1 else "calm"
-    forked = scene.fork_account().heading if scene.fork else ""
+    health, reasons = judge(scene)
+    health_style, ink = HEALTH_STYLES[health]
+    is_whole = len(scene.margin.taking_part) - len(scene.alone) == scene.margin.n
+    margin_style = "calm" if is_whole and scene.margin.more > 1 else "warn"
+    if scene.margin.halted:
+        margin_style = "alarm"
     culprits = sentences(guilt(scene.fork, (), scene.info.name)) if scene.fork else ""
     forgeries = sentences([rejected(scene.probe.rejected)])
     is_brief = scene.tab == "programme" and height < LARGE_SCREEN_ROWS
     quorum = situation.quorum(scene, with_roles=not is_brief)
     by_importance = {
-        "fork": _paragraph("FORK", "alarm", forked, width, "bad"),
+        "health": _paragraph(health.name, health_style, reasons, width, ink),
+        "guilt": _paragraph("", "", culprits, width, "bad"),
         "leader": _paragraph(
             "NOW", "alarm" if is_failing else "calm", situation.leader(scene), width
         ),
         "progress": _paragraph("", "", situation.progress(scene), width),
         "verdict": _verdict(scene.verdict[:1], width),
-        "guilt": _paragraph("", "", culprits, width, "bad"),
         "censorship": _paragraph("CENSORED", "alarm", situation.censorship(scene), width),
         "remarks": _verdict(scene.verdict[1:], width),
         "money": _money(scene, width),
         "quorum": _paragraph("QUORUM", margin_style, quorum, width),
         "attacks": _paragraph("ATTACK", "warn", situation.attacks(scene), width),
-        "outages": _paragraph("OUT", "warn", situation.outages(scene), width),
         "rejected": _paragraph("FORGED", "warn", forgeries, width),
+        "history": _paragraph("EARLIER", "dim", _past_delays(scene), width, "dim"),
     }
-    if is_brief and scene.is_serving:  # the lanes say as much
-        del by_importance["leader"], by_importance["progress"], by_importance["outages"]
+    # The lists of business need the rows more, and without a quorum no other leader would help.
+    is_business = scene.tab in ("programme", "market") and height < LARGE_SCREEN_ROWS
+    if is_business and (scene.is_serving or scene.margin.short):
+        del by_importance["leader"], by_importance["progress"]
+    if is_brief and health is Health.HEALTHY:  # the first line has the margin
+        del by_importance["quorum"]
     panel_rows = FORK_PANEL_ROWS if scene.fork else PANEL_ROWS
     space = max(height - 2 - panel_rows, min(height - 6, MIN_ROWS))
     shown: dict[str, list[Row]] = {}
@@ -188,19 +203,20 @@ def _paragraph(label: str, style: str, text: str, width: int, ink: str = "") -> 
 def _money(scene: Scene, width: int) -> list[Row]:
     money = scene.model.money
     unequal = money.unequal()
-    broken = [p for p in scene.properties if p.breaches and p.kind in ("money", "safety")]
-    if unequal or money.half_settled or money.overdrawn or broken:
+    broken = [p for p in scene.properties if p.is_unsafe]
+    if unequal or money.half_settled or money.overdrawn or broken or scene.fork:
         words = [f"balances of {', '.join(unequal)} don't add up"] if unequal else []
         words += [f"{money.half_settled} half-settled trades"] if money.half_settled else []
         words += [f"{money.overdrawn} overdrawn"] if money.overdrawn else []
         if broken:
             names = first_few(p.name for p in sorted(broken, key=lambda p: p.kind != "money"))
             words.append(f"{listed(names)} violated")
-        return _paragraph("MONEY", "alarm", "✗ NOT SAFE: " + "; ".join(words), width, "bad")
-    if scene.info.has_assets and (harm := _harm(scene, width - LABEL - 4)):
-        if any(item.is_overdue for item in scene.market.held[:1]):
-            return _paragraph("MONEY", "alarm", f"✗ {harm}", width, "bad")
-        return _paragraph("MONEY", "warn", f"! {harm}", width, "warn")
+        reasons = "; ".join(words) or "honest nodes hold different ledgers"
+        return _paragraph("MONEY", "alarm", f"✗ NOT SAFE: {reasons}", width, "bad")
+    if scene.info.has_assets and (harm := _harm(scene)):
+        is_overdue = any(item.is_overdue for item in scene.market.held[:1])
+        style, ink = ("alarm", "bad") if is_overdue else ("warn", "warn")
+        return _paragraph("MONEY", style, f"✓ safe, but {harm}", width, ink)
     ledger = scene.ledger
     words_ = ": balances add up, no overdrafts"
     if money.dvp["proposed"]:
@@ -210,38 +226,26 @@ def _money(scene: Scene, width: int) -> list[Row]:
     return _paragraph("MONEY", "calm", f"✓ safe{words_}", width)
 
 
-def _harm(scene: Scene, width: int) -> str:
-    """Describes the money that is harmed or, if there is none, delayed. Empty if all is well."""
-    market = scene.market
-    if scene.mode == "OVER":
-        harm = _final_harm(scene, width)
-    else:
-        harm = market_wording.harm(market)
-        if harm and len(harm + SAFE) <= width:
-            harm += SAFE
+def _harm(scene: Scene) -> str:
+    """Describes the money that waits now or has failed, and else any lasting change of balances."""
+    market, changes = scene.market, scene.reading.changes
+    if scene.mode != "OVER":
+        return market_wording.harm(market) or credit_wording.overnight(market.money)
+    harm = wording.failed(market.money)
+    if not harm and market.held:
+        harm = wording.still_open(market.money)
     harm = harm or credit_wording.overnight(market.money)
-    return harm or (wording.delayed(market.money) if market.is_delayed else "")
+    return harm or (wording.changed(changes) if changes else "")
 
 
-def _final_harm(scene: Scene, width: int) -> str:
-    """The summary's words on the money that failed or was late, shortened if ``width`` requires
-    it. Without such money: on what still waits, or on the balances that the faults changed."""
-    found, changes = scene.market.money, scene.reading.changes
-    phrases: dict[Column, str] = {
-        "failed": wording.failed(found),
-        "late": wording.late(found) if scene.market.is_late else "",
-    }
-    words = "; ".join(filter(None, phrases.values()))
-    if len(words) > width:
-        words = "; ".join(
-            f"{found.count(it):,} {it} ({wording.values(found, it, wording.MAX_ASSETS)})"
-            for it in phrases
-            if phrases[it]
-        )
-    if not words and scene.market.held:
-        words = wording.still_open(found)
-    words = words or credit_wording.overnight(found)
-    return words or (wording.changed(changes) if changes else "")
+def _past_delays(scene: Scene) -> str:
+    """Describes the money that has settled late or, if there is none, later than planned."""
+    if not scene.info.has_assets:
+        return ""
+    market = scene.market
+    if market.is_late:
+        return wording.late(market.money)
+    return wording.delayed(market.money) if market.is_delayed else ""
 
 
 def _service(scene: Scene, width: int) -> Row:

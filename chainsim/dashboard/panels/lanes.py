@@ -9,11 +9,12 @@ from typing import Final
 
 from rich.cells import cell_len
 
-from chainsim.dashboard.model.lanes import LaneState, Mark, Stretch
+from chainsim.dashboard.model.lanes import LaneState, Mark, Stretch, absent_stretches
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.fault_labels import fault_rows, period_words
 from chainsim.dashboard.panels.rows import Row, Span, cells, heading, row, span
 from chainsim.dashboard.panels.time_axis import TimeAxis, ticks, time_axis
+from chainsim.dashboard.sentences.health import troubles
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.spans import NEVER_US
 from chainsim.support.text.names import fit_names
@@ -29,6 +30,9 @@ LOOKS: Final = {
     LaneState.BRANCH: ("A B", "bad", "fork's branch"),
     LaneState.CUT_OFF: ("░", "bad", "cut off"),
     LaneState.SIDE: ("1 2", "fault", "side of a split"),
+    LaneState.CANNOT_VOTE: ("_", "bad", "can't vote"),
+    LaneState.WAITS_ALONE: ("&", "warn", "waits alone for a new leader"),
+    LaneState.REMOVED: ("'", "dim", "removed"),
     LaneState.IMPAIRED: ("~", "warn", "under a fault"),
     LaneState.LEADS: ("█", "spark", "leads"),
     LaneState.WANTS_LEADER: ("?", "warn", "wants new leader"),
@@ -118,6 +122,9 @@ def lanes_of(scene: Scene, axis: TimeAxis) -> Lanes:
             if deeds.first_us is not None and deeds.last_us is not None and deeds.node in further:
                 cheats = deeds.first_us, deeds.last_us + 1, (LaneState.CHEATS, "")
                 further[deeds.node].append(cheats)
+    for node, stretch in absent_stretches(scene.voters):
+        if node in further:  # a party can be a member without running a node
+            further[node].append(stretch)
     if fork := scene.fork:
         for branch in fork.branches:
             for node in branch.validators:
@@ -127,19 +134,35 @@ def lanes_of(scene: Scene, axis: TimeAxis) -> Lanes:
 
 
 def _groups(scene: Scene, lanes: Lanes, height: int) -> list[list[NodeId]]:
-    """The validators of each row. If rows are short, those with the same troubles share one, and
-    the worst troubles come first."""
+    """The validators of each row. If rows are short, those that are not well now come first, each
+    in its own row or else by state. The others share rows if they have had the same troubles."""
     if len(lanes) <= height:
         return [[node] for node in lanes]
-    selected = scene.info.ids[scene.selected]
-    alike: dict[tuple[object, ...], list[NodeId]] = {}
+    selected, states = scene.info.ids[scene.selected], troubles(scene)
+    unwell: dict[object, list[NodeId]] = {}
+    well: dict[object, list[NodeId]] = {}
     worst: dict[NodeId, LaneState] = {}
+    has_own_rows = len(states) < height
     for node, marks in lanes.items():
-        troubles = {column: mark for column, mark in enumerate(marks) if _is_trouble(mark)}
-        worst[node] = max(troubles.values(), default=(LaneState.IDLE, ""))[0]
-        key = (node,) if node in (selected, scene.primary) else tuple(troubles.items())
-        alike.setdefault(key, []).append(node)
-    groups = sorted(alike.values(), key=lambda group: (-worst[group[0]], len(group)))
+        past = {column: mark for column, mark in enumerate(marks) if _is_trouble(mark)}
+        worst[node] = max(past.values(), default=(LaneState.IDLE, ""))[0]
+        side = marks[-1][1] if marks else ""  # of a split or a fork
+        if node in states:
+            unwell.setdefault(node if has_own_rows else (states[node], side), []).append(node)
+        else:
+            key = node if node in (selected, scene.primary) else tuple(past.items())
+            well.setdefault(key, []).append(node)
+    first, rest = (
+        sorted(part.values(), key=lambda group: (-worst[group[0]], len(group)))
+        for part in (unwell, well)
+    )
+    rest = _fitted(rest, max(1, height - len(first)), selected)
+    first = _fitted(first, max(1, height - len(rest)), selected)
+    return _fitted(first + rest, height, selected)
+
+
+def _fitted(groups: list[list[NodeId]], height: int, selected: NodeId) -> list[list[NodeId]]:
+    """Joins the last groups until there is a row for each."""
     while len(groups) > height:
         # The keys act on the selected validator, so it keeps its row while there is another one.
         joinable = [group for group in groups if group != [selected] or height == 1]
@@ -149,7 +172,7 @@ def _groups(scene: Scene, lanes: Lanes, height: int) -> list[list[NodeId]]:
 
 
 def _is_trouble(mark: Mark) -> bool:
-    return mark[0] >= LaneState.SIDE or mark[0] == LaneState.IMPAIRED
+    return mark[0] >= LaneState.WAITS_ALONE or mark[0] == LaneState.IMPAIRED
 
 
 def _name(scene: Scene, group: list[NodeId], width: int) -> Row:

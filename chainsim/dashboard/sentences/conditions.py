@@ -29,8 +29,10 @@ def faults_of(scene: Scene, node: NodeProbe | None) -> list[str]:
     states = {label: scene.unable[node.id] is why for why, label in LABELS.items()}
     states |= {
         "frozen": node.paused,
+        "diverged": node.diverged and not scene.has_halted(node),
         "cut off": node.id in scene.cut_off,
         "not caught up": node.id in scene.model.catching_up,
+        "waiting alone": scene.absent.get(node.id) is Inability.ALONE,
         "losing writes": node.loses_fsyncs,
         f"slow (x{node.slow})": node.slow > 1,
         f"slow to write (x{node.slow_disk})": node.slow_disk > 1 and node.slow <= 1,

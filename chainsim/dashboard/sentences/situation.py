@@ -6,14 +6,11 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 from typing import Final
 
-from msgspec.structs import replace
-
 from chainsim.dashboard.model.ballots import COMMITTED, Ballot
 from chainsim.dashboard.model.scene import Scene, most_common_view
 from chainsim.dashboard.sentences.conditions import LABELS, deeds_of, faults_of
 from chainsim.dashboard.sentences.view_causes import why
 from chainsim.results.figures.validators.coalitions import Coalition
-from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.support.text.names import NODES_NAMED, fit_names
 from chainsim.support.text.prose import listed, spelled
 from chainsim.support.text.quantities import plural, seconds
@@ -35,7 +32,8 @@ ACTS: Final[dict[Act, str]] = {
 }
 
 
-def _names(scene: Scene, ids: Sequence[NodeId]) -> str:
+def names_of(scene: Scene, ids: Sequence[NodeId]) -> str:
+    """Lists validators by name, and counts those of a long list that don't fit."""
     names = [scene.info.name(id_) for id_ in ids]
     return listed(names) if len(names) <= NODES_NAMED else fit_names(names, LIST_CELLS)
 
@@ -86,31 +84,17 @@ def _takeover(scene: Scene) -> str:
 
 
 def progress(scene: Scene) -> str:
-    """Says what the ledger waits for, and for how long."""
-    service, height = scene.service, scene.model.height
-    period = service.periods[-1] if service.periods else None
-    if period is None or period.state not in (*OUTAGE_STATES, "saturated"):
-        return _next_block(scene)
-    if period.state == "changing-leader" and not scene.view_change and _is_prepared(scene):
-        return _next_block(scene)  # the others can decide this block without the leader
-    if period.state == "saturated":
-        text = f"The ledger has been saturated for {_waited(scene, period.from_us)}"
-    else:
-        length = _waited(scene, service.outages()[-1].from_us)
-        if period.state == "no-quorum":  # the line on the quorum has the reason
-            return f"Service has been down for {length}: block {height + 1} waits for a quorum."
+    """Says what the next block waits for, unless the lack of a quorum says it all."""
+    if scene.margin.halted and not scene.margin.needs_byzantine:
+        return ""
+    period = scene.service.periods[-1] if scene.service.periods else None
+    if period and period.state == "changing-leader":
         # The period goes on after a new leader took over, until a client gets a result.
         has_new_leader = scene.model.history.leads[-1].at_us > period.from_us
-        if period.reason.timeout_us:
-            doubled = f"the time-out has doubled to {seconds(period.reason.timeout_us)}"
-            cap = f"; {period.reason.cap} would cap it" if period.reason.cap else ""
-            return f"Service has been down for {length}: a quorum is back, but {doubled}{cap}."
-        if period.state == "changing-leader" and (scene.view_change or not has_new_leader):
-            return f"Service has been down for {length}: block {height + 1} waits for a new leader."
-        text = f"Service has been down for {length}"
-    reason = replace(period.reason, nodes=tuple(map(scene.info.name, period.reason.nodes)))
-    cause = f": {reason}" if period.cause else ""
-    return f"{text}{cause}. {_next_block(scene)}"
+        # The others can decide a prepared block without the leader.
+        if scene.view_change or not (has_new_leader or _is_prepared(scene)):
+            return f"Block {scene.model.height + 1} waits for a new leader."
+    return _next_block(scene)
 
 
 def _is_prepared(scene: Scene) -> bool:
@@ -125,7 +109,7 @@ def _is_prepared(scene: Scene) -> bool:
     )
 
 
-def _waited(scene: Scene, since_us: int) -> str:
+def waited(scene: Scene, since_us: int) -> str:
     """The time since ``since_us``, without the extra time that a finished run gave its checks."""
     return seconds(max(0, min(scene.now_us, scene.service.length_us) - since_us))
 
@@ -133,11 +117,11 @@ def _waited(scene: Scene, since_us: int) -> str:
 def _next_block(scene: Scene) -> str:
     height, ballot = scene.model.height, scene.current_ballot
     if ballot is not None and ballot.block.sequence > height:
-        length = _waited(scene, ballot.block.first_us)
+        length = waited(scene, ballot.block.first_us)
         return f"Block {height + 1} has waited {length} {_lack(scene, ballot)}."
     text = "No block is final"
     if scene.model.blocks:
-        text = f"Block {height} became final {_waited(scene, scene.model.blocks[-1].at_us)} ago"
+        text = f"Block {height} became final {waited(scene, scene.model.blocks[-1].at_us)} ago"
     if scene.info.protocol.opaque:  # its proposals are unknown
         return f"{text}."
     return f"{text}; block {height + 1} is not proposed yet."
@@ -149,7 +133,7 @@ def _lack(scene: Scene, ballot: Ballot) -> str:
     deciders = set[NodeId]().union(*ballot.steps.get(COMMITTED, {}).values())
     honest = [it for it in scene.voting if it.id in deciders and not it.byzantine]
     if honest and all(it.executed < scene.model.height for it in honest):
-        return f"for {_names(scene, [it.id for it in honest])} to catch up and execute it"
+        return f"for {names_of(scene, [it.id for it in honest])} to catch up and execute it"
     if honest or not votes:
         return "to be executed"
     if scene.view_change or ballot.view < scene.view:
@@ -164,17 +148,23 @@ def quorum(scene: Scene, *, with_roles: bool = True) -> str:
     """Says how many more failures would halt the ledger, or why it has no quorum."""
     margin = scene.margin
     if margin.halted:
-        verb = "can't rely on" if margin.needs_byzantine else "lacks"
-        return f"{_shortfall(scene)} It {verb} {'; '.join(_blockers(scene))}."
-    verb = "can vote" if _alone(scene) else "take part"
-    if any(node.byzantine for node in scene.voting):
+        return _shortfall(scene)
+    verb = "can vote" if scene.view_change and not scene.alone else "take part"
+    if any(it.byzantine or (it.diverged and it.id not in scene.absent) for it in scene.voting):
         verb = "are reliable"  # the margin leaves out the others, although they may well vote
-    text = f"{len(margin.taking_part)} of {margin.n} validators {verb}; {margin.quorum} needed. "
+    count = len(margin.taking_part) - len(scene.alone)
+    text = f"{count} of {margin.n} validators {verb}; {margin.quorum} needed. "
+    pausing = failures_to_pause(scene)
+    if not pausing:
+        text += "A new leader will restore the quorum. "
+    elif pausing < margin.more:
+        pause = "One more failure pauses" if pausing == 1 else f"{pausing} more failures pause"
+        return f"{text}{pause} it until a new leader takes over; {margin.more} halt it."
     if margin.more == 1 and margin.anyone:
         return f"{text}One more failure halts it."
     if margin.more == 1:
         any_of = "any of " if len(margin.critical) > 1 else ""
-        return f"{text}It halts if {any_of}{_names(scene, margin.critical)} fails."
+        return f"{text}It halts if {any_of}{names_of(scene, margin.critical)} fails."
     present = {node.role for node in scene.info.nodes if node.id in margin.taking_part}
     # If any k validators suffice, k roles with one validator each add no information.
     informative = [c for c in margin.coalitions if not margin.anyone or len(c.groups) < c.members]
@@ -184,9 +174,12 @@ def quorum(scene: Scene, *, with_roles: bool = True) -> str:
     return f"{text}."
 
 
-def _alone(scene: Scene) -> list[NodeId]:
-    """The validators that don't vote until the others want a new leader too."""
-    return list(scene.service.voters.alone) if scene.service.voters else []
+def failures_to_pause(scene: Scene) -> int:
+    """The number of further failures that leave no quorum without those that wait alone."""
+    margin = scene.margin
+    if len(margin.taking_part) - len(scene.alone) < margin.quorum:
+        return 0
+    return max(1, margin.more - len(scene.alone))
 
 
 def _shortfall(scene: Scene) -> str:
@@ -194,7 +187,9 @@ def _shortfall(scene: Scene) -> str:
     needed, able = f"A quorum needs {margin.quorum} validators", margin.quorum - margin.short
     sides = [len(side) for side in margin.sides]
     if margin.needs_byzantine:
-        return f"{needed}, and depends on Byzantine votes."
+        if any(node.byzantine for node in scene.voting):
+            return f"{needed}, and depends on Byzantine votes."
+        return f"{needed}, and soon can't count on those that have diverged."
     if sides and sides[0] >= margin.quorum:
         return f"{needed}, but too many links are cut."
     if len(sides) > 1:
@@ -202,7 +197,7 @@ def _shortfall(scene: Scene) -> str:
     return f"{needed}, but {able} can vote."
 
 
-def _blockers(scene: Scene) -> list[str]:
+def blockers(scene: Scene) -> list[str]:
     """Names the validators that keep a quorum from forming, grouped by their reason."""
     sides = scene.margin.sides
     is_tied = Inability.SPLIT in scene.margin.unlinked.values()
@@ -211,16 +206,17 @@ def _blockers(scene: Scene) -> list[str]:
         # A party can be a member without running a node.
         inability = scene.unable.get(id_, Inability.DOWN) or scene.margin.unlinked.get(id_)
         if inability is None:
-            groups.setdefault("Byzantine", []).append(id_)
+            is_diverged = any(node.diverged for node in scene.probe.nodes if node.id == id_)
+            groups.setdefault("diverged" if is_diverged else "Byzantine", []).append(id_)
         elif inability is Inability.DISPUTING:  # its label doesn't explain a halt
             groups.setdefault(inability.words, []).append(id_)
         elif inability is not Inability.SPLIT:
             groups.setdefault(LABELS.get(inability, inability.words), []).append(id_)
-    parts = [f"{_names(scene, ids)} ({reason})" for reason, ids in groups.items()]
+    parts = [f"{names_of(scene, ids)} ({reason})" for reason, ids in groups.items()]
     if is_tied and len(sides[0]) == 1:
-        parts.append(f"links between {_names(scene, [side[0] for side in sides])}")
+        parts.append(f"links between {names_of(scene, [side[0] for side in sides])}")
     elif is_tied:  # neither side is the one that is cut off
-        parts.append(f"links between {listed([f'({_names(scene, side)})' for side in sides])}")
+        parts.append(f"links between {listed([f'({names_of(scene, side)})' for side in sides])}")
     return parts
 
 
@@ -242,21 +238,6 @@ def summarise_roles(coalitions: Sequence[Coalition], present: Collection[str]) -
     return ", or ".join(losses)
 
 
-def outages(scene: Scene) -> str:
-    """Names the faulty nodes, except those that the line on a lost quorum names."""
-    groups: dict[str, list[NodeId]] = {}
-    for node in scene.probe.nodes:
-        is_named = node.id in scene.margin.missing or node.id in scene.cut_off
-        if (faults := faults_of(scene, node)) and not (is_named and scene.margin.halted):
-            groups.setdefault(listed(faults), []).append(node.id)
-    if alone := _alone(scene):
-        groups["waiting alone for a new leader"] = alone
-    return " ".join(
-        f"{_names(scene, ids)} {'are' if ids[1:] else 'is'} {state}."
-        for state, ids in groups.items()
-    )
-
-
 def censorship(scene: Scene) -> str:
     """Says which open request has been kept out for longest, and by whom."""
     if not scene.kept_out:
@@ -264,10 +245,10 @@ def censorship(scene: Scene) -> str:
     first, *others = sorted(scene.kept_out, key=lambda request: request.sent_us)
     who = listed([scene.info.name(id_) for id_ in first.by])
     if len(who) > CENSOR_CELLS:
-        who = _names(scene, first.by)
+        who = names_of(scene, first.by)
     party = scene.info.party_names.get(first.party, first.party)
     text = f"{who} {'keep' if first.by[1:] else 'keeps'} out the {first.type} of {party}"
-    text += f", sent {_waited(scene, first.sent_us)} ago"
+    text += f", sent {waited(scene, first.sent_us)} ago"
     return f"{text}, and {plural(len(others), 'more request')}." if others else f"{text}."
 
 
@@ -292,5 +273,8 @@ def attacks(scene: Scene) -> str:
             acts = {act for deeds in deeds_of(scene, node) for act in deeds.counts}
             done = listed([words for act, words in ACTS.items() if act in acts])
             done = _deed_of(scene, node.id) or done
-            groups.setdefault(done or "made no attack so far", []).append(node.id)
-    return " ".join(f"{_names(scene, ids)} {done}." for done, ids in groups.items())
+            done = done or "made no attack so far"
+            if node.id not in scene.committee:
+                done += ", but cannot vote now"
+            groups.setdefault(done, []).append(node.id)
+    return " ".join(f"{names_of(scene, ids)} {done}." for done, ids in groups.items())

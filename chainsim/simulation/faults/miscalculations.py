@@ -182,6 +182,10 @@ class Miscalculations:
             self._spoilt[block.header.hash] = spoilt
         return block, outcome, error
 
+    def has_diverged(self, node: NodeId) -> bool:
+        """Whether a validator's last block is wrong, even if no validator has noticed that."""
+        return node in self._since
+
     def corrections(self, validator: Validator) -> dict[Key, object]:
         """The correct values of the entries that the fault has spoilt; None for an extra entry."""
         spoilt = self._spoilt.get(validator.chain.tip_hash)

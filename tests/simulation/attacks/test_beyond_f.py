@@ -115,4 +115,4 @@ def test_the_dashboard_says_which_request_is_kept_out_and_by_whom(protocol):
     until(app.run, 12 * SECOND)
     text = screen(app, 80, 24)
     assert label(text, "CENSORED") == "v0 and v1 keep out the TRANSFER of a, sent 10 s ago."
-    assert "Service has been down" not in text
+    assert "STOPPED" not in text

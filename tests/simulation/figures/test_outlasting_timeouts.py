@@ -103,7 +103,7 @@ def test_the_dashboard_names_the_time_out_before_it_expires():
     scenario = load_text(MARKET, "standby")
     app = App(live(scenario), 1_000)
     until(app.run, scenario.faults[0].at + 110 * SECOND)
-    assert "the time-out has doubled to 64 s" in label(screen(app, 200, 50), "NOW")
+    assert "time-out that has doubled to 64 s" in label(screen(app, 200, 50), "STOPPED")
 
 
 def test_screening_takes_the_worst_leader_and_starts_the_timers_at_the_first_step():

@@ -163,4 +163,5 @@ def test_run_of_several_scenarios_keeps_what_the_closing_line_omits(chainsim, sm
 def test_small_dashboard_shows_both_failed_and_late_money(outage):
     app = App(live(outage.scenario), None)
     finish(app.run)
-    assert label(screen(app, 80, 24), "MONEY") == "! 1 failed (700 JPY); 1 late (950.25 EUR)"
+    assert label(screen(app, 80, 24), "MONEY").startswith("✓ safe, but 700 JPY failed")
+    assert label(screen(app, 80, 24), "EARLIER").startswith("950.25 EUR missed")

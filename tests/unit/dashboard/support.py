@@ -163,6 +163,12 @@ def label(text: str, name: str) -> str:
     return " ".join(line.strip() for line in found[1].splitlines()) if found else ""
 
 
+def first_line(text: str) -> str:
+    """The verdict on the present with its words, such as ``DEGRADED since 1 s: v0 is down.``"""
+    verdict = text.splitlines()[1].split()[0]
+    return f"{verdict} {label(text, verdict)}"
+
+
 def table_row(text: str, name: str) -> list[str]:
     """The cells that follow a validator's name or a total's label in the table of votes."""
     table = re.split("─ (?:Block |Validators)", text, maxsplit=1)[-1]

@@ -11,7 +11,7 @@ from chainsim.dashboard.sentences.situation import summarise_roles
 from chainsim.results.figures.validators.coalitions import smallest
 from consensus.types import quorum_size, weak_quorum_size
 from scenarios.loader import load
-from tests.unit.dashboard.support import in_view, label, live, screen, table_row, until
+from tests.unit.dashboard.support import first_line, in_view, label, live, screen, table_row, until
 
 FAST = ("consensus.signatures=fast",)
 MOMENTS = {
@@ -25,7 +25,7 @@ MOMENTS = {
 
 def named(sentences: str, predicate: str) -> set[str]:
     """The validators that are the subject of the sentences with this predicate."""
-    subjects = re.findall(rf"([^.]*) (?:is|are|has|have) {predicate}", sentences)
+    subjects = re.findall(rf"([^.;:]*) (?:is|are|has|have) {predicate}", sentences)
     return set(re.findall(r"v\d+", " ".join(subjects)))
 
 
@@ -55,14 +55,15 @@ def test_status_lines_match_the_simulation_state(name: str) -> None:
             assert len(changing) >= min(weak_quorum_size(n), len(statuses))
             seen.add("view change")
         # Faulty validators.
-        out = label(text, "OUT")
+        health = first_line(text)
         down = {host.id for host in hosts if not host.up}
         cut = any(host.rules.get(other.instance) for host in hosts for other in hosts)
         assert {host.id for host in hosts if table_row(text, host.id)[0] == "down"} == down
         assert ("cut off" in text) == (cut and len(down) < n)
-        if "It lacks" not in label(text, "QUORUM"):
-            assert named(out, "down") == down
-            assert bool(out) == bool(down or cut)
+        if "no quorum without" not in health:
+            assert named(health, "down") == down
+        if down or cut:
+            assert health.startswith(("DEGRADED", "STOPPED"))
         # Quorum margin.
         byzantine = {host.id for host in hosts if world.faults.is_hostile(host)}
         assert set(re.findall(r"v\d+", label(text, "ATTACK"))) == byzantine
@@ -76,9 +77,10 @@ def test_status_lines_match_the_simulation_state(name: str) -> None:
             seen.add("halted")
         # Money.
         if app.scene().market.held:
-            assert label(text, "MONEY").endswith(" waiting; balances are safe")
+            assert label(text, "MONEY").startswith("✓ safe, but ")
+            assert label(text, "MONEY").endswith(" waiting")
         else:
-            assert label(text, "MONEY").startswith("✓ safe")
+            assert label(text, "MONEY").startswith("✓ safe: ")
     assert "primary" in seen
     if name == "cascading-primary-crashes":
         assert {"view change", "halted"} & seen

@@ -22,16 +22,16 @@ def ids(numbers: range) -> str:
 
 
 def status(protocol: str, n: int, *faults: str) -> tuple[str, str]:
-    """The two sentences of the QUORUM line, while ``faults`` are active."""
+    """The QUORUM line, and whom the first line blames for a halt under ``faults``."""
     text = TEXT.partition("[[faults]]")[0].replace("validators = 4", f"validators = {n}")
     text = text.replace("[consensus]", f'[consensus]\nprotocol = "{protocol}"')
     text += "".join(f'[[faults]]\nat = "100ms"\nfor = "9s"\n{it}\n' for it in faults)
     text += '[expect]\nsafety = "ignore"\n'
     app = App(live(load_text(text.replace("; ", "\n"))), 1_000)
     until(app.run, 150_000 if n > 9 else 900_000)
-    line = label(screen(app, 80, 24), "QUORUM")
-    quorum, _, blockers = line.partition(" It ")
-    if blockers.startswith("lacks"):  # the trace agrees
+    shown = screen(app, 80, 24)
+    quorum, blockers = label(shown, "QUORUM"), label(shown, "STOPPED").partition(" without ")[2]
+    if blockers:  # the trace agrees
         assert app.run.model.height == 0
         assert app.run.service().periods[-1].state == "no-quorum"
     return quorum, blockers.removesuffix(".")
@@ -43,32 +43,32 @@ def status(protocol: str, n: int, *faults: str) -> tuple[str, str]:
     ("faults", "quorum", "blockers"),
     [
         ([CRASH + '["v1"]'], "3 of 4 validators take part", ""),
-        ([CRASH + '["v1"]', PAUSE + '["v3"]'], "2 can vote", "lacks v1 (down); v3 (frozen)"),
-        ([SILENT + '["v1", "v2"]'], "2 can vote", "lacks v1 and v2 (silent)"),
+        ([CRASH + '["v1"]', PAUSE + '["v3"]'], "2 can vote", "v1 (down); v3 (frozen)"),
+        ([SILENT + '["v1", "v2"]'], "2 can vote", "v1 and v2 (silent)"),
         (
             [SPLIT + '[["v0", "v3"], ["v1", "v2"]]'],
             "2 | 2",
-            "lacks links between (v0 and v3) and (v1 and v2)",
+            "links between (v0 and v3) and (v1 and v2)",
         ),
         (
             [SPLIT + '[["v0", "v1", "v2"], ["v3"]]', PAUSE + '["v1"]'],
             "split 2 | 1",
-            "lacks v1 (frozen); v3 (cut off)",
+            "v1 (frozen); v3 (cut off)",
         ),
         (
             [CRASH + '["v3"]', 'kind = "link"; loss = 1.0; from = ["v1"]; to = ["v2"]'],
             "too many links are cut",
-            "lacks v1 and v2 (too few links); v3 (down)",
+            "v1 and v2 (too few links); v3 (down)",
         ),
         (
             [CRASH + '["v3"]', 'kind = "byzantine"; behaviour = "false-reply"; node = "v1"'],
             "depends on Byzantine votes",
-            "can't rely on v1 (Byzantine); v3 (down)",
+            "",
         ),
         (
             [CRASH + '["v2", "v3"]', 'kind = "byzantine"; behaviour = "false-reply"; node = "v1"'],
             "2 can vote",
-            "lacks v2 and v3 (down)",
+            "v2 and v3 (down)",
         ),
     ],
 )
@@ -84,14 +84,14 @@ def test_status_line_names_the_validators_that_block_the_quorum_and_why(
 def test_crash_model_is_blocked_only_without_a_majority() -> None:
     assert status(RAFT, 5, CRASH + '["v0", "v1"]')[1] == ""
     named = status(RAFT, 5, CRASH + '["v0"]', PAUSE + '["v1"]', 'kind = "isolate"; node = "v4"')[1]
-    assert named == "lacks v0 (down); v1 (frozen); v4 (cut off)"
+    assert named == "v0 (down); v1 (frozen); v4 (cut off)"
 
 
 @pytest.mark.slow
 def test_every_reason_stays_visible_with_many_validators() -> None:
     faults = CRASH + ids(range(0, 30, 2)), PAUSE + ids(range(30, 45)), SILENT + ids(range(1, 30, 2))
     named = status("pbft", 49, *faults)[1]
-    assert re.fullmatch(r"lacks v0, v2.* \(down\); v1, .* \(silent\); v30..v44 \(frozen\)", named)
+    assert re.fullmatch(r"v0, v2.* \(down\); v1, .* \(silent\); v30..v44 \(frozen\)", named)
 
 
 @pytest.mark.parametrize(

@@ -99,12 +99,13 @@ def test_run_with_real_days_shows_dates_clock_times_and_party_names() -> None:
 def test_money_line_reports_payments_made_later_than_planned() -> None:
     app = App(live(friday()), 1_000)
     until(app.run, 800_000_000)
-    assert label(screen(app, 80, 24), "MONEY") == "! 31,250.00 PKR waiting; balances are safe"
+    assert label(screen(app, 80, 24), "MONEY") == "✓ safe, but 31,250.00 PKR waiting"
     app.press("tab")
-    assert label(screen(app, 80, 24), "MONEY") == "! 31,250.00 PKR waiting; balances are safe"
+    assert label(screen(app, 80, 24), "MONEY") == "✓ safe, but 31,250.00 PKR waiting"
     finish(app.run)
-    assert label(screen(app, 80, 24), "MONEY") == (
-        "! 31,250.00 PKR settled on time, but 9 min later than planned"
+    assert label(screen(app, 80, 24), "MONEY").startswith("✓ safe: ")
+    assert label(screen(app, 80, 24), "EARLIER") == (
+        "31,250.00 PKR settled on time, but 9 min later than planned"
     )
 
 

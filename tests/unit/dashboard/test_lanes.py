@@ -80,7 +80,19 @@ def test_idle_hours_fold_into_one_cell_but_a_waiting_request_does_not() -> None:
 def test_many_validators_share_rows_with_the_troubled_ones_first() -> None:
     text = TEXT.replace("validators = 4", "validators = 31").replace('"10/s"', '"2/s"')
     app = at(text.replace('node = "v0"', 'nodes = ["v7", "v20"]'), 1_200_000)
-    first, leader, rest = re.findall(r"^...v\d.*", picture(app), re.MULTILINE)
-    assert re.match(rf"   v7, v20 .*{DOWN}", first)
+    first, second, leader, rest = re.findall(r"^...v\d.*", picture(app), re.MULTILINE)
+    assert re.match(rf"   v7 .*{DOWN}", first)
+    assert re.match(rf"   v20 .*{DOWN}", second)
     assert leader.startswith("▸★ v0 ")
     assert DOWN not in leader + rest
+
+
+@pytest.mark.slow
+def test_unwell_validators_share_rows_by_state_if_they_do_not_fit() -> None:
+    text = TEXT.replace("validators = 4", "validators = 31").replace('"10/s"', '"2/s"')
+    faults = [f"crash node=v{number} at={100 * number}ms" for number in range(1, 7)]
+    faults += [f"pause node=v{number} at={100 * number}ms" for number in range(7, 11)]
+    app = App(live(load_text(text, overrides=[f"faults={faults}"])), 1_000)
+    until(app.run, 1_200_000)
+    rows = re.findall(r"^...(v\d.*?) +\S+(.)$", picture(app), re.MULTILINE)
+    assert rows[:2] == [("v1..v6", DOWN), ("v7, v8, v9, v10", "‖")]

@@ -114,7 +114,7 @@ def test_fault_keys_act_on_the_selected_party(key: str, state: str) -> None:
 def test_crash_of_a_city_is_saved_with_the_same_digest_and_amounts(tmp_path: Path) -> None:
     app = karachi_down()
     assert label(screen(app, 80, 24), "MONEY") == (
-        "✗ 90.66 million PKR overdue; 13.63 billion PKR waiting"
+        "✓ safe, but 90.66 million PKR overdue; 13.63 billion PKR waiting"
     )
     assert_totals_match_the_whole_table(app)
     press(app, "f", "2")

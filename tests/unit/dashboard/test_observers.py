@@ -93,7 +93,7 @@ def test_observer_does_not_affect_the_quorum_margin() -> None:
     until(app.run, 950_000)
     text = screen(app, 80, 24)
     assert label(text, "QUORUM").startswith("4 of 4 validators take part; 3 needed. 2 more")
-    assert label(text, "OUT") == "joiner is down."
+    assert label(text, "HEALTHY").startswith("since the start: all 4 validators take part")
     assert table_row(text, "joiner") == ["observer, down"]
 
 
@@ -113,7 +113,7 @@ def test_crash_of_a_removed_validator_does_not_lower_the_margin() -> None:
     text = screen(app, 80, 24)
     assert label(text, "NOW").startswith("v1 leads view 0. Block 115 became final")
     assert label(text, "QUORUM").startswith("3 of 4 validators take part; 3 needed. One more")
-    assert label(text, "OUT") == "v0 and v3 are down."
+    assert label(text, "DEGRADED").endswith(": v3 is down. Service goes on.")
     assert table_row(text, "votes") == ["2 ✓", "3 ✓"]
     press(app, "c", "down", "c")
     until(app.run, 19_500_000)

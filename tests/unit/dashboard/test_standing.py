@@ -42,7 +42,8 @@ def test_both_views_and_the_summary_on_quitting_agree(hour, state, column) -> No
     app = at(TOO_SHORT + PAYMENT.format("23:00", 1), hour)
     for _ in range(2):
         shown = screen(app, 200, 60)
-        assert f"100.00 EUR {state};" in label(shown, "MONEY")
+        assert "100.00 EUR" in (line := label(shown, "EARLIER" if state == "late" else "MONEY"))
+        assert state in line
         assert f"1 {state} (100.00 EUR)" in shown
         assert "failed" not in shown
         assert "queued" not in shown or state == "late"
@@ -77,10 +78,10 @@ def test_finished_run_shows_the_states_of_its_summary(end, state) -> None:
     assert f"whole run: 1 {state} (100.00 EUR)" in shown
 
 
-@pytest.mark.parametrize("count", [1, 5, 14, 20])
+@pytest.mark.parametrize("count", [1, 5, 15, 20])
 def test_small_screen_lists_overdue_payments_before_larger_waiting_ones(count: int) -> None:
     steps = PAYMENT.format("16:31", 1) * (count - 1) + PAYMENT.format("17:10", 150) * 5
     shown = screen(at(TOO_SHORT + steps, 17.75), 80, 24)
-    assert shown.count("OVERDUE") == min(count, 14)
-    assert ("6 more overdue (6.00 EUR), 5 more waiting (750.00 EUR)" in shown) == (count == 20)
+    assert shown.count("OVERDUE") == min(count, 15)
+    assert ("5 more overdue (5.00 EUR), 5 more waiting (750.00 EUR)" in shown) == (count == 20)
     assert "▸" in shown

@@ -13,6 +13,7 @@ from tests.unit.dashboard.frame_audit import Audit
 from tests.unit.dashboard.support import (
     TEXT,
     finish,
+    first_line,
     in_view,
     label,
     live,
@@ -50,7 +51,7 @@ def test_table_shows_who_signed_which_version_of_an_equivocating_leader() -> Non
         "Block 2 has waited 1.77 s for v1 to catch up and execute it."
     )
     assert label(text, "ATTACK") == "v0 sent conflicting proposals to different validators."
-    assert label(text, "OUT") == ""
+    assert "v0 is Byzantine" in first_line(text)
     assert table_row(text, "v0") == ["Byzantine", "sent A B", "A B", "A B", "view 1", "0"]
     assert table_row(text, "v3") == ["got B", "B", "-", "-", "1"]
     # The leader's own prepare doesn't count.
@@ -136,7 +137,7 @@ def test_fork_shows_its_branches_and_disputed_balances_at_80_columns() -> None:
     text = screen(app, 80, 24)
     assert fork
     assert fork.differences
-    assert "honest nodes hold two different ledgers" in label(text, "FORK")
+    assert "honest nodes hold two different ledgers" in label(text, "FORKED")
     for branch in fork.branches:
         (holder,) = branch.validators
         assert f"─ branch {branch.name}, up to block {branch.height}: held by {holder}\n" in text

@@ -42,10 +42,8 @@ def value(market: Market, items: Iterable[Item]) -> str:
 
 
 def harm(market: Market) -> str:
-    """The value that is overdue, has failed, waits or was late; empty if there is none."""
+    """The value that is overdue, has failed or waits; empty if there is none."""
     states: list[State] = ["overdue", "failed", "held"]
-    if market.is_late:
-        states.append("late")
     amounts = {state: wording.in_assets(market.money, market.standing[state]) for state in states}
     return "; ".join(f"{amount} {LABELS[state]}" for state, amount in amounts.items() if amount)
 

@@ -14,12 +14,15 @@ from chainsim.report.wording.network.faults import EVENTS, by_deed
 from chainsim.report.wording.network.targets import Targets
 from chainsim.report.wording.outcome.recovery import Recovery, interruptions
 from chainsim.report.wording.story.opening import outage_length
+from chainsim.results.judging.tolerance import voters_of
 from chainsim.results.values.highlights import Move
-from chainsim.results.values.service.periods import LONG_OUTAGE_US
+from chainsim.results.values.service.periods import BRIEF_US, LONG_OUTAGE_US
+from chainsim.results.values.service.voters import Exclusion
 from chainsim.results.values.summary import FaultLine, RunSummary
 from chainsim.support.text.names import fit_names
 from chainsim.support.text.prose import first_few, single_spaced, times
 from chainsim.support.text.quantities import long_duration, plural
+from chainsim.trace.inability import Inability
 from scenarios.schema import Scenario
 from scenarios.values.client_ids import party_of
 
@@ -96,6 +99,9 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
         when = _when(summary, periods)
         if any(_is_left_behind(summary, period) for period in periods):
             when += " or until a site switch"
+        if effects := _after_effects(summary, periods):
+            is_alone = all(effect.why is Inability.ALONE for effect in effects)
+            when += "; then waited alone for a new leader" if is_alone else "; then stopped voting"
         lanes.append(Lane(fit_names(nodes, NAME_CELLS), what, when, periods))
 
     def gravity(lane: Lane) -> tuple[bool, bool, int, bool, int]:
@@ -126,6 +132,18 @@ def _is_left_behind(summary: RunSummary, fault: FaultLine) -> bool:
     from_us, until_us = _span(summary, fault)
     nodes = set(fault.nodes).difference(fault.standbys or ())
     return any(move.node in nodes and from_us < move.at_us < until_us for move in _moves(summary))
+
+
+def _after_effects(summary: RunSummary, periods: Sequence[FaultLine]) -> list[Exclusion]:
+    """The times after a fault in which its validators ran, but did not vote."""
+    voters, effects = voters_of(summary), []
+    for period in periods:
+        for effect in voters.after_effects(period.nodes, period.from_us):
+            # In every change of the leader, the first validator to ask is alone for a moment.
+            since_us = max(effect.from_us, _span(summary, period)[1])
+            if (effect.until_us or _end_us(summary)) - since_us >= BRIEF_US:
+                effects.append(effect)
+    return effects
 
 
 def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
@@ -208,9 +226,11 @@ def _strip(summary: RunSummary, periods: Sequence[FaultLine], cells: int) -> lis
     """The state of each cell. However short a period is, it takes a cell; an absence is on top."""
     length_us = max(_end_us(summary), 1)
     states = ["serving" if periods else "blank"] * cells
-    for period in sorted(periods, key=lambda period: period.kind in ABSENCES):
-        from_us, until_us = _span(summary, period)
+    spans = [(*_span(summary, period), period.kind in ABSENCES) for period in periods]
+    for effect in _after_effects(summary, periods):
+        spans.append((effect.from_us, effect.until_us or length_us, True))
+    for from_us, until_us, is_absent in sorted(spans, key=lambda span: span[2]):
         last_us = min(max(from_us, until_us - 1), length_us - 1)
         for cell in range(from_us * cells // length_us, last_us * cells // length_us + 1):
-            states[cell] = "absent" if period.kind in ABSENCES else "impaired"
+            states[cell] = "absent" if is_absent else "impaired"
     return states

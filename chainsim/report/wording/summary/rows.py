@@ -28,10 +28,12 @@ from chainsim.report.wording.summary.check_tables import FAILS, MISSED
 from chainsim.report.wording.summary.lanes import clock_time
 from chainsim.report.wording.summary.table import Row, Topic
 from chainsim.results.judging.outcome import idle_faults, outcome_of, untested_faults
+from chainsim.results.judging.tolerance import voters_of
 from chainsim.results.values.acts import Act
 from chainsim.results.values.highlights import Highlights
 from chainsim.results.values.money.totals import COLUMN_OF, Breach
 from chainsim.results.values.service.periods import spans_of
+from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
 from chainsim.results.values.window import labelled
 from chainsim.results.wording.branches import scope
@@ -42,6 +44,7 @@ from chainsim.support.text.names import fit_names, shown_node
 from chainsim.support.text.prose import first_few, listed
 from chainsim.support.text.quantities import long_duration, long_rounded_us, plural, seconds
 from chainsim.support.text.scales import spoken
+from chainsim.trace.inability import Inability
 from consensus.protocol import known
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import LIMITS_BY_CODE
@@ -396,10 +399,14 @@ def _refused(summary: RunSummary) -> str:
 def _states(summary: RunSummary, nodes: Sequence[NodeLine]) -> Iterator[str]:
     """Names the nodes that did not end in good order, by their state."""
     states: dict[str, list[str]] = {}
+    voters = voters_of(summary)
+    absent = voters.out_at(NEVER_US) | dict.fromkeys(voters.alone, Inability.ALONE)
     for node in nodes:
         # A fork's drawing has the sides.
         is_behind = node.lag(summary.nodes) > 0 and not side(summary, node)
         state = "down" if not node.up else "behind" if is_behind else ""
+        if node.up and absent.get(node.id, Inability.DOWN) is not Inability.DOWN:
+            state = absent[node.id].words
         if node.up and summary.is_muted(node):
             state = "no longer voting"
         state = "unknown" if node.untraced else node.standing or state

@@ -38,7 +38,9 @@ def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]
     if origin.state == "no-quorum":
         yield Row("no quorum", which + _shortage(summary, origin, scenario))
     elif origin.state == "stalled":
-        yield Row("stalled", which + (cut_off_by(outage) or origin.cause))
+        # Older releases recorded only the text of a cause.
+        cause = origin.reason.worded("; ", is_over=outage.is_over) or origin.cause
+        yield Row("stalled", which + (cut_off_by(outage) or cause))
     waits = [outage.doubled for outage in outages if outage.doubled]
     if doubled := max(waits, key=lambda period: period.length_us, default=None):
         timeout = long_duration(doubled.reason.timeout_us)

@@ -116,10 +116,10 @@ def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
 
 
 def _is_tested(line: FaultLine, requests: Requests) -> bool:
-    """Whether a period of a fault met a request or an outage."""
+    """Whether a period of a fault met a request or an outage, or left a validator not voting."""
     if not line.began:
         return False
-    if issubclass(traits_of(line.kind), _OF_REQUESTS):
+    if issubclass(traits_of(line.kind), _OF_REQUESTS) or _has_after_effect(line, requests):
         return True
     history = requests.history
     until_us = max(part.until_us or NEVER_US for part in until_restarts(line, history))
@@ -131,6 +131,18 @@ def _is_tested(line: FaultLine, requests: Requests) -> bool:
     hits_client = any(node in requests.downtime or node in requests.absences for node in line.nodes)
     load = requests.awaited if hits_client else requests.under_way
     return any(spans.within(line.from_us, until_us) for spans in (load, requests.outages))
+
+
+def _has_after_effect(line: FaultLine, requests: Requests) -> bool:
+    """Whether a fault was the last to hit a validator before that stopped voting by itself."""
+    voters = requests.service.voters
+    if not voters:
+        return False
+    for effect in voters.after_effects(line.nodes, line.from_us):
+        own = (other for other in requests.history.faults if effect.node in other.nodes)
+        if not any(line.from_us < other.from_us <= effect.from_us for other in own):
+            return True
+    return False
 
 
 def _refusers(line: FaultLine, requests: Requests) -> tuple[str, ...]:

@@ -308,6 +308,7 @@ class ServiceTracker:
         if not (self._availability.follow(record) or is_late_boot):
             return
         self.absences.update(record.at_us, self._trigger)
+        self._voters.update_views(record.at_us)
         now = self.voting
         barriers = bool(now.working), self.absences.blocks_all, now.links.dropped
         if barriers != self._barriers:

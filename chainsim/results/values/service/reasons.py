@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Final, Literal
 
 import msgspec
@@ -19,29 +20,37 @@ Kind = Literal[
     "unrecorded", "recorded", "doubled-timeout",
 ]  # fmt: skip
 TEMPLATES: Final[dict[Kind, str]] = {
-    "links-cut": "links between validators are cut",
-    "leader-abandoned": "validators give up on {nodes}",
+    "links-cut": "links between validators [are|were] cut",
+    "leader-abandoned": "validators [give|gave] up on {nodes}",
     "term-lost": "{nodes} lost its term",
     "first-election": "first election",
-    "recovering": "requests are sent again and validators catch up",
-    "rounds-apart": "validators wait for their round timers to bring them into one round",
-    "next-round": "validators wait for the next round, as lost messages are not sent again",
-    "doubled-timeout": "validators wait for a time-out that has doubled to {timeout}",
-    "reconnecting": "connections recover after a fault",
-    "clients-cut-off": "all clients are cut off from validators that they need",
-    "messages-lost": "no {subject} message reaches a quorum",
+    "recovering": "requests [are|were] sent again and validators [catch|caught] up",
+    "rounds-apart": (
+        "validators [wait|waited] for their round timers to bring them into one round"
+    ),
+    "next-round": (
+        "validators [wait|waited] for the next round, as lost messages [are|were] not sent again"
+    ),
+    "doubled-timeout": (
+        "validators [wait|waited] for a time-out that [has|had] doubled to {timeout}"
+    ),
+    "reconnecting": "connections [recover|recovered] after a fault",
+    "clients-cut-off": "all clients [are|were] cut off from validators that they [need|needed]",
+    "messages-lost": "no {subject} message [reaches|reached] a quorum",
     "day-not-opened": "the business day {subject} was not opened",
-    "empty-blocks": "only empty blocks are decided",
-    "queue-stuck": "the {subject} of {nodes} is saturated",
-    "unexplained": "a quorum is up, but no request becomes final",
-    "unanswered": "no request becomes final",
+    "empty-blocks": "only empty blocks [are|were] decided",
+    "queue-stuck": "the {subject} of {nodes} [is|was] saturated",
+    "unexplained": "a quorum [is|was] up, but no request [becomes|became] final",
+    "unanswered": "no request [becomes|became] final",
     "queue-full": "the {subject} of {nodes}",
-    "blocks-full": "blocks are full (consensus.{subject})",
-    "windows-full": "clients' windows are full (genesis.policies.request_window)",
+    "blocks-full": "blocks [are|were] full (consensus.{subject})",
+    "windows-full": "clients' windows [are|were] full (genesis.policies.request_window)",
     "untraced": "no trace of {nodes}",
     "unrecorded": "no trace of a request of {subject}",
 }
-"""The wording of each kind. The other kinds have none beyond their ``states`` and ``elections``."""
+"""The wording of each kind, with verbs as ``[present|past]``. The other kinds have none beyond
+their ``states`` and ``elections``."""
+_VERB: Final = re.compile(r"\[(\w+)\|(\w+)\]")
 _RECORDED: Final[dict[str, Kind]] = {
     "first election": "first-election",
     "requests are sent again and validators catch up": "recovering",
@@ -79,14 +88,16 @@ class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
     def __str__(self) -> str:
         return self.worded("; ")
 
-    def worded(self, separator: str) -> str:
+    def worded(self, separator: str, *, is_over: bool = False) -> str:
+        """The reason as clauses, in the past tense if it ``is_over``."""
+        one, several = ("was", "were") if is_over else ("is", "are")
         timeout = long_duration(self.timeout_us)
         groups: dict[str, list[str]] = {}
         for node, state in zip(self.nodes, self.states, strict=False):
             groups.setdefault(state, []).append(node)
-        parts = [f"{names(ids)} {'are' if ids[1:] else 'is'} {how}" for how, ids in groups.items()]
+        parts = [f"{names(ids)} {several if ids[1:] else one} {how}" for how, ids in groups.items()]
         if self.kind != "links-cut" or Inability.CUT_OFF.words not in groups:
-            template = TEMPLATES.get(self.kind, "")
+            template = _VERB.sub(r"\2" if is_over else r"\1", TEMPLATES.get(self.kind, ""))
             nodes = names(self.nodes)
             parts.append(template.format(nodes=nodes, subject=self.subject, timeout=timeout))
         text = separator.join(filter(None, parts))
@@ -98,7 +109,7 @@ class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
             text += " because" if self.elections else " while"
             text += f" fsyncs outlast the time-out of {seconds(self.outlasted_us)}"
         if self.timeout_us and self.kind != "doubled-timeout":
-            text += f", and the time-out has doubled to {timeout}"
+            text += f", and the time-out {'had' if is_over else 'has'} doubled to {timeout}"
         if self.cap:
             text += f", which {self.cap.rpartition('.')[2]} would cap"
         return text

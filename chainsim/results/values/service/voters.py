@@ -14,7 +14,12 @@ from chainsim.trace.inability import Inability
 from consensus.types import NodeId
 
 if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping
+
     from chainsim.trace.voting import Voting
+
+AFTER_EFFECTS: Final = (Inability.ALONE, Inability.MUTED, Inability.DISPUTING, Inability.HALTED)
+"""The states in which a running validator stays when the fault that led to them is over."""
 
 
 class ValidatorSet(msgspec.Struct, frozen=True):
@@ -49,14 +54,31 @@ class Voters(msgspec.Struct, frozen=True):
     its view. They don't vote, but aren't excluded: a view change would bring them back."""
     muted: tuple[NodeId, ...] = ()
     """The nodes that a noticed miscalculation bars from voting at the end, running or not."""
+    lone_waits: tuple[Exclusion, ...] = ()
+    """The periods in which members waited alone for a new leader; empty up to release 0.16.0."""
+
+    @property
+    def absences(self) -> tuple[Exclusion, ...]:
+        """All periods in which a member took no part in deciding blocks."""
+        return *self.lone_waits, *self.exclusions
+
+    def absent_at(self, at_us: int) -> dict[NodeId, Exclusion]:
+        """The state of each member that takes no part at a time, in proposer order."""
+        absent = {each.node: each for each in self.absences if each.covers(at_us)}
+        return {node: absent[node] for node in self.set_at(at_us).members if node in absent}
+
+    def after_effects(self, nodes: Collection[NodeId], from_us: int) -> list[Exclusion]:
+        """The periods of ``AFTER_EFFECTS`` that began for any of ``nodes`` from a time on."""
+        own = (each for each in self.absences if each.node in nodes)
+        return [each for each in own if each.why in AFTER_EFFECTS and each.from_us >= from_us]
 
     def set_at(self, at_us: int) -> ValidatorSet:
         return next(each for each in reversed(self.sets) if each.from_us <= at_us)
 
     def out_at(self, at_us: int) -> dict[NodeId, Inability]:
-        """The members that can't vote at a time, in proposer order."""
-        out = {each.node: each.why for each in self.exclusions if each.covers(at_us)}
-        return {node: out[node] for node in self.set_at(at_us).members if node in out}
+        """The members that can't vote at a time, not even under a new leader."""
+        absent = self.absent_at(at_us)
+        return {node: each.why for node, each in absent.items() if each.why is not Inability.ALONE}
 
     def spare_at(self, at_us: int) -> int:
         """The number of voters beyond a quorum; negative without a quorum."""
@@ -64,21 +86,14 @@ class Voters(msgspec.Struct, frozen=True):
         return len(validators.members) - len(self.out_at(at_us)) - validators.quorum
 
 
-class VoterLog:
-    """Builds the record from the successive states of ``voting``."""
+class _ExclusionLog:
+    """Turns the successive states of validators into periods."""
 
-    def __init__(self, voting: Voting) -> None:
-        self._voting: Final = voting
-        self._sets: Final[list[ValidatorSet]] = []
+    def __init__(self) -> None:
         self._changes: Final[dict[NodeId, list[tuple[int, Inability | None]]]] = {}
         """For each validator, the times at which its inability changed, with the new one."""
-        self.update(0)
 
-    def update(self, at_us: int) -> None:
-        committee, out = self._voting.committee, self._voting.excluded()
-        if not self._sets or self._sets[-1].members != committee.ids:
-            limits = committee.quorum, committee.max_byzantine
-            self._sets.append(ValidatorSet(at_us, committee.ids, *limits))
+    def update(self, at_us: int, out: Mapping[NodeId, Inability]) -> None:
         for node in {*self._changes, *out}:
             changes = self._changes.setdefault(node, [])
             if changes and changes[-1][0] == at_us:
@@ -87,13 +102,40 @@ class VoterLog:
             if out.get(node) is not before:
                 changes.append((at_us, out.get(node)))
 
-    def read(self) -> Voters:
+    def read(self) -> tuple[Exclusion, ...]:
         exclusions = []
         for node, changes in self._changes.items():
             ends_us = [*(at_us for at_us, _ in changes[1:]), None]
             for (from_us, why), until_us in zip(changes, ends_us, strict=False):
                 if why:
                     exclusions.append(Exclusion(node, why, from_us, until_us))
-        exclusions.sort(key=lambda exclusion: (exclusion.from_us, exclusion.node))
-        voting = self._voting
-        return Voters(tuple(self._sets), tuple(exclusions), voting.alone(), voting.muted())
+        return tuple(sorted(exclusions, key=lambda exclusion: (exclusion.from_us, exclusion.node)))
+
+
+class VoterLog:
+    """Builds the record from the successive states of ``voting``."""
+
+    def __init__(self, voting: Voting) -> None:
+        self._voting: Final = voting
+        self._sets: Final[list[ValidatorSet]] = []
+        self._excluded: Final = _ExclusionLog()
+        self._alone: Final = _ExclusionLog()
+        self.update(0)
+
+    def update(self, at_us: int) -> None:
+        """Notes a change of the members, their processes or their links."""
+        committee = self._voting.committee
+        if not self._sets or self._sets[-1].members != committee.ids:
+            limits = committee.quorum, committee.max_byzantine
+            self._sets.append(ValidatorSet(at_us, committee.ids, *limits))
+        self._excluded.update(at_us, self._voting.excluded())
+
+    def update_views(self, at_us: int) -> None:
+        """Notes who waits alone, which also changes when a validator leaves or enters a view."""
+        self._alone.update(at_us, dict.fromkeys(self._voting.alone(), Inability.ALONE))
+
+    def read(self) -> Voters:
+        voting, exclusions = self._voting, self._excluded.read()
+        return Voters(
+            tuple(self._sets), exclusions, voting.alone(), voting.muted(), self._alone.read()
+        )
