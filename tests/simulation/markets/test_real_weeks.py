@@ -193,4 +193,4 @@ def test_a_variant_of_a_released_scenario_gets_schema_3_only_if_it_says_so(state
 
 def test_a_load_until_a_mistyped_year_is_refused_without_visiting_its_days():
     with pytest.raises(ScenarioErrors, match="expected a time up to the year"):
-        week(TRANSFERS, "duration=3027-03-15T00:00:00", "workload[1].stop=3027-03-15T00:00:00")
+        week(TRANSFERS, "duration=2527-03-15T00:00:00", "workload[1].stop=2527-03-15T00:00:00")
