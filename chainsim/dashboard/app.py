@@ -21,12 +21,13 @@ from chainsim.dashboard.model.prompt import PASTE, Prompt
 from chainsim.dashboard.model.scene import Statement
 from chainsim.dashboard.panels.footer import MARKET_LACKS, REAL_LACKS
 from chainsim.dashboard.playback import breakpoints
+from scenarios.syntax.typed_line import split_line
 
 IMMEDIATE_KEYS: Final = ("q", "space", "escape")
 """Keys that are handled during a seek instead of being queued."""
 LOG_STEP: Final = 10
 PAGE_STEPS: Final = {"up": -1, "page-up": -1, "down": 1, "page-down": 1}
-"""Key -> page step in the help, in menus and in an opened block."""
+"""Key -> page step in the help, in menus, in an opened block and in a page of ``show``."""
 WORDS_FOR_KEYS: Final = {"help": "?", "undo": "u", "save": "w", "w": "w", "quit": "q", "q": "q"}
 BLOCK_STEPS: Final = {"[": -1, "left": -1, "]": 1, "right": 1}
 
@@ -82,7 +83,7 @@ class App(Controls):
         if self._prompt is not None:
             if not self._prompt.press(key):
                 self._prompt = None
-        elif self._overlay in ("menu", "help", "block") and key in PAGE_STEPS:
+        elif self._overlay in ("menu", "help", "block", "page") and key in PAGE_STEPS:
             self._page += PAGE_STEPS[key]
         elif self._overlay == "block" and key in BLOCK_STEPS:
             self._open_neighbour(BLOCK_STEPS[key])
@@ -162,6 +163,9 @@ class App(Controls):
             self._handle(WORDS_FOR_KEYS[first.lower()])
             if self._overlay == "help":
                 self._page = -1  # the commands
+        elif command_syntax.command_named(first.partition(" ")[0]) == "show":
+            self.show(split_line(first, is_complete=False)[1:])
+            self._commands.append(first)
         elif first:
             was_over = self.run.over
             self.say(commands.execute(self.run, first, self.scene().primary))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
 
@@ -20,6 +21,8 @@ from chainsim.runs.stored_tables import (
     service_rows,
     settlement_rows,
 )
+from chainsim.support.text.moments import clock_of
+from nodes.block import Block
 from nodes.ledger.execution import Ledger
 from nodes.validator import Validator
 from scenarios.market.genesis_merge import merged
@@ -40,24 +43,38 @@ def write_database(
     if simulation is None:
         write_empty_chain(path, meta)
         return
+    simulation.measurement.checkpoints.add_final_votes(simulation.context.node_of)
+    _write_blocks(path, simulation, result.chain, meta)
+    _write_derived_tables(path, scenario, result)
+
+
+def write_present(path: Path, simulation: Simulation) -> None:
+    """Writes the blocks and requests that a run has so far, without changing the run."""
+    measurement = simulation.measurement
+    _write_blocks(path, simulation, measurement.forks.tree.chain, {})
+    tables = measurement.tables(simulation.world.now_us)
+    write_table(path, "requests", request_rows(tables, clock_of(simulation.scenario).stamp))
+
+
+def _write_blocks(
+    path: Path, simulation: Simulation, chain: Sequence[Block], meta: Mapping[str, str]
+) -> None:
     origin = describe_chain(
         simulation.genesis,
-        scenario.consensus.protocol,
+        simulation.scenario.consensus.protocol,
         simulation.context.protocol,
         simulation.keys.scheme,
         is_seeded=simulation.FOLLOWS_PLAN,  # only a deployment has keys of its own, and no plan
     )
     checkpoints = simulation.measurement.checkpoints
-    checkpoints.add_final_votes(simulation.context.node_of)
-    blocks = ((block, checkpoints.of(block)) for block in result.chain)
-    ledger = partial(_final_ledger, simulation, result)
+    blocks = ((block, checkpoints.of(block)) for block in chain)
+    ledger = partial(_final_ledger, simulation, chain)
     write_chain(path, origin, blocks, simulation.context.opening, meta, ledger)
-    _write_derived_tables(path, scenario, result)
 
 
-def _final_ledger(simulation: Simulation, result: RunResult) -> Ledger | None:
+def _final_ledger(simulation: Simulation, chain: Sequence[Block]) -> Ledger | None:
     """A ledger with the last block's state; None if all that had it are down or are processes."""
-    root = result.chain[-1].header.state_root
+    root = chain[-1].header.state_root
     for node in map(simulation.context.node_of, sorted(simulation.context.honest)):
         if isinstance(node, Validator) and node.ledger.state_root == root:
             return node.ledger

@@ -47,7 +47,7 @@ def test_the_dashboard_shows_the_panels_that_fit_each_terminal_size(tmp_path: Pa
     answers = ("OVER", "RESULT", "NOW", "QUORUM", "MONEY", "✓ safe", "more failure")
     always = (*answers, "─ Block ", "─ Events")
     with start(tmp_path, "--speed", "max", size=(120, 40)) as person:
-        person.sees(*always, "─ Service stopped", "┌crash v0", "─ Network")
+        person.sees(*always, "─ Service stopped", "┌v0 down", "─ Network")
         person.press("\t\t")
         person.sees(*always, "─ Network", "─ Money", unless=("─ Service stopped",))
         person.resize(80, 24)

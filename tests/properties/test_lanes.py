@@ -169,10 +169,10 @@ class Oracle:
         return finals, waits_us
 
 
-def assert_bars(rows: list[str], values: list[Any], outages: list[bool]) -> None:
+def assert_bars(rows: list[str], values: list[Any], outages: list[bool], least: int = 1) -> None:
     for column, (value, is_outage) in enumerate(zip(values, outages, strict=True)):
         *upper, lowest = (row[column] for row in rows)
-        eighths = ceil(Fraction(value * 8 * len(rows), max(1, *values)))
+        eighths = ceil(Fraction(value * 8 * len(rows), max(least, *values)))
         assert (lowest == "✗") == is_outage
         assert is_outage or " ▁▂▃▄▅▆▇█".index(lowest) == min(8, eighths)
         assert sum(map(" ▁▂▃▄▅▆▇█".index, upper)) == max(0, eighths - 8)
@@ -251,4 +251,4 @@ def assert_cells(scenario: Scenario, tmp_path: Path) -> None:
             for from_us, until_us in pairwise(edges_us)
         ]
         assert_bars(texts[-6:-3], finals, is_out)
-        assert_bars(texts[-3:], waits_us, [False] * len(is_out))
+        assert_bars(texts[-3:], waits_us, [False] * len(is_out), 5_000_000)

@@ -50,15 +50,15 @@ class Screen(NamedTuple):
 
 def text_lines(screen: Screen, width: int, remedy: str) -> Iterator[tuple[str, Style]]:
     """Yields lines of at most ``width`` cells. ``remedy`` says how to see the omitted rows."""
-    for line in _wrapped(screen.title, width):
+    for line in wrapped_cells(screen.title, width):
         yield line, "bold"
     for section in screen.sections:
         yield "", ""
-        for line in _wrapped(section.title, width):
+        for line in wrapped_cells(section.title, width):
             yield line, "bold"
         yield from _table(section, width)
         if section.omitted:
-            for line in _wrapped(f"{section.omitted:,} more are not shown; {remedy}.", width):
+            for line in wrapped_cells(f"{section.omitted:,} more are not shown; {remedy}.", width):
                 yield line, "dim"
 
 
@@ -69,7 +69,7 @@ def _table(section: Section, width: int) -> Iterator[tuple[str, Style]]:
     widths = column_widths((row for row in rows if len(row) > 1), cell_len)
     right = {index for index, name in enumerate(section.columns) if name.startswith(">")}
     for number, row in enumerate(rows):
-        lines = _row(row, widths, right, width) if len(row) > 1 else _wrapped(row[0], width)
+        lines = _row(row, widths, right, width) if len(row) > 1 else wrapped_cells(row[0], width)
         for line in lines:
             yield line.rstrip(), "dim" if section.columns and number == 0 else ""
 
@@ -85,14 +85,14 @@ def _row(cells: list[str], widths: list[int], right: set[int], width: int) -> li
     if widths[-1] <= room:
         return [head + padded[-1]]
     if room >= MIN_TEXT_WIDTH:
-        first, *rest = _wrapped(cells[-1], room) or [""]
+        first, *rest = wrapped_cells(cells[-1], room) or [""]
         return [head + first, *(" " * cell_len(head) + line for line in rest)]
-    lines = [head] if room >= -len(GAP) else _wrapped(" | ".join(cells[:-1]), width)
+    lines = [head] if room >= -len(GAP) else wrapped_cells(" | ".join(cells[:-1]), width)
     indent = 3 * GAP
-    return lines + [indent + line for line in _wrapped(cells[-1], width - len(indent))]
+    return lines + [indent + line for line in wrapped_cells(cells[-1], width - len(indent))]
 
 
-def _wrapped(text: str, width: int) -> list[str]:
+def wrapped_cells(text: str, width: int) -> list[str]:
     """Breaks text at spaces. Unlike ``textwrap``, it counts a wide character as two."""
     lines: list[str] = []
     for word in one_line(text).split():

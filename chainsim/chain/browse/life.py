@@ -105,7 +105,9 @@ class Lives:
                 fields["held"] = held.get(request, "")
             events += self._at_client(request, records)
             events += self._view_changes(records)
-            if not source.trace.is_file():
+            if source.present:
+                notes += ("Faults, retries and view changes are shown only after the run.",)
+            elif not source.trace.is_file():
                 notes += ("The run has no trace, so retries and view changes are not shown.",)
         elif entry.hash:
             notes += ("No client's record says when it was sent or became final.",)

@@ -8,7 +8,7 @@ from datetime import datetime
 from functools import cached_property
 from pathlib import Path
 from threading import RLock
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -22,6 +22,7 @@ from chainsim.chain.origin import Origin, read_origin
 from chainsim.chain.schema import NO_LEDGER
 from chainsim.chain.state import LedgerState, NoState, read_state
 from chainsim.results.storage import run_folder
+from chainsim.results.values.fork import Fork
 from chainsim.results.values.summary import RunSummary
 from chainsim.results.wording.branches import headline, scope_with_holders
 from chainsim.support.text.amounts import Units, unit_of
@@ -46,6 +47,14 @@ _HORIZON_US: Final = 100 * 365 * CLOCK_DAY_US
 """A later time, which a sender may state as a deadline, gets no date."""
 
 
+class Present(NamedTuple):
+    """What an unfinished run knows in place of a summary."""
+
+    at_us: int
+    clock: Clock
+    fork: Fork | None
+
+
 class Source:
     """A run's or a validator's chain. Read its properties only within ``reading``."""
 
@@ -59,6 +68,7 @@ class Source:
         summary: RunSummary | None = None,
         began_us: int | None = None,
         damage: Sequence[str] = (),
+        present: Present | None = None,
     ) -> None:
         """``path`` is the database, and ``old_genesis`` is called if that has no genesis. For a
         deployment, ``began_us`` is the block time 0 in microseconds since 1970, and ``damage``
@@ -66,6 +76,7 @@ class Source:
         self._damage: Final = damage
         self.name: Final = name
         self.summary: Final = summary
+        self.present: Final = present
         self.trace: Final = path.with_name(run_folder.TRACE)
         self.is_collected: Final = path.with_name(run_folder.GENESIS).is_file()
         """Whether it is a deployment's run, whose trace counts from another start than blocks."""
@@ -140,6 +151,8 @@ class Source:
     @property
     def end_us(self) -> int:
         """The latest block time up to which the chain is known."""
+        if self.present:
+            return self.present.at_us
         if self.summary and not self.is_collected:
             return self.summary.virtual_time_us
         return self._last_block_us
@@ -164,13 +177,14 @@ class Source:
     def notes(self) -> tuple[str, ...]:
         """The limits that apply to everything in this chain."""
         notes, summary = [], self.summary
-        if summary is None and self._began_us is None:
+        run = summary or self.present
+        if run is None and self._began_us is None:
             notes.append(f"without a readable {run_folder.SUMMARY}, forks and faults are unknown")
         elif summary and summary.schedule:
             notes.append(f"there are no blocks, because {NO_LEDGER}")
-        elif summary and summary.fork:
-            where = scope_with_holders(summary.fork)
-            notes.append(f"{headline(summary.fork)}. This shows it {where}")
+        elif run and run.fork:
+            where = scope_with_holders(run.fork)
+            notes.append(f"{headline(run.fork)}. This shows it {where}")
         elif summary and summary.has_unrecorded_fork:
             notes.append("the ledger forked, and this run did not record which branch it stored")
         if self.missing_blocks:
@@ -304,5 +318,6 @@ class Source:
 
     @cached_property
     def _days(self) -> Days:
-        planned = self.summary.clock if self.summary and not self.is_collected else Clock()
+        run = self.summary or self.present
+        planned = run.clock if run and not self.is_collected else Clock()
         return Days(self.database, self.genesis, planned)

@@ -79,6 +79,8 @@ def words_after(run: LiveRun, text: str) -> list[str]:
         missing = [key for key in required if key not in typed]
         offered = missing or [key for key in keys if key not in typed]
         return [f"{word} " for word in assets + offered]
+    if kind == "show":
+        return [*values["ASSET"], *values["PARTY"], *values["ACCOUNT"], "parties", "assets"]
     if kind == "heal":
         return values["FAULT"] + values["NODE"]
     if last == "behaviour":
@@ -99,7 +101,7 @@ def examples(run: LiveRun, text: str) -> list[str]:
     kind, *_ = _last_command(text) or [""]
     if not (form := _form(kind)):
         useful = [name for name in ("pay", "partition", "crash") if name in samples]
-        return [*(f"{name} {samples[name]}" for name in useful), "heal"]
+        return [*(f"{name} {samples[name]}" for name in useful), "heal", "show parties"]
     lines = [form, f"{kind} {samples[kind]}"] if kind in samples else [form]
     values = {
         name: capped(dict.fromkeys(known), MAX_LISTED)
@@ -137,6 +139,8 @@ def _form(kind: str) -> str:
             elif key in ("node", "from", "to"):
                 parts.append(f"[{key}=NODE]")
         return " ".join((*parts, "[at=TIME] [FIELD=VALUE ...]"))
+    if kind == "show":
+        return "show [ASSET, PARTY, a block's height, or a list: parties, assets] [--all]"
     return "heal [FAULT or NODE]" if kind == "heal" else ""
 
 

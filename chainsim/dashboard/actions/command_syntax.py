@@ -22,7 +22,7 @@ _GROUPS: Final = {
     "business": BUSINESS,
     "governance": GOVERNANCE,
     "faults": [kind for kind in FAULTS if kind not in VERB_OF],
-    "other": ("heal", "undo", "save", "help", "quit"),
+    "other": ("show", "heal", "undo", "save", "help", "quit"),
 }
 COMMANDS: Final = tuple(chain(*_GROUPS.values()))
 COMMAND_LIST: Final = tuple(by_group(_GROUPS))

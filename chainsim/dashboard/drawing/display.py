@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import cache, partial
 from typing import Final
 
 from msgspec.structs import replace
@@ -20,8 +21,9 @@ from chainsim.dashboard.model.probe import take_probe
 from chainsim.dashboard.model.programme import RegisterReader
 from chainsim.dashboard.model.prompt import Prompt
 from chainsim.dashboard.model.scene import Scene, Statement, properties, statements
+from chainsim.dashboard.panels.chain import page_rows
 from chainsim.dashboard.panels.detail import detail
-from chainsim.dashboard.panels.footer import footer, help_rows, menu_rows
+from chainsim.dashboard.panels.footer import footer, help_rows, menu_rows, paged
 from chainsim.dashboard.panels.headline import header, status
 from chainsim.dashboard.panels.rows import Row, cells, row, span
 from chainsim.dashboard.playback.pacing import show_speed
@@ -66,6 +68,8 @@ class Display:
         """Whether the latest frame had a block's waterfall or votes."""
         self._opened: BlockRow | None = None
         """The block of the overlay, which stays while the run goes on."""
+        self._shown: tuple[str, Callable[[int], list[list[Row]]]] | None = None
+        """The title of the page that ``show`` has opened, and its rows for a width."""
         self._overlay = ""
         self._page = 0
         """Page of the overlay, taken modulo its page count."""
@@ -82,7 +86,9 @@ class Display:
         behind a validator's details and an opened block."""
         if self.run.REAL or self.run.goal is not None:
             return False
-        is_reading = self._overlay in ("help", "menu") or (self._overlay and self.player.auto)
+        is_reading = self._overlay in ("help", "menu", "page") or (
+            self._overlay and self.player.auto
+        )
         return bool(is_reading or self._prompt)
 
     def say(self, text: str) -> None:
@@ -145,6 +151,16 @@ class Display:
             self.toggle("block")
         else:
             self.say("no typed verb has a block yet")
+
+    def show(self, words: list[str]) -> None:
+        """Opens a page of ``chainsim show`` for the present state. Raises ``Refused``."""
+        # Its modules would slow down the start of every dashboard.
+        from chainsim.dashboard.actions.browsing import page_of
+
+        page = page_of(self.run, self._collector.fork(self.run, is_idle=True), words)
+        title = f"As of {self.run.model.info.clock.at(self.run.now_us)} (Escape goes back)"
+        self._shown = title, cache(partial(page_rows, page))
+        self._overlay, self._page = "page", 0
 
     def _open_neighbour(self, step: int) -> None:
         """Opens the next (1) or previous (-1) of the recent blocks."""
@@ -223,6 +239,9 @@ class Display:
             rows = detail(self.run.simulation.world, scene.info, self._node(), width, height)
         elif panel == "block" and self._opened is not None:
             rows = self._panels.opened(scene, self._opened, width, height, self._page)
+        elif panel == "page" and self._shown is not None:
+            title, rows_for = self._shown
+            rows = paged(title, rows_for(width), width, height, self._page)
         elif panel == "menu":
             rows = menu_rows(self._menu, shown_node(self._node()), width, height, self._page)
         else:
@@ -246,6 +265,7 @@ class Display:
         fork = self._collector.fork(run, is_idle=is_idle)
         return Scene(
             info=run.model.info,
+            scenario=run.scenario,
             model=run.model,
             lanes=run.lanes,
             probe=probe,

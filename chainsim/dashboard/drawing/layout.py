@@ -29,6 +29,8 @@ MIN_TABLE_ROWS: Final = 14
 """The height that the table of votes may take even if that is over half of the screen."""
 TALL: Final = 30
 """From this many rows for panels on, the blocks stand in the wider of two columns."""
+MORE_LABEL_ROWS: Final = 2
+"""The rows for further labels of faults, or for the rest of a long one."""
 MIN_LANE_ROWS: Final = 6
 """The rows that the picture wants for its lanes and the labels of faults on a low screen."""
 MIN_LOG_ROWS: Final = 3
@@ -89,7 +91,8 @@ def _picture(scene: Scene, width: int, rows: int) -> list[Row]:
     # Lanes that are joined say little, so the panels below give way first.
     wanted = FRAME_ROWS + min(MIN_LANE_ROWS, len(scene.info.nodes) + bool(scene.info.faults))
     height = max(height, min(wanted, rows - 1))
-    return picture(scene, width, height) if height >= FRAME_ROWS + 2 else []
+    more = max(0, min(MORE_LABEL_ROWS, rows - height - 2))  # a title and one row stay below
+    return picture(scene, width, height, more) if height >= FRAME_ROWS + 2 else []
 
 
 def _panels(width: int, lines: range, scene: Scene) -> list[Place]:
@@ -208,7 +211,7 @@ def _programme(scene: Scene, width: int, rows: int) -> list[PanelSize]:
 def _market(scene: Scene, width: int, rows: int) -> list[PanelSize]:
     """The panels of the market view. The list of what is due grows while items wait."""
     # Overdue items displace all else but the selected party, on which the keys act.
-    needed = max(3, min(1 + overdue_height(scene, width, rows), rows - 2))
+    needed = max(3, min(1 + overdue_height(scene, width, rows), rows - 3))
     wanted = max(needed + 2, rows // 3) if scene.market.held else max(needed, rows // 5)
     activity = [("activity", GROWS, 4)] if rows - needed >= 4 + 2 else []
     return [

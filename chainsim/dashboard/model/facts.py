@@ -11,6 +11,7 @@ from rich.cells import cell_len
 from chainsim.report.wording.names import unique_roles
 from chainsim.runs.build import Simulation
 from chainsim.support.text.amounts import scenario_units
+from chainsim.support.text.foreign import one_line
 from chainsim.support.text.moments import Clock, clock_of
 from chainsim.support.text.names import shown_node
 from consensus.declaration import Declaration
@@ -129,7 +130,8 @@ def run_info(simulation: Simulation, given: int) -> RunInfo:
     # Panels translate whole rows, so a term that is also an id must stay as it is.
     ids = {*(node.id for node in nodes), *context.clients.values()}
     words = {term: own for term, own in context.protocol.words.items() if term not in ids}
-    names = distinct_names({node.id: node.name for node in nodes if node.name})
+    labels = {node.id: one_line(node.name) for node in nodes if node.name}
+    names = distinct_names(labels)
     parties = merged(scenario).parties
     return RunInfo(
         scenario=scenario.name,
@@ -144,8 +146,8 @@ def run_info(simulation: Simulation, given: int) -> RunInfo:
         party_names=obscured_names(parties),
         parties={
             **unique_roles({party.id: party.role for party in parties}),
-            **distinct_names({party.id: party.name for party in parties if party.name}),
-            **{node.id: node.name for node in nodes if node.name},
+            **distinct_names({it.id: one_line(it.name) for it in parties if it.name}),
+            **labels,
         },
         has_series=bool(scenario_units(scenario).series),
         names={id_: name for id_, name in names.items() if cell_len(name) <= MAX_NAME_CELLS},

@@ -38,7 +38,7 @@ from chainsim.results.wording.branches import Name
 from chainsim.trace.inability import Inability
 from consensus.lazy import lazy
 from consensus.types import Committee, NodeId, Sequence, View
-from scenarios.schema import LONG_RUN_US
+from scenarios.schema import LONG_RUN_US, Scenario
 
 MIN_AXIS_US: Final = 30_000_000
 MIN_LANES_US: Final = 20_000_000
@@ -77,6 +77,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The run state and UI state needed to draw one frame."""
 
     info: RunInfo
+    scenario: Scenario
+    """The scenario with the faults that the user has added."""
     model: ViewModel
     lanes: LaneLog
     probe: Probe

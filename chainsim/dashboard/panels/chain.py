@@ -6,6 +6,7 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len
 
+from chainsim.chain.browse.layout import Screen, text_lines
 from chainsim.dashboard.model.facts import BlockRow
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.footer import item_rows, paged
@@ -110,6 +111,12 @@ def opened_block(scene: Scene, block: BlockRow, width: int, height: int, page: i
         parts += [[()], *_receipts(content, scene.model.subjects, width)]
     title = f"Block {block.height} ([ ] other blocks, Escape goes back)"
     return paged(title, parts, width, height, page)
+
+
+def page_rows(page: Screen, width: int) -> list[list[Row]]:
+    """The lines of a page of ``chainsim show``, each as a part for ``paged``."""
+    lines = text_lines(page, width - 1, "--all shows them")
+    return [[row(span(f" {line}", style))] for line, style in lines]
 
 
 def _receipts(block: Block, subjects: Subjects, width: int) -> list[list[Row]]:

@@ -4,39 +4,42 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import defaultdict
-from typing import Final
 
 from rich.cells import cell_len
 
 from chainsim.dashboard.model.facts import PlannedFault
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.panels.rows import Row, cells, row, span
+from chainsim.dashboard.panels.rows import Row, row, span, wrapped
 from chainsim.dashboard.panels.time_axis import TimeAxis
+from chainsim.dashboard.sentences.fault_phrases import fault_phrase
 from chainsim.report.wording.network.faults import EVENTS
 from chainsim.results.figures.highlights.fault_lines import until_restarts
 from chainsim.results.values.nodes import FaultLine
 from chainsim.results.values.spans import NEVER_US
-from chainsim.support.text.names import fit_names, shown_node
-
-NAME_CELLS: Final = 24
 
 Label = tuple[int, str, str]
-"""The time at which a label points, its text and its style."""
+"""The time at which a label starts, its text and its style."""
+Line = dict[range, tuple[str, str]]
+"""The text and the style of the labels in one row, by their columns."""
 
 
 def fault_rows(scene: Scene, axis: TimeAxis, height: int) -> tuple[list[Row], int]:
     """Packs the labels into at most ``height`` rows; also returns how many found no room."""
     starts_us = axis.starts_us()
-    lines: list[dict[range, tuple[str, str]]] = [{} for _ in range(height)]
+    labels = _labels(scene, starts_us[0])
+    lines: list[Line] = [{} for _ in range(height)]
     hidden = 0
-    for at_us, words, style in _labels(scene, starts_us[0]):
-        column, text = _placed(words, max(0, bisect_right(starts_us, at_us) - 1), axis.columns)
-        place = range(column, column + cell_len(text) + 1)
-        for line in lines:
-            if all(place.stop <= other.start or other.stop <= place.start for other in line):
-                line[place] = text, style
-                break
+    for number, (at_us, words, style) in enumerate(labels, 1):
+        column = max(0, bisect_right(starts_us, at_us) - 1)
+        if style == "dim" and column + cell_len(words) >= axis.columns:
+            # A planned time may lie beyond the axis, so the label doesn't point at it.
+            column, texts = max(0, axis.columns - cell_len(words)), [words]
         else:
+            # A label is continued below only in rows that the later labels can't need.
+            spare = lines.count({}) - (len(labels) - number)
+            first, *rest = wrapped(words, axis.columns - column - 1, max(1, spare))
+            texts = [f"┌{first}", *(f"│{text}" for text in rest)]
+        if not _place(lines, column, texts, style):
             hidden += 1
     rows = []
     for line in filter(None, lines):
@@ -48,15 +51,16 @@ def fault_rows(scene: Scene, axis: TimeAxis, height: int) -> tuple[list[Row], in
     return rows, hidden
 
 
-def _placed(words: str, column: int, columns: int) -> tuple[int, str]:
-    """The first column and the text of a label that points at ``column`` with one of its ends."""
-    length = cell_len(words)
-    if column + length < columns:
-        return column, f"┌{words}"
-    if length <= column:
-        return column - length, f"{words}┐"
-    # The label has its times, so it can do without pointing at them.
-    return max(0, columns - length), cells(words, min(length, columns))
+def _place(lines: list[Line], column: int, texts: list[str], style: str) -> bool:
+    """Puts a label's ``texts`` into the first rows that have room; False if there are none."""
+    place = range(column, column + max(map(cell_len, texts)) + 1)
+    for top in range(len(lines) - len(texts) + 1):
+        own = lines[top : top + len(texts)]
+        if all(place.stop <= it.start or it.stop <= place.start for line in own for it in line):
+            for line, text in zip(own, texts, strict=True):
+                line[place] = text, style
+            return True
+    return False
 
 
 def _labels(scene: Scene, from_us: int) -> list[Label]:
@@ -78,7 +82,7 @@ def _labels(scene: Scene, from_us: int) -> list[Label]:
             elif max(line.until_us or 0 for line in own) >= from_us:
                 ended.append(label)
         elif scene.mode != "OVER":
-            text = f"planned: {fault.kind} {fault.what}".rstrip()
+            text = f"planned: {fault_phrase(scene, index, ())}"
             if fault.from_us is not None:
                 text += f" at {_time(scene, fault.from_us)}"
             planned.append((NEVER_US if fault.from_us is None else fault.from_us, text, "dim"))
@@ -87,15 +91,13 @@ def _labels(scene: Scene, from_us: int) -> list[Label]:
 
 def _begun(scene: Scene, fault: PlannedFault, periods: list[FaultLine]) -> str:
     """Names a fault that has begun, with the nodes that it has hit and its times."""
-    nodes = dict.fromkeys(node for line in periods for node in line.nodes)
-    who = fit_names([shown_node(scene.info.name(node)) for node in nodes], NAME_CELLS)
-    if fault.kind == "partition":
-        who = cells(fault.what, NAME_CELLS).rstrip()
-    text = f"{fault.behaviour or fault.kind} {who}".rstrip()
+    text = fault_phrase(scene, periods[0].index, periods)
     first_us = periods[0].from_us
     last_us = max(NEVER_US if line.until_us is None else line.until_us for line in periods)
-    if all(line.no_effect for line in periods):
-        return f"{text} did nothing"
+    # A change that is proposed takes effect later, and the trace says so only at the run's end.
+    is_known = scene.mode == "OVER" or fault.kind not in EVENTS
+    if is_known and all(line.no_effect for line in periods):
+        return f"{text}: no effect"
     if fault.kind in EVENTS or first_us == last_us:
         return f"{text} at {_time(scene, first_us)}"
     if last_us == NEVER_US:

@@ -50,6 +50,8 @@ BARS: Final = " ▁▂▃▄▅▆▇█"
 FRAME_ROWS: Final = 5
 """The rows of the title, the lowest charts, the axis and the legend."""
 MAX_CHART_ROWS: Final = 3
+MIN_WAIT_SCALE_US: Final = 5_000_000
+"""The shortest wait that fills the chart, so that ordinary waits don't look like an outage."""
 MAX_FAULT_ROWS: Final = 4
 MIN_LANES: Final = 7
 """The number of rows reserved for lanes before the labels of faults may use more than one row."""
@@ -69,16 +71,18 @@ def named_style(name: str) -> str:
     return NAMED_STYLES[ord(name) % len(NAMED_STYLES)]
 
 
-def picture(scene: Scene, width: int, height: int) -> list[Row]:
+def picture(scene: Scene, width: int, height: int, more: int = 0) -> list[Row]:
     """Draws the picture in at most ``height`` rows, which must exceed ``FRAME_ROWS`` by two. Spare
-    rows go to the lanes first, then to the labels of faults, and then to the charts."""
+    rows go to the lanes first, then to the labels of faults, and then to the charts. Only
+    labels may take ``more`` rows."""
     longest = max(cell_len(scene.info.name(node)) for node in scene.info.ids)
     label = max(LABEL_CELLS.start, min(longest + 4, LABEL_CELLS.stop, width * 3 // 10))
     axis = time_axis(scene, width - label)
     lanes = lanes_of(scene, axis)
     spare = height - FRAME_ROWS
-    max_fault_rows = min(MAX_FAULT_ROWS, max(1, spare - min(len(lanes), MIN_LANES)))
-    faults, hidden = fault_rows(scene, axis, max_fault_rows)
+    max_fault_rows = max(1, spare - min(len(lanes), MIN_LANES))
+    faults, hidden = fault_rows(scene, axis, min(MAX_FAULT_ROWS, max_fault_rows + more))
+    spare += max(0, len(faults) - max_fault_rows)
     groups = _groups(scene, lanes, spare - len(faults))
     spare -= len(faults) + len(groups)
     chart_rows = min(MAX_CHART_ROWS, 1 + spare // 2, max(2, height // 8))
@@ -218,12 +222,12 @@ def _charts(scene: Scene, axis: TimeAxis, height: int) -> Iterator[tuple[str, li
     if height > 1:
         names = ["throughput", f"  max {rate}", ""], ["waiting time", f"  max {wait}", ""]
     yield from zip(names[0], throughput, strict=False)
-    yield from zip(names[1], _bars(waits_us, height, "warn"), strict=False)
+    yield from zip(names[1], _bars(waits_us, height, "warn", MIN_WAIT_SCALE_US), strict=False)
 
 
-def _bars(values: Sequence[int], height: int, style: str) -> list[list[Span]]:
+def _bars(values: Sequence[int], height: int, style: str, min_top: int = 1) -> list[list[Span]]:
     """The rows of a bar chart from the top down. Any value above zero has a bar."""
-    steps, top = len(BARS) - 1, max(1, *values)
+    steps, top = len(BARS) - 1, max(min_top, *values)
     lengths = [ceil(value * steps * height / top) for value in values]
     rows = []
     for level in reversed(range(height)):

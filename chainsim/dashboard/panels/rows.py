@@ -6,6 +6,7 @@ No information is conveyed by colour alone.
 
 from __future__ import annotations
 
+import re
 import textwrap
 from functools import lru_cache
 from io import StringIO
@@ -16,7 +17,8 @@ from rich.console import Console
 from rich.text import Text
 from rich.theme import Theme
 
-from chainsim.support.text.foreign import harmless
+from chainsim.chain.browse.layout import wrapped_cells
+from chainsim.support.text.foreign import one_line
 
 Span = tuple[str, str]
 Row = tuple[Span, ...]
@@ -47,8 +49,8 @@ THEME: Final = Theme(
 PLAIN: Final = str.maketrans(
     dict(
         zip(
-            "★▶◀‖■□⟳✗✓≠·▪•◷‼█░▒▓▁▂▃▄▅▆▇│─…↑↓▸┬├└≥━╳»╵┌┐",  # noqa: RUF001
-            "*><|#-@X+/.-o%!#:+*__--==#|-.^v>++`>=x>|,,",
+            "★▶◀‖■□⟳✗✓≠·▪•◷‼█░▒▓▁▂▃▄▅▆▇│─…↑↓▸┬├└≥━╳»╵┌",  # noqa: RUF001
+            "*><|#-@X+/.-o%!#:+*__--==#|-.^v>++`>=x>|,",
             strict=True,
         )
     )
@@ -68,6 +70,7 @@ def row(*spans: Span | str) -> Row:
 
 def cells(text: str, width: int) -> str:
     """Pads ``text``, or truncates it with …, to exactly ``width`` terminal cells."""
+    text = one_line(text)
     length = cell_len(text)
     if length > width:
         return set_cell_size(text, max(0, width - 1)) + "…" if width else ""
@@ -77,15 +80,23 @@ def cells(text: str, width: int) -> str:
 def heading(text: str, width: int) -> Row:
     """A horizontal rule of ``width`` cells that contains a title."""
     head = f"─ {text} "
-    return row(span(head, "title"), span("─" * max(0, width - len(head)), "rule"))
+    return row(span(head, "title"), span("─" * max(0, width - cell_len(head)), "rule"))
 
 
 def wrapped(text: str, width: int, max_lines: int) -> list[str]:
     """Wraps ``text`` into at most ``max_lines`` lines, truncating the last with … if necessary."""
-    lines = textwrap.wrap(text, max(1, width), break_on_hyphens=False)
+    if cell_len(text) == len(text):  # textwrap counts characters, but keeps runs of spaces
+        lines = textwrap.wrap(text, max(1, width), break_on_hyphens=False)
+    else:
+        lines = wrapped_cells(text, width)
     if len(lines) > max_lines > 0:
         lines[max_lines - 1] = cells(" ".join(lines[max_lines - 1 :]), width).rstrip()
     return lines[:max_lines]
+
+
+def _in_ascii(text: str) -> str:
+    """The text in ASCII, with a ``?`` for each cell of a foreign letter, to keep its width."""
+    return re.sub(r"[^ -~]+", lambda found: "?" * cell_len(found[0]), text.translate(PLAIN))
 
 
 class Painter:
@@ -111,11 +122,13 @@ class Painter:
 
     def _paint(self, one: Row, width: int) -> str:
         """A row as text with escape sequences, exactly ``width`` cells wide."""
-        texts = [(harmless(words), style) for words, style in one]
+        texts = [(one_line(words), style) for words, style in one]
+        if not self._unicode:
+            texts = [(_in_ascii(words), style) for words, style in texts]
         text = Text.assemble(*texts, no_wrap=True, end="")
         text.truncate(width, overflow="ellipsis" if text.cell_len > width else None, pad=True)
         if not self._unicode:
-            text.plain = text.plain.translate(PLAIN).encode("ascii", "replace").decode()
+            text.plain = text.plain.translate(PLAIN)  # the ellipsis
         with self._console.capture() as capture:
             self._console.print(text, end="", soft_wrap=True)
         return capture.get()

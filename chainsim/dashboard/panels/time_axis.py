@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from typing import Final, NamedTuple
 
 from chainsim.dashboard.model.facts import stamp
@@ -19,6 +20,8 @@ SCALES: Final = (
 """The times that a column may take, each with a number of columns that makes a round time."""
 AHEAD_COLUMNS: Final = 10
 """The columns to the right of the present, while a fault is still to come."""
+LABEL_COLUMNS: Final = 60
+"""The columns that are kept to the right of a fault's start for its label, up to half of all."""
 
 
 class TimeAxis(NamedTuple):
@@ -50,8 +53,15 @@ def time_axis(scene: Scene, columns: int) -> TimeAxis:
     from_us = max(0, scene.now_us - scene.shown_us)
     # A young run fills the axis from the left, instead of changing its scale all the time.
     young_us = scene.shown_us if scene.shown_us > scene.now_us else 0
+    # A fault has one label, at its first period.
+    starts_us = {it.index: it.from_us for it in reversed(scene.model.history.faults) if it.began}
+    latest_us = max(starts_us.values(), default=-1)
     for step_us, tick_columns in SCALES:
         edges_us = _edges_us(scene.now_us, step_us, past, idle)
+        if latest_us >= edges_us[0]:
+            since = len(edges_us) - bisect_right(edges_us, latest_us)
+            ahead = max(0, min(LABEL_COLUMNS, columns // 2) - since)
+            edges_us = edges_us[-(columns - ahead + 1) :]
         if edges_us[0] <= from_us and step_us * columns >= young_us:
             return TimeAxis(step_us, step_us * tick_columns, edges_us, columns)
     raise AssertionError("the coarsest scale covers thousands of years")

@@ -54,57 +54,20 @@ def party_names(summary: RunSummary, scenario: Scenario) -> dict[str, str]:
     return unique_roles(roles) | distinct_names({it.id: it.name for it in parties if it.name})
 
 
-class Names:
-    """Names a run's institutions and faults in the terms of its scenario."""
+class FaultNames:
+    """Names the institutions in the phrase for a fault. It needs no finished run."""
 
-    def __init__(self, summary: RunSummary, parties: Mapping[str, str] | None = None) -> None:
-        self._members: Final = {node.id for node in summary.nodes}
-        self._obscured: Final = summary.party_names
-        self._names: Final = {
-            **summary.party_names,
-            **unique_roles({node.id: node.role for node in summary.nodes}),
-            **(parties or {}),
-            **{node.id: node.name for node in (*summary.nodes, *summary.observers) if node.name},
-        }
+    def __init__(self, members: Iterable[str], names: Mapping[str, str]) -> None:
+        self._members: Final = set(members)
+        self._names: Final = names
 
     def party(self, id_: str) -> str:
         """An institution's full name, else its role if that is unique, else its id."""
         return self._names.get(id_, id_)
 
-    def account(self, id_: str) -> str:
-        """An account's id, with its holder's name if the id doesn't spell that."""
-        return labelled(id_, self._obscured)
-
     def of(self, nodes: Iterable[str]) -> str:
         """Lists the institutions of these nodes."""
         return listed(first_few(self.party(party_of(node)) for node in nodes)) or "a participant"
-
-    def in_cause(self, cause: Cause) -> Cause:
-        """A cause with names in place of its ids."""
-        if move := cause.move:
-            move = replace(move, subject=self.party(move.subject), to=self.party(move.to))
-            return replace(cause, move=move, delay=cause.delay and self.in_cause(cause.delay))
-        censor = cause.censor and self.party(cause.censor)
-        party, *others = map(self.party, cause.parties)
-        nodes = cause.entry_nodes and tuple((self.party(it), how) for it, how in cause.entry_nodes)
-        return replace(cause, party=party, others=tuple(others), censor=censor, entry_nodes=nodes)
-
-    def in_order(self, order: AuthorityOrder) -> AuthorityOrder:
-        """An order with the name of its authority in place of the id."""
-        return replace(order, authority=self.party(order.authority))
-
-    def cause(self, cause: Cause) -> str:
-        """Describes why a result differs from the run without faults."""
-        return wording.cause(self.in_cause(cause))
-
-    def causes(self, found: Iterable[Cause]) -> list[str]:
-        """Describes several causes; those that read alike are given once."""
-        return list(dict.fromkeys(map(self.cause, found)))
-
-    def remarks(self, auction: Auction) -> list[str]:
-        """Describes an auction's extension, and the bids that came too late."""
-        bids = tuple(replace(it, bidder=self.party(it.bidder)) for it in auction.late_bids or ())
-        return list(replace(auction, late_bids=bids).remarks())
 
     def are_validators(self, nodes: Iterable[str]) -> bool:
         return self._members.issuperset(nodes)
@@ -136,6 +99,51 @@ class Names:
         hit = fault.places or [*dict.fromkeys(map(party_of, fault.nodes))]
         who = listed(first_few(map(city_name if fault.places else target, hit))) or "a participant"
         return template.format(who=who, was="were" if hit[1:] else "was", kind=fault.kind)
+
+
+class Names(FaultNames):
+    """Names a run's institutions and faults in the terms of its scenario."""
+
+    def __init__(self, summary: RunSummary, parties: Mapping[str, str] | None = None) -> None:
+        names = {
+            **summary.party_names,
+            **unique_roles({node.id: node.role for node in summary.nodes}),
+            **(parties or {}),
+            **{node.id: node.name for node in (*summary.nodes, *summary.observers) if node.name},
+        }
+        super().__init__((node.id for node in summary.nodes), names)
+        self._obscured: Final = summary.party_names
+
+    def account(self, id_: str) -> str:
+        """An account's id, with its holder's name if the id doesn't spell that."""
+        return labelled(id_, self._obscured)
+
+    def in_cause(self, cause: Cause) -> Cause:
+        """A cause with names in place of its ids."""
+        if move := cause.move:
+            move = replace(move, subject=self.party(move.subject), to=self.party(move.to))
+            return replace(cause, move=move, delay=cause.delay and self.in_cause(cause.delay))
+        censor = cause.censor and self.party(cause.censor)
+        party, *others = map(self.party, cause.parties)
+        nodes = cause.entry_nodes and tuple((self.party(it), how) for it, how in cause.entry_nodes)
+        return replace(cause, party=party, others=tuple(others), censor=censor, entry_nodes=nodes)
+
+    def in_order(self, order: AuthorityOrder) -> AuthorityOrder:
+        """An order with the name of its authority in place of the id."""
+        return replace(order, authority=self.party(order.authority))
+
+    def cause(self, cause: Cause) -> str:
+        """Describes why a result differs from the run without faults."""
+        return wording.cause(self.in_cause(cause))
+
+    def causes(self, found: Iterable[Cause]) -> list[str]:
+        """Describes several causes; those that read alike are given once."""
+        return list(dict.fromkeys(map(self.cause, found)))
+
+    def remarks(self, auction: Auction) -> list[str]:
+        """Describes an auction's extension, and the bids that came too late."""
+        bids = tuple(replace(it, bidder=self.party(it.bidder)) for it in auction.late_bids or ())
+        return list(replace(auction, late_bids=bids).remarks())
 
 
 class Ids(Names):

@@ -59,7 +59,8 @@ def test_status_lines_match_the_simulation_state(name: str) -> None:
         down = {host.id for host in hosts if not host.up}
         cut = any(host.rules.get(other.instance) for host in hosts for other in hosts)
         assert {host.id for host in hosts if table_row(text, host.id)[0] == "down"} == down
-        assert ("cut off" in text) == (cut and len(down) < n)
+        states = re.sub("(┌|planned: ).*", "", text)  # labels tell of other times too
+        assert ("cut off" in states) == (cut and len(down) < n)
         if "no quorum without" not in health:
             assert named(health, "down") == down
         if down or cut:

@@ -323,7 +323,7 @@ def test_crash_key_crashes_a_restarted_validator_again() -> None:
 
 
 def test_label_of_a_crash_ends_with_the_restart_that_has_ended_it() -> None:
-    assert re.search(r"┌crash .*, \S+ to \S+", screen(revived(), 200, 60))
+    assert re.search(r"┌.* down, \S+ to \S+", screen(revived(), 200, 60))
 
 
 def test_help_command_lists_all_commands_on_the_page_that_it_opens() -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from rich.cells import cell_len
 
 from chainsim.dashboard.drawing.screen import BEGIN, END, Screen
 from chainsim.dashboard.drawing.terminal import KeyReader
@@ -123,3 +124,16 @@ def test_playback_speed_steps_up_to_max_and_down_again() -> None:
     pace.speed = 3
     pace.step(-1)
     assert show_speed(pace.speed) == "x0.002"
+
+
+@pytest.mark.parametrize("unicode", [True, False])
+@pytest.mark.parametrize("name", ["a\nb", "a\tb", "a\r\nb", "中国人民银行", "e\u0301e\u0301", "🏦"])
+def test_any_name_is_painted_on_one_line_and_in_its_own_cells(name: str, unicode: bool) -> None:
+    painted = Painter(color=None, unicode=unicode).paint(row(cells(name, 16), "|"), 20)
+    assert painted.isprintable()
+    assert unicode or painted.isascii()
+    assert cell_len(painted.partition("|")[0]) == 16
+
+
+def test_wide_letters_wrap_by_their_cells() -> None:
+    assert wrapped("中国人民 银行 中国", 10, 3) == ["中国人民", "银行 中国"]

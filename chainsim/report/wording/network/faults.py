@@ -9,7 +9,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.report.wording.business import noun_of
-from chainsim.report.wording.names import Names
+from chainsim.report.wording.names import FaultNames, Names
 from chainsim.report.wording.network.nodes import at_standbys
 from chainsim.results.values.summary import FaultLine, RunSummary
 from chainsim.support.text.prose import listed
@@ -60,9 +60,9 @@ def by_deed(
     """The periods of the faults that had an effect, by their ``targets`` and their phrase."""
     grouped: dict[tuple[tuple[str, ...], str], list[FaultLine]] = {}
     planned = _simultaneous(it for it in summary.faults if it.began and not it.no_effect)
-    done = [line for fault in planned for line in _as_done(fault)]
+    done = [line for fault in planned for line in as_done(fault)]
     for line in sorted(done, key=lambda line: line.from_us):
-        deed = _deed(line, names, scenario) + at_standbys(line)
+        deed = deed_of(line, names, scenario) + at_standbys(line)
         grouped.setdefault((targets(line), deed), []).append(line)
     return grouped
 
@@ -101,7 +101,7 @@ def _merged(lines: Sequence[FaultLine]) -> FaultLine:
     return replace(merged, deeds=deeds or UNSET, standbys=standbys or UNSET)
 
 
-def _as_done(line: FaultLine) -> Iterator[FaultLine]:
+def as_done(line: FaultLine) -> Iterator[FaultLine]:
     """Yield a Byzantine fault as its validators carried it out: a line for each ``Behaviour.DEED``
     that fits some of them, from their first act to their last. Other faults stay as they are."""
     if not line.deeds:
@@ -148,7 +148,7 @@ def _period(summary: RunSummary, line: FaultLine) -> str:
     )
 
 
-def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
+def deed_of(line: FaultLine, names: FaultNames, scenario: Scenario | None) -> str:
     """The phrase for a fault; the ``scenario`` adds settings that tell it from similar faults."""
     # Up to release 0.9.0, a run counted all altered messages of a fault together. That doesn't show
     # a conflict, or which members of a group acted, unless they act as one.
@@ -200,7 +200,7 @@ def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
     return names.fault(line, template, with_leader=True) + detail
 
 
-def _messages(fault: Mangle | Link | Clog, line: FaultLine, names: Names) -> str:
+def _messages(fault: Mangle | Link | Clog, line: FaultLine, names: FaultNames) -> str:
     words = []
     if isinstance(fault, Mangle) and fault.type:
         words.append(listed([type_.upper() for type_ in several(fault.type)]))

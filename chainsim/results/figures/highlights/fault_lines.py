@@ -42,7 +42,7 @@ def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]
         if fault.hits_both_sites:
             line = replace(line, standbys=nodes_with_standby(scenario, line.nodes))
         if isinstance(fault, Partition):
-            return replace(line, groups=_sides(fault, validators))
+            return replace(line, groups=sides_of(fault, validators))
         if isinstance(fault, ByzantineFault):
             if fault.traits.DEFENDS_MEMBERS and (refusers := _refusers(line, requests)):
                 line = replace(line, refusers=refusers, nothing="")
@@ -189,7 +189,7 @@ def _back_us(node: str, until_us: int, crash: Crash, history: History) -> int:
     return back_us if any(until_us <= at_us <= last_us for at_us in failed_us) else until_us
 
 
-def _sides(partition: Partition, validators: Iterable[str]) -> tuple[tuple[str, ...], ...]:
+def sides_of(partition: Partition, validators: Iterable[str]) -> tuple[tuple[str, ...], ...]:
     """A partition's groups, plus one group of the validators that it doesn't name.
 
     No group is added if it uses selectors such as ``primary``, which can't be resolved here.

@@ -1,0 +1,35 @@
+"""The command ``show``: a page of ``chainsim show`` for the present state of a live run."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from chainsim.chain.browse.layout import Screen
+from chainsim.chain.browse.reader import Chain
+from chainsim.chain.browse.search import NotFound
+from chainsim.chain.browse.source import Present, Source
+from chainsim.chain.browse.values import ROWS
+from chainsim.dashboard.model.live_run import LiveRun
+from chainsim.results.storage import run_folder
+from chainsim.results.values.fork import Fork
+from chainsim.runs.run_database import write_present
+from chainsim.support.exit_codes import Refused
+from scenarios.syntax.typed_line import unquoted
+
+
+def page_of(run: LiveRun, fork: Fork | None, words: list[str]) -> Screen:
+    """The page that the words after ``show`` name. Raises ``Refused`` with the nearest names."""
+    name = " ".join(unquoted(word) for word in words if word != "--all")
+    present = Present(run.now_us, run.model.info.clock, fork)
+    try:
+        # The pages read a database. It is written only now, so that a frame costs nothing more.
+        with TemporaryDirectory(prefix="chainsim-") as scratch:
+            path = Path(scratch, run_folder.CHAIN)
+            write_present(path, run.simulation)
+            source = Source(path, "this run", lambda: run.simulation.genesis, present=present)
+            return Chain(source).find(name).screen(None if "--all" in words else ROWS)
+    except NotFound as error:  # the prompt cuts a long message, but not its further lines
+        raise Refused(str(error).replace(". ", ".\n")) from None
+    except OSError as error:
+        raise Refused(f"can't write a temporary copy of the chain: {error}") from None

@@ -1,0 +1,47 @@
+"""Says what a fault does and to whom, in the phrases of the summary."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from chainsim.dashboard.model.scene import Scene
+from chainsim.report.wording.names import FaultNames
+from chainsim.report.wording.network.faults import as_done, deed_of
+from chainsim.results.figures.highlights.fault_lines import sides_of
+from chainsim.results.values.nodes import FaultLine
+from scenarios.faults.network import Partition
+
+
+class _LabelNames(FaultNames):
+    """Saves room, and leaves the tense to the label's times: ``Ministry down``."""
+
+    def fault(self, fault: FaultLine, template: str = "", *, with_leader: bool = False) -> str:
+        sides = sorted(fault.groups, key=len)
+        if sides[2:] or (sides[1:] and len(sides[0]) == len(sides[1])):  # no side is "the others"
+            return f"network split: {' | '.join(map(self.of, sides))}"
+        return super().fault(fault, template).replace(" was ", " ").replace(" were ", " ")
+
+
+def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine]) -> str:
+    """The phrase for all ``periods`` of a fault; a fault without any is still planned."""
+    info, fault = scene.info, scene.scenario.faults[index]
+    names = _LabelNames(info.ids, {"primary": "the leader", **info.parties})
+    targets = tuple(fault.selectors())
+    hit = tuple(dict.fromkeys(node for period in periods for node in period.nodes)) or targets
+    line = FaultLine(kind=fault.kind, nodes=hit, from_us=0, index=index, targets=targets)
+    if isinstance(fault, Partition):
+        line = replace(line, groups=sides_of(fault, info.committee.ids))
+    if behaviour := info.faults[index].behaviour:
+        deeds = [each for period in periods for each in period.deeds or ()]
+        if any(period.until_us is None for period in periods):  # the trace has them only later
+            deeds += scene.probe.deeds.get(index, ())
+        if not any(each.counts for each in deeds):
+            return names.fault(line, "{who} set to cheat") + f" ({behaviour})"
+        line = replace(line, behaviour=behaviour, deeds=tuple(deeds))
+    phrase = "; ".join(deed_of(done, names, scene.scenario) for done in as_done(line))
+    # A phrase such as "some connections kept failing" names nobody.
+    if "{who}" not in fault.PHRASE and targets and names.of(hit[:1]) not in phrase:
+        return f"{names.fault(line, '{who}')}: {phrase}"
+    return phrase
