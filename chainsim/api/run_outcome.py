@@ -99,7 +99,7 @@ class Run(Outcome):
     ) -> None:
         self.scenario: Final = scenario
         self.summary: Final = summary
-        """The fields of ``summary.json`` (docs/reference/run-folder.md)."""
+        """The fields of ``summary.json`` (docs/fields/run-folder.md)."""
         self.result: Final = result
         """The simulation's own result, with blocks and metrics; None for a stored run."""
         self.folder: Final = files.absolute() if summary.run_dir else None

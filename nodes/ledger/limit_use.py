@@ -59,7 +59,9 @@ class HolderLimit(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
     """One limit of a series with its use. ``A`` is the type in which an output gives amounts."""
 
     series: str
+    """The series' id."""
     name: LimitName
+    """The name of the limit, such as ``max_abroad``."""
     limit: Decimal
     """A percentage of the outstanding amount, a number of investors, or a number of days."""
     used: Decimal | None = None
@@ -70,8 +72,11 @@ class HolderLimit(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
     headroom: A | int | None = None
     """The further amount, in whole denominations, or number of investors that fits."""
     is_above: bool = False
+    """Whether the limit is exceeded."""
     reasons: tuple[ExcessReason, ...] = ()
-    """What has raised the excess since the limit was last kept; empty if that is unknown."""
+    """What has raised the excess since the limit was last kept: ``opening-balances``,
+    ``lowered-limit``, ``seizure``, ``buy-back``, ``redemption`` or ``incomplete-sale`` (allotments
+    that did not settle). Empty if that is unknown, as when a folder lacks the blocks."""
     investor: str | None = None
     """For ``max_share``: the largest investor."""
     unknown_country: A | None = None

@@ -11,8 +11,6 @@ import rich_click as click
 
 from chainsim.chain.schema import RUN_TABLES, SCHEMA, SIGNED_SCHEMA
 from chainsim.cli.group import COMMANDS, cli
-from chainsim.results.values import summary as run_summary
-from chainsim.trace import records
 from scenarios import loader
 from tests.cases import sized
 from tests.docs.generated import GENERATED
@@ -206,27 +204,9 @@ def test_the_assertions_in_the_guide_to_the_ledger_hold() -> None:
         exec(example.replace("bank-b#2", "bank-b#1"), {})
 
 
-@pytest.mark.parametrize(
-    ("heading", "names"),
-    [
-        ("## Fields of summary.json", run_summary.RunSummary.__struct_fields__),
-        (
-            "## Records of trace.jsonl.gz",
-            (
-                *(str(k.__struct_config__.tag) for k in (*records.MILESTONES, *records.NOTES)),
-                "message",
-            ),
-        ),
-        (
-            "## Tables of chain.sqlite",
-            (*re.findall(r"CREATE TABLE (\w+)", SCHEMA + SIGNED_SCHEMA), *RUN_TABLES),
-        ),
-    ],
-)
-def test_run_folder_page_lists_every_field_record_and_table(
-    heading: str, names: tuple[str, ...]
-) -> None:
-    assert sorted(rows("docs/reference/run-folder.md", heading)) == sorted(names)
+def test_outputs_page_lists_every_table_of_the_database() -> None:
+    names = (*re.findall(r"CREATE TABLE (\w+)", SCHEMA + SIGNED_SCHEMA), *RUN_TABLES)
+    assert sorted(rows("docs/reference/outputs.md", "## Tables of chain.sqlite")) == sorted(names)
 
 
 @pytest.mark.slow

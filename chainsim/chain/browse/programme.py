@@ -23,20 +23,26 @@ class Token(msgspec.Struct, frozen=True, kw_only=True):
     """A series in the programme. Amounts are exact, and percentages have two decimals."""
 
     id: str
+    """The series' id."""
     unit: str
     """The currency of its face value, or the unit of a commodity."""
     outstanding: Amount
+    """The face value or quantity issued and not redeemed, including any that the issuer holds."""
     cap_used: Amount | None
-    """Its value in USD at the rates and prices of its days of issue; None without a cap."""
+    """Its value in USD at the rates and prices of its days of issue, as the ledger counts it; None
+    without a cap."""
     cap_percent: Decimal | None
+    """``cap_used`` as a percentage of the cap."""
     holders: int
-    """The parties that own any of it, however many accounts they have."""
+    """The number of parties that own any of it, however many accounts they have."""
     abroad: Amount | None
     """The amount whose owners have another country than the issuer; None if the issuer has none."""
     abroad_percent: Decimal | None
+    """``abroad`` as a percentage of ``outstanding``."""
     unknown_country: Amount
     """The amount whose owners have no country. It doesn't count as held abroad."""
     trades: int
+    """The number of settled trades. Issues, buy-backs and plain transfers don't count."""
     turnover: tuple[Amount, ...]
     """The cash paid in its settled ``trades``, in each currency."""
     limits: tuple[HolderLimit[Amount], ...] = ()

@@ -37,28 +37,44 @@ class DealLine(msgspec.Struct, frozen=True, kw_only=True):
     and securities, differ only in ``counterparty``, ``account``, ``change`` and ``balance``."""
 
     id: str
-    """Names the deal, uniquely within the chain."""
+    """Names the deal, uniquely within the chain. A trade appears in the statements of both its
+    assets, so add up only ``change``."""
     kind: SettledKind
+    """``transfer``, ``payment`` (queued), ``trade``, ``allotment``, ``buy-back``, ``coupon``,
+    ``redemption``, ``claim`` (a coupon that a seller passes on), ``tax`` (for the account that
+    collects it), ``mint``, ``burn``, ``credit``, ``repayment``, ``seizure``, ``move`` (to another
+    custodian) or ``other``."""
     date: datetime.date | None
     """The ledger's business day; None if none is known to have been open."""
     height: int
+    """The height of the deal's block."""
     time_us: int
+    """The time of that block."""
     transaction: str
+    """The name of the transaction."""
     line: str
+    """The transaction in words."""
     counterparty: str | None
+    """The other party; credit has none."""
     asset: str
     """The asset of the deal: the security of a trade or a coupon, or the currency of a payment."""
     quantity: Amount | None
+    """How much of the asset changed hands; a coupon has no quantity."""
     price: Decimal | None
     """``cash`` for 100 of face value, or else for one unit."""
     cash: Amount | None
-    """The cash paid for the asset or as its income, with accrued interest and before ``tax``."""
+    """The cash paid for the asset or as its income, with accrued interest and before ``tax``. A
+    transfer has none."""
     tax: Amount | None
+    """The part of ``cash`` that was withheld."""
     reference: str
     """The sender's reference, or else the id of any payment, trade, sale or official order."""
     account: str
+    """The account of the statement."""
     change: Amount
+    """The change of its balance."""
     balance: Amount
+    """Its balance afterwards."""
 
 
 class Reservation(msgspec.Struct, frozen=True):

@@ -36,7 +36,7 @@ Outcome = Literal[
     "unordered",
     "unknown",
 ]
-"""The state of a transaction after the last block; docs/reference/browsing.md defines each."""
+"""The state of a transaction after the last block; docs/reference/outputs.md defines each."""
 
 
 class Shown(msgspec.Struct, frozen=True, dict=True, tag_field="kind", tag=str.lower):

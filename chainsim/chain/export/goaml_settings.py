@@ -25,29 +25,45 @@ class Codes(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tru
     """Values from the code lists that each financial intelligence unit defines for itself."""
 
     cash_report: Code = "CTR"
+    """The type of a report on cash."""
     suspicious_report: Code = "STR"
+    """The type of a report on a suspicious transaction."""
     cash_indicators: Annotated[tuple[Code, ...], msgspec.Meta(min_length=1)] = (UNKNOWN_CODE,)
+    """The indicators of a report on cash."""
     suspicious_indicators: Annotated[tuple[Code, ...], msgspec.Meta(min_length=1)] = (UNKNOWN_CODE,)
+    """The indicators of a report on a suspicious transaction."""
     submission: Code = "E"
+    """The way in which reports are submitted."""
     funds: Code = "CASH"
+    """The type of funds, for banknotes."""
     transaction_mode: Code = UNKNOWN_CODE
+    """The mode of a transaction."""
     account_type: Code = UNKNOWN_CODE
+    """The type of an account."""
     account_status: Code = "A"
+    """The status of an account."""
     signatory_role: Code = UNKNOWN_CODE
+    """The role of an account's signatory."""
     gender: Code = UNKNOWN_CODE
+    """A person's gender."""
     identification: Code = UNKNOWN_CODE
+    """The type of a person's identification."""
 
 
 class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The content of the file that ``export --settings`` names."""
 
     currency: str | None = None
-    """The currency to report on. Left out: the chain's home currency."""
+    """The currency to report on. Left out: the chain's home currency. Cash in other currencies
+    needs an export of its own."""
     threshold: Decimal | None = None
-    """The smallest reportable amount, in major units."""
+    """The smallest reportable amount, in major units. Left out: 2,000,000 for PKR, and 10,000 for
+    USD and EUR; other currencies require it."""
     firms: dict[str, Annotated[int, msgspec.Meta(ge=1, lt=2**31)]] = {}
-    """The number under which each reporting party is registered with the authority."""
+    """The number under which the authority registers each reporting party, as in ``firms.bank-a =
+    17``. Left out: its position in the list of parties."""
     codes: Codes = Codes()
+    """The values from the authority's code lists."""
 
     def threshold_in(self, currency: str) -> Decimal:
         """The threshold in major units. Raises ``Refused`` if there is no default for it."""

@@ -2,6 +2,8 @@
 
 The page's script only lays out and searches these screens, and words only the search's results.
 Each kind of screen is added in the order of its interest, until its share of the size is used.
+
+The explorer adds at most 1 MB to the report, and is not printed.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Draws the timeline of the short summary with characters."""
+"""Draws the timeline of the short summary with characters.
+
+Faults that don't fit into ``MAX_LINES`` share the lane ``others``.
+"""
 
 from __future__ import annotations
 

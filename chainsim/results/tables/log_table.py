@@ -31,28 +31,43 @@ class LogLine(msgspec.Struct, frozen=True):
     """One row of the ``log`` table. Amounts are minor units, times virtual microseconds."""
 
     workload: int
+    """The index of the workload that replays the log."""
     reference: str
+    """The row's reference in the log."""
     date: str
+    """The row's date in the log."""
     time: str
+    """The row's time in the log."""
     source: str
     """The payer's account, or the seller's securities account."""
     target: str
+    """The receiving account."""
     amount: int | None
+    """The cash."""
     currency: str
+    """The currency of ``amount``."""
     quantity: int | None
+    """The quantity of ``series``."""
     series: str
+    """The security or commodity, if the row has one."""
     outcome: str = "skipped"
-    """settled, refused, failed (expired or cancelled), waiting, or skipped."""
+    """``settled``, ``refused``, ``failed`` (expired or cancelled), ``waiting`` or ``skipped``."""
     reason: str = ""
+    """The reason for the outcome, such as the code of a refusal."""
     due_us: int | None = None
+    """The row's time in the log, at which it was to be sent."""
     settled_us: int | None = None
+    """When the row settled."""
     ledger_id: str = ""
-    """The id of a queued payment or trade."""
+    """The id of a queued payment or trade in receipts and ``obligations``. It equals ``reference``,
+    if that is unique and valid."""
     height: int | None = None
     """The block of the row's last transaction, or of the one that was refused."""
     position: int | None = None
+    """That transaction's position in the tables ``transactions`` and ``receipts``."""
     delay_us: int | None = None
-    """From the row's time to its settlement; for a later settlement date, from that day's start."""
+    """From the row's time to its settlement; for a later settlement date, from that day's start.
+    Empty unless the row settled."""
     delay_minutes: float | None = None
     """The same delay on the log's clock, where ``calendar.day`` is 24 hours."""
 

@@ -53,22 +53,32 @@ class CheckLine(msgspec.Struct, frozen=True, kw_only=True):
     """A check's verdict. Unless ``judged``, ``ok`` is vacuously true and ``detail`` says why."""
 
     name: str
+    """The name of the check."""
     kind: str
+    """The kind of its property, such as ``safety``."""
     ok: bool
+    """False if the check found a violation."""
     detail: str
+    """The verdict in words."""
     judged: bool = True
+    """False if the check had nothing to test."""
     categories: tuple[str, ...] = ()
     """The categories of the check's failures, such as ``no-quorum``."""
     applicable: bool = True
     """False if the property means nothing for the protocol; it is then not ``judged`` either."""
     findings: tuple[FindingLine, ...] = ()
-    """A bounded selection of the violations that prefers distinct ones."""
+    """Up to 10 violations, preferably distinct ones. Each has ``at_us``, ``node``, ``height``,
+    ``category``, ``text`` and ``stall``."""
     findings_omitted: int = 0
     """The number of violations that ``findings`` leaves out."""
     doubt: str = ""
-    """A warning that the run's closing line shows first, although the check passes."""
+    """A warning that makes the verdict ``!``, and that the closing line shows first, although the
+    check passes."""
     repair: str | msgspec.UnsetType = msgspec.UNSET
+    """A sentence that is present if ``agreement`` fails, but all honest validators end with the
+    same ledger."""
     reverted: bool | msgspec.UnsetType = msgspec.UNSET
+    """True if that final ledger dropped the block that was decided first."""
 
     @property
     def abstention(self) -> str:
@@ -119,14 +129,20 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     """One expectation of the scenario and whether it was met."""
 
     name: str
+    """The name of the expectation."""
     ok: bool
+    """False if the expectation fails the run."""
     wanted: str
+    """What was expected."""
     got: str
+    """What the run had."""
     applicable: bool = True
     """False if the run can't show what is expected; ``ok`` is then vacuously true."""
     subject: Subject | None = None
+    """Its key in ``[expect]``, ``step`` for a scripted step, or ``verb``."""
     readable: Shown | msgspec.UnsetType = msgspec.UNSET
-    """Set where it differs from ``wanted`` and ``got``, which are in a scenario's notation."""
+    """``wanted`` and ``got`` with separators and units, if that differs from a scenario's
+    notation."""
     covered: str = ""
     """What the expectation examined, and what it left out."""
     doubt: str | msgspec.UnsetType = msgspec.UNSET
@@ -134,18 +150,22 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     clause: str | msgspec.UnsetType = msgspec.UNSET
     """For a verb with an unexpected outcome: a sentence on it. Unset up to release 0.12.0."""
     root_cause: RootCause | msgspec.UnsetType = msgspec.UNSET
-    """For a verb or scripted step that unexpectedly did not succeed. Unset up to release 0.13.0."""
+    """For a verb or scripted step that unexpectedly did not succeed. Unset up to release 0.13.0. It
+    has a ``kind`` (``absent``, ``failed``, ``unfinished`` or ``move``), ``party``, ``step``,
+    ``type``, ``source`` and any ``move``."""
     step: StepResult | msgspec.UnsetType = msgspec.UNSET
     """The parts of ``clause``. Unset up to release 0.13.0."""
     missed: bool | msgspec.UnsetType = msgspec.UNSET
     """True if the expectation is not met, but doesn't fail the run, so that ``ok`` is true."""
     missed_keys: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
-    """For ``set_aside``: those that the run missed. Unset if they were not judged."""
+    """For the subject ``set_aside``: the expectations that the run missed. Unset if they were not
+    judged."""
     note: str | msgspec.UnsetType = msgspec.UNSET
     """For a limit on money that is met: the failures in other assets, which it doesn't cover."""
     remarks: tuple[Remark, ...] | msgspec.UnsetType = msgspec.UNSET
     """A verb's remarks, whose text is also in ``covered`` or ``got``. Unset if it has none, and up
-    to release 0.14.0."""
+    to release 0.14.0. Each has a ``text`` and a ``kind``: ``success``, or the warnings
+    ``old-account``, ``left-behind``, ``unfinished`` and ``caveat``."""
     untested: bool | msgspec.UnsetType = msgspec.UNSET
     """Set for a limit on outages that is met, if the run has faults and tested none of them."""
 
@@ -202,9 +222,17 @@ class FirstViolation(msgspec.Struct, frozen=True, kw_only=True):
     """The earliest violation of a run; ``meaning`` explains it in plain words."""
 
     check: str
+    """The name of the violated check."""
     at_us: int
+    """The time of the violation."""
     node: str
+    """The node at which it was found."""
     height: int
+    """The height at which it was found."""
     meaning: str
+    """What the violation means."""
     stall: Stall | None = None
+    """The diagnosis, if the violation is a stall; otherwise None."""
     claims: tuple[ClaimLine, ...] = ()
+    """Two contradicting claims, the earlier first, each with ``node``, ``at_us``, ``key`` and
+    ``value`` (as JSON text); otherwise empty."""

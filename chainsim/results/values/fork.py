@@ -20,6 +20,7 @@ class Branch(msgspec.Struct, frozen=True, kw_only=True):
     validators: tuple[str, ...]
     """The honest validators, and any full observers, whose last block is on this branch alone."""
     height: int
+    """The height of the branch's last block."""
     abandoned_by: tuple[str, ...]
     """Those that were on this branch, and have since lost or replaced its blocks."""
     behind: tuple[str, ...] = ()
@@ -54,14 +55,21 @@ class Differences(msgspec.Struct, frozen=True, kw_only=True):
     branches: tuple[str, ...]
     """The names of all branches or, while several are held, of those."""
     height: int
+    """The greatest height that all these branches reached."""
     balances: tuple[DisputedBalance, ...]
-    """The largest difference first; ``units`` formats the amounts."""
+    """The balances that differ, the largest difference first. Each has ``account``, ``asset``,
+    ``partition``, ``owner`` and ``amounts`` in minor units."""
     transactions: tuple[DisputedTransaction, ...]
+    """Each has ``party``, ``number``, ``type`` and ``codes``, with null where a branch lacks the
+    transaction. A transaction with the same code on all branches is listed only if its postings
+    differ."""
     later_transactions: tuple[int, ...]
     """The number of each branch's transactions above ``height``, which are not compared."""
     units: Units
+    """Each series' currency and each token's decimal places, with which amounts are formatted."""
     first_block: tuple[Contrast, ...] = ()
-    """What differs between the proposals at the split; empty if nothing does, or if unrecorded."""
+    """What differs between the proposals at the split: ``transactions``, ``order``, ``time`` or
+    ``proposer``. Empty if nothing does, or if unrecorded."""
     spent_twice: tuple[tuple[str, str, int], ...] = ()
     """(account, asset, minor units) by which all branches' payments together exceed its funds."""
 
@@ -77,8 +85,11 @@ class Fork(msgspec.Struct, frozen=True, kw_only=True):
     """Honest validators executed different blocks at ``height``, the second at ``at_us``."""
 
     height: int
+    """The first height with two blocks."""
     at_us: int
+    """When the second block was executed."""
     branches: tuple[Branch, ...]
+    """The conflicting chains."""
     on_no_branch: tuple[str, ...]
     """The honest validators whose blocks fit several branches, such as one that stopped early."""
     not_compared: tuple[str, ...]
@@ -90,14 +101,17 @@ class Fork(msgspec.Struct, frozen=True, kw_only=True):
     """None if the blocks don't show them: a snapshot stands for blocks that no honest validator
     executed, or equal receipts led to different states."""
     inquiry: Literal["done", "no-logs", "no-forensics", "diverged"]
-    """Whether culprits were sought. A run may keep no logs, or its protocol may have none. A fork
-    that the fault ``diverge`` explains has no culprits."""
+    """``done`` if chainsim searched for the culprits. Otherwise ``diverged`` (the fault ``diverge``
+    explains the fork, which has no culprits), ``no-logs`` (use ``chainsim forensics``) or
+    ``no-forensics`` (the protocol can't identify them)."""
     culprits: tuple[str, ...]
     """The validators that provably caused the fork, as ``chainsim forensics`` names them."""
     proofs: tuple[MisbehaviourLine, ...]
-    """The proofs against the culprits; they name no file unless the run was saved."""
+    """The proofs against the culprits, in the form of ``misbehaviour``; they name no file unless
+    the run was saved."""
     too_few_signers: Signers | msgspec.UnsetType = msgspec.UNSET
-    """Set only if divergences leave too few validators to make a further checkpoint stable."""
+    """Set only if divergences leave too few validators to make a further checkpoint stable.
+    ``able`` is their number, and ``needed`` the quorum."""
     unsafe_quorum: UnsafeQuorum | msgspec.UnsetType = msgspec.UNSET
     """Set only if ``consensus.quorum`` let too few validators decide the conflicting blocks."""
 

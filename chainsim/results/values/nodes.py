@@ -23,14 +23,24 @@ class NodeLine(msgspec.Struct, frozen=True, kw_only=True):
     """The final state of a validator, past or present, or of a full observer."""
 
     id: str
+    """The node's id."""
     role: str
+    """Its institution's role."""
     city: str
+    """The city in which it runs."""
     up: bool
+    """Whether it is running."""
     height: int
+    """The height of its last block."""
     view: int
+    """Its view."""
     active: bool = True
+    """False during a view change."""
     waits_for: str = ""
+    """What blocks it, as text."""
     terms: tuple[Term, ...] = ()
+    """Its terms as a validator, each with ``from_height`` and ``until_height`` (None if it
+    continues)."""
     untraced: bool | msgspec.UnsetType = msgspec.UNSET
     """True if no trace shows the node's final state; ``up`` is then false, and means nothing."""
     standing: str | msgspec.UnsetType = msgspec.UNSET
@@ -52,10 +62,15 @@ class WatcherLine(msgspec.Struct, frozen=True, kw_only=True):
     """Counts of the distinct proofs that a light observer verified up to ``height``."""
 
     id: str
+    """The observer's id."""
     height: int
+    """The greatest height that it verified."""
     receipts: int
+    """The number of verified receipts."""
     balances: int
+    """The number of verified balances."""
     committee_changes: int
+    """The changes of the validator set that it verified."""
     liars: tuple[str, ...] = ()
     """Validators that sent the observer an invalid answer."""
     skipped: int = 0
@@ -73,8 +88,11 @@ class Censored(msgspec.Struct, frozen=True):
     """The number of a party's requests of one transaction type that censors left out."""
 
     party: str
+    """The censored party."""
     type: str
+    """The type of transaction."""
     count: int
+    """The number of requests."""
     accepted: int | None = None
     """The number of these requests that the ledger accepted later; None up to release 0.7.0."""
     unexecuted: int | msgspec.UnsetType = msgspec.UNSET
@@ -98,14 +116,19 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     """One active period of a fault; ``until_us`` is None if it never ended."""
 
     kind: str
+    """The kind of fault."""
     nodes: tuple[str, ...]
+    """The nodes that it hit."""
     from_us: int
+    """When the period began."""
     until_us: int | None = None
+    """When the period ended."""
     index: int = 0
     """The index in the scenario's faults."""
     groups: tuple[tuple[str, ...], ...] = ()
     """The sides of a partition, as the scenario names them."""
     behaviour: str = ""
+    """The behaviour of a Byzantine fault."""
     touched: dict[str, int] = {}
     """Counts of the fault's effects, by kind."""
     nothing: str = ""
@@ -124,7 +147,9 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     """The one of ``nodes`` that was the leader when the fault began, if any."""
     deeds: tuple[Deeds, ...] | msgspec.UnsetType = msgspec.UNSET
     """The number and times of the acts of each validator that this fault made Byzantine. Unset for
-    other kinds of fault, and in runs stored by releases up to 0.9.0."""
+    other kinds of fault, and in runs stored by releases up to 0.9.0. Each entry has the ``node``,
+    whether it ``attacked``, ``counts`` by act, ``first_us``, ``last_us``, ``began_as_leader``,
+    ``has_led``, and the reason for ``no_attack``."""
     standbys: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The ``nodes`` whose standby site the fault hit too, because it has ``sites = "both"``."""
     refusers: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET

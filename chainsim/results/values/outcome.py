@@ -52,7 +52,12 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     """A run's verdict: its tone, its concerns and the properties that failed."""
 
     tone: Tone
+    """``good``, ``warning`` or ``bad``, for the summary's three closing marks."""
     concerns: tuple[Concern, ...] = ()
+    """What needs attention: ``diverged``, ``escaped``, ``unpaid``, ``failed``, ``late``,
+    ``overnight``, ``changed``, ``open``, ``missed-bids``, ``extended``, ``censored``, ``resisted``,
+    ``dropped``, ``outage``, ``short-outages``, ``unserved``, ``held``, ``unmet``, ``doubt``,
+    ``untested-order``, ``liveness-not-judged``, ``idle-faults``, ``stuck``."""
     violated: tuple[Failure, ...] = ()
     """The kinds of property that failed, expected or not. Safety includes money."""
     ignored: tuple[Failure, ...] = ()

@@ -64,6 +64,7 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     transactions_each: int
     """The number of transactions in one arrival: 1, except for trades."""
     offered_per_hour: int
+    """The offered rate."""
     length_us: int
     """The time for which the load was offered, without the hours in which it pauses."""
     results: int
@@ -72,8 +73,10 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     """An estimate, unless the network keeps up; None if too many arrivals are still open, or if
     there were fewer than two."""
     keeps_up: bool | None
-    """None if the load was too short to tell, or if a client is down with arrivals still open."""
+    """Whether the network keeps up. None if the load was too short to tell, or if a client is down
+    with arrivals still open."""
     open: int = 0
+    """The arrivals that have no result yet."""
     dropped: int = 0
     """The arrivals that their clients gave up."""
     refused: int = 0
@@ -89,7 +92,7 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     outage_us: int = 0
     """The time without service in that period, or before it in the same opening hours."""
     delay: Delay | None = None
-    """Set only if the network fell behind."""
+    """The main cause of delay; set only if the network fell behind."""
     bottleneck: Bottleneck | None = None
     """The bottleneck in ``metered_us``; None if it was not needed, or could not be measured."""
     needs_us: int | None = None

@@ -112,48 +112,89 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The summary of a finished or interrupted run, as stored in ``summary.json``."""
 
     scenario: str
+    """The scenario's name."""
     seed: int
+    """The seed of the run."""
     digest: str
+    """The SHA-256 hash of the trace."""
     ok: bool
+    """Whether the exit code is 0."""
     exit_code: int
+    """The exit code of the process."""
     virtual_time_us: int
+    """When the run ended."""
     wall_s: float
+    """The wall time in seconds. Only this and ``run_dir`` differ between equal runs."""
     height: int
+    """The height of the agreed chain."""
     views: dict[str, int]
+    """The view of each validator, by its ``id``."""
     view_changes: int
+    """The number of new views that at least one validator entered."""
     messages: Messages
+    """``sent``, ``delivered``, ``dropped`` (per receiver), and the sent messages ``by_type``; a
+    message that arrives twice is delivered twice."""
     transactions: Transactions
+    """The counts of transactions."""
     finality_us: Finality
+    """The figures ``finality_p50``, ``finality_p99``, ``finality_max`` and ``finality_mean`` as
+    ``p50``, ``p99``, ``max`` and ``mean``; None if unknown."""
     checks: tuple[CheckLine, ...]
+    """The verdict of each check."""
     expectations: tuple[ExpectationLine, ...]
+    """The result of each expectation."""
     misbehaviour: tuple[MisbehaviourLine, ...]
+    """For each proven case: ``node``, ``kind``, and the ``evidence`` file."""
     state_root: str
+    """The hash of the ledger's state after the last agreed block."""
     settlement: Settlement
+    """``dvp`` (counts of the steps of trades), the measures of the ``market``, ``auctions``,
+    ``obligations``, ``value_date``, and any ``queues`` and delays of a replayed ``log``."""
     run_dir: str
+    """The run folder; if its path is absolute, the file stores only the folder's name."""
     version: str
+    """The version of chainsim."""
     title: str = ""
+    """The scenario's title."""
     ended: Ending = "settled"
+    """``settled`` (no work left), ``duration``, ``interrupted`` or ``failed``."""
     nodes: tuple[NodeLine, ...] = ()
+    """Each node that was ever a validator."""
     faults: tuple[FaultLine, ...] = ()
+    """Each period of a fault."""
     first_violation: FirstViolation | None = None
+    """The earliest violation; None if all holds."""
     finality_stages_us: dict[str, int] = {}
-    """Medians of the steps of an ordered transaction, in their order."""
+    """The median of each component of finality, in their order."""
     watchers: tuple[WatcherLine, ...] = ()
+    """What each light observer verified."""
     beside: Baseline | None = None
-    """The comparison with a fault-free run, if ``expect.beside`` is set."""
+    """None unless the scenario has ``expect.beside``. Compares this run (``disturbed``) with the
+    same run without faults (``undisturbed``, with its ``digest``): ``offered``, ``submitted``,
+    ``final``, ``throughput_per_hour``, ``finality_us`` and ``view_changes``, for the transactions
+    of the workload. With assets, ``changes`` has what the faults changed."""
     settling_us: int = 0
-    """Time run past the duration, during which only safety, money and liveness are checked."""
+    """How long the run continued after ``duration``, so that open requests could finish. Only
+    safety, money and liveness are checked in that time."""
     load: Load = Load()
+    """The rates of requests, their waits, and the steady loads."""
     clients: tuple[ClientLine, ...] = ()
-    """Up to ``MAX_CLIENTS`` clients, the longest wait first."""
+    """The ten clients that waited longest: ``id``, requests ``offered`` and still ``open``, and the
+    longest wait, including the client's downtime (``longest_us``)."""
     format: int = FORMAT
     """The run folder's format version; a summary without one has format 1."""
     finality_over: tuple[str, ...] = ()
     """The fields of ``finality_us`` that are only lower bounds, because requests are open."""
     protocol: str = DEFAULT
+    """The consensus protocol, as the scenario names it."""
     world: WorldKind = "simulated"
+    """``simulated``, or ``processes`` of a real network."""
     resources: tuple[ResourceUse, ...] = ()
-    """The load on CPUs, links and disks, settling time included; empty for real processes."""
+    """For each ``node`` and ``resource`` (``cpu``, ``link``, ``disk``; ``downlink`` if it has a
+    limit): the busy share ``busy_ppm``, the longest queueing delay ``max_wait_us``, and the busy
+    time while saturated, ``saturated_us``. The lists ``busy_series_ppm`` and ``wait_series_us``
+    give the busy share and longest delay for each interval of ``window_us``. The time after
+    ``duration`` is included. Empty for real processes."""
     notes: tuple[str, ...] = ()
     """Facts that the checks add to the closing line, such as a long outage."""
     service: Service = Service()
@@ -163,30 +204,45 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     rules_version: int = 1
     """The version of the ledger's rules in the chain's genesis."""
     figures: dict[str, int] = {}
-    """Every known figure, by its name in ``scenarios.tables.metrics``; empty up to 0.3.0."""
+    """Every known figure, by its name; empty up to release 0.3.0."""
     at_least: tuple[str, ...] = ()
     """The figures that are only lower bounds."""
     observers: tuple[NodeLine, ...] = ()
-    """The full observers that were never validators."""
+    """Like ``nodes``, for the full observers that were never validators."""
     clock: Clock = Clock()
-    """The business days, from which outputs take dates and clock times."""
+    """The calendar: the ``first`` date, the day's length ``day_us``, the ``closed`` dates, the
+    ``weekend`` (0 is Monday), and the times at which business days open (``openings_us``)."""
+    # Outputs call ``outcome_of``, which handles older runs.
     outcome: Outcome | None = None
-    """The verdict, stored for programs. Outputs call ``outcome_of``, which handles older runs."""
+    """The verdict, stored for programs."""
     warnings: tuple[str, ...] = ()
-    """Warnings about the scenario's data files."""
+    """Doubts about the scenario's data files, or about the steps of its schedule."""
     has_assets: bool = True
-    """False if the ledger can hold no money or securities; outputs then don't mention them."""
+    """False if the ledger can hold no money or securities; outputs then don't mention them. Its
+    ``checks`` include none of the kind ``money``."""
+    # Outputs read ``money``, which handles older runs.
     settlements: Settlements | None = None
-    """The totals of the table of settlements. Outputs read ``money``, which handles older runs."""
+    """The totals of the table of settlements."""
     party_names: dict[str, str] = {}
     """By id, the names that a party's derived id doesn't spell, such as those in other scripts."""
     highlights: Highlights | None = None
-    """Further events for the run's story; None up to release 0.7.0."""
+    """The events from which the summary's text is written; None up to release 0.7.0. Among them are
+    ``receipts`` by type and code, ``acts`` (rulings, refusals, moves and lapses at a limit), the
+    limits on holders that the run ends above (``above_limits``), ``reconfigurations``,
+    ``withdrawn_admissions``, ``licence_changes``, the final ``custody`` of suspended and revoked
+    exchanges, its part ``stranded_by_faults``, what new custodians have ``taken_over``, site
+    switches (``moves``), ``unserved`` parties and ``divergences``. ``membership_votes`` has the
+    changes that Byzantine validators opposed or had to sign.
+    ``chainsim/results/values/highlights.py`` describes them all."""
     schedule: ScheduleRun | msgspec.UnsetType = msgspec.UNSET
-    """Only in a run of the protocol alone, which has no transactions or ledger."""
+    """Only in a run of the protocol alone, which has no transactions and stores no blocks.
+    ``steps`` counts the schedule's steps, ``skipped`` counts the impossible ones, and
+    ``first_skipped`` is the position of the first of these. ``byzantine`` lists the Byzantine
+    nodes. ``has_decided`` says whether every honest node decided a new index after the steps.
+    ``account`` lists what each node did."""
     fork: Fork | msgspec.UnsetType | None = msgspec.UNSET
     """None unless honest validators executed conflicting blocks; unset up to release 0.9.0, and in
-    a run of the protocol alone."""
+    a run of the protocol alone. In JSON, a fork is the first field."""
     code: dict[str, str] | msgspec.UnsetType = msgspec.UNSET
     """The fingerprint of each user's class; unset without any, and up to release 0.11.0."""
     hash_seed: int | msgspec.UnsetType = msgspec.UNSET
@@ -195,7 +251,9 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The forgeries that nodes rejected, by reason; unset if they were not counted: up to release
     0.11.0, with real processes, and under a user's protocol."""
     unsafe_quorum: UnsafeQuorum | msgspec.UnsetType = msgspec.UNSET
-    """Set only if ``consensus.quorum`` was too small for one of the run's validator sets."""
+    """Set only if ``consensus.quorum`` was too small for one of the run's validator sets. It has
+    the ``setting``, the number of ``validators``, the ``votes`` that decide, and the votes
+    ``needed`` for safety."""
 
     @property
     def has_unrecorded_fork(self) -> bool:

@@ -24,15 +24,20 @@ class Transactions(msgspec.Struct, frozen=True, kw_only=True):
     """Transaction counts: ``failed`` counts final refusals, ``by_code`` all final results."""
 
     submitted: int
+    """Requests that their clients sent."""
     final: int
+    """Requests whose clients have a result."""
     failed: int
+    """Final requests that the ledger refused."""
     by_code: dict[str, int]
+    """The number of final requests with each receipt code. ``REPEAT`` is a harmless duplicate."""
     offered: int = 0
     """Requests that were due by the end of the run, sent or not."""
     open: int = 0
     """Offered requests that still await a result."""
     without_result: dict[str, int] = {}
-    """Offered requests that will never get a result, by reason."""
+    """Offered requests that will never get a result, by the reason in the trace record
+    ``refused``."""
     executed_without_result: int | msgspec.UnsetType = msgspec.UNSET
     """The number of requests in ``without_result`` that were nevertheless executed."""
     held: int = 0
@@ -81,10 +86,15 @@ class Load(msgspec.Struct, frozen=True, kw_only=True):
     """Hourly rates of offered, sent and final requests; None with fewer than two requests."""
 
     offered_per_hour: int | None = None
+    """The figure ``offered_rate``."""
     sent_per_hour: int | None = None
+    """The figure ``sent_rate``."""
     final_per_hour: int | None = None
+    """The figure ``final_rate``."""
     waits_us: dict[str, Wait] = {}
-    """Delays by reason: client-down, request_window, client-cpu, and pool (sent, not proposed)."""
+    """An entry for each part of a wait: ``earlier-steps``, ``client-down``, ``request_window``,
+    ``client-cpu`` and ``pool`` (sent, not proposed). Each has the ``requests`` that waited, ``p50``
+    and ``max``."""
     steady: tuple[ServedLoad, ...] = ()
     """The outcome of each workload with a rate; empty up to release 0.15.0."""
 

@@ -37,7 +37,8 @@ records it, so that the checks need not trust the cause that the replica gives."
 
 
 class Reached(Record, frozen=True, tag="reached"):
-    """A validator reached a protocol step: prepared, committed, new-view-entered and so on."""
+    """A validator reached a protocol step, and has it durably on disk: prepared, committed,
+    checkpoint-stable, new-view-entered and so on."""
 
     event: str
     view: View
@@ -47,7 +48,8 @@ class Reached(Record, frozen=True, tag="reached"):
 
 
 class Executed(Record, frozen=True, tag="executed"):
-    """A validator executed a block. ``block`` is shared, and left out of files and digest."""
+    """A validator executed a block, and has its log durably on disk. ``block`` is
+    shared, and left out of files and digest."""
 
     sequence: Sequence
     header_hash: Digest
@@ -178,6 +180,9 @@ class SeatDecided(Record, frozen=True, tag="seat"):
     step: int | msgspec.UnsetType
     """The position of its last step in the plan; unset for a verb that a test has added."""
     seat: Seat
+    """What became of the party's place among the validators: ``taken``, ``unused`` (its node has
+    not caught up), ``lost``, ``kept`` (despite the verb), ``untouched`` (only a certificate lapsed)
+    or ``none``."""
 
 
 class LaneEnded(Record, frozen=True, tag="lane-ended"):
@@ -186,6 +191,9 @@ class LaneEnded(Record, frozen=True, tag="lane-ended"):
     step: int | msgspec.UnsetType
     """The position of that customer's first step; unset for a verb that a test has added."""
     leftovers: tuple[Leftover, ...]
+    """What stayed behind. Each entry has an old ``account``, an ``asset``, an ``amount``, a
+    ``kind`` (``free``, ``reserved``, ``frozen`` or ``coupon``), and the result of its transfer as
+    ``code``."""
 
 
 class AccessChanged(Record, frozen=True, tag="access"):

@@ -25,8 +25,9 @@ class Custody(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
     """The investors' holdings at one firm. ``A`` is the type in which an output gives amounts."""
 
     custodian: str
+    """The firm's id."""
     licence: str | None
-    """None unless the firm is an exchange."""
+    """The state of its licence; None unless the firm is an exchange."""
     customers: int
     """The number of investors that hold anything there."""
     holdings: tuple[A, ...]

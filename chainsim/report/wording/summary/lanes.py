@@ -3,6 +3,8 @@
 A lane names its nodes, and its remark says what they are, what happened to them, and when. A fault
 that repeats has one lane, and so have like faults that begin and end together. The moves to standby
 sites have a lane of their own, because a run doesn't record which fault made a node move.
+
+The service's lane shows no uptime if ``--fault`` has lengthened the run.
 """
 
 from __future__ import annotations

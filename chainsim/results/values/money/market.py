@@ -178,8 +178,16 @@ class Queues(msgspec.Struct, frozen=True, kw_only=True):
     """Statistics of the ledger's queues of payments and of matched trades."""
 
     payments: QueueLine
+    """How many payments ``entered`` the queue, ``settled``, were ``cancelled``, ``expired``, or are
+    ``waiting`` at the end. Any that were ``refused`` on arrival never entered. ``queued_mean_us``,
+    ``queued_p50_us`` and ``queued_max_us`` give the time queued, in block time, of those that left
+    the queue."""
     trades: QueueLine
+    """The figures of ``payments``, for the queue of matched trades."""
     liquidity: dict[str, Liquidity]
+    """For each currency, the value of the queued payments that ``settled``, and the cash that they
+    ``used``: the sum of each account's largest cumulative net debit. Both are in minor units.
+    ``offsets`` is the number of nettings whose payments could not have settled one by one."""
 
 
 class LogDelay(msgspec.Struct, frozen=True, kw_only=True):

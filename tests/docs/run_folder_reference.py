@@ -1,0 +1,72 @@
+"""The fields of a run's files, of ``show`` and of exports, for docs/fields/run-folder.md."""
+
+from __future__ import annotations
+
+import json
+
+import msgspec
+
+from chainsim.chain.browse.programme import Token
+from chainsim.chain.browse.statement_values import DealLine
+from chainsim.chain.export import goaml_settings
+from chainsim.checks.base import Stall
+from chainsim.results.tables.log_table import LogLine
+from chainsim.results.values import checks, fork, nodes, work
+from chainsim.results.values.money.market import Queues
+from chainsim.results.values.outcome import Outcome
+from chainsim.results.values.service.periods import Service
+from chainsim.results.values.steady_load import ServedLoad
+from chainsim.results.values.summary import RunSummary
+from chainsim.trace import records
+from nodes.ledger.limit_use import HolderLimit
+from nodes.ledger.outcomes.custody import Custody
+from scenarios.syntax.descriptions import as_text, descriptions
+from tests.docs.fields import meaning, output_section, table
+
+SUMMARY = {
+    "The summary": RunSummary,
+    "outcome": Outcome,
+    "transactions": work.Transactions,
+    "checks": checks.CheckLine,
+    "expectations": checks.ExpectationLine,
+    "first_violation": checks.FirstViolation,
+    "stall": Stall,
+    "nodes": nodes.NodeLine,
+    "watchers": nodes.WatcherLine,
+    "faults": nodes.FaultLine,
+    "faults.censored": nodes.Censored,
+    "load": work.Load,
+    "load.steady": ServedLoad,
+    "service": Service,
+    "settlement.queues": Queues,
+    "fork": fork.Fork,
+    "fork.branches": fork.Branch,
+    "fork.differences": fork.Differences,
+}
+"""The structs in ``summary.json``, by their path."""
+SHOW = {"tokens": Token, "limits": HolderLimit, "custody": Custody, "deals": DealLine}
+
+
+def trace_records() -> str:
+    """Each kind of record, with its fields and whether the digest covers it."""
+    rows = []
+    for kind in (*records.MILESTONES, *records.NOTES, records.MessageMoved):
+        assert kind.__doc__, f"{kind.__name__} needs a docstring"
+        remarks = (f"`{name}`: {text}" for name, text in descriptions(kind).items())
+        text = " ".join([as_text(kind.__doc__), *remarks])
+        is_hashed = "yes" if kind in records.MILESTONES else "no"
+        rows.append((f"`{kind.__struct_config__.tag}`", is_hashed, text))
+    return table(("record", "in the digest", "meaning"), rows)
+
+
+def log() -> str:
+    return output_section("## Replayed logs", LogLine)
+
+
+def goaml() -> str:
+    settings, codes = goaml_settings.Settings, goaml_settings.Codes
+    rows = [(f"`{name}`", "", meaning(settings, name)) for name in settings.__struct_fields__]
+    for field in msgspec.structs.fields(codes):
+        default = f"`{json.dumps(field.default)}`"
+        rows.append((f"`codes.{field.name}`", default, meaning(codes, field.name)))
+    return table(("setting", "default", "meaning"), rows)
