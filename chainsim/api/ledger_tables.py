@@ -64,8 +64,8 @@ class Ledger:
         """One row per account, asset and partition whose final balance isn't zero."""
         rows = self._read(balances_with_freezes)
         return Table.of(
-            ("account", "asset", "partition", *_AMOUNT, "freeze"),
-            ((*key, *self._amount(minor, key[1]), freeze) for *key, minor, freeze in rows),
+            ("account", "asset", "partition", *_AMOUNT, "freeze", "country"),
+            ((*row[:3], *self._amount(row[3], row[1]), *row[4:]) for row in rows),
         )
 
     def obligations(self) -> Table:

@@ -85,7 +85,7 @@ def read_chain(path: Path | None) -> Chain:
             lookup.balances(database),
             _taxed(database),
             _names(database),
-            {row[:3]: row[-1] for row in balances_with_freezes(database)},
+            {row[:3]: row[-2] for row in balances_with_freezes(database)},
         )
 
 

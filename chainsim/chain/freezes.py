@@ -1,5 +1,5 @@
-"""Marks the frozen balances. A freeze of a whole account or party leaves their partitions as they
-are, so only the ledger's state shows it."""
+"""Adds to each balance what only the ledger's state shows: its owner's country, and a freeze of the
+whole account or party, which leaves the partitions as they are."""
 
 from __future__ import annotations
 
@@ -11,12 +11,14 @@ from chainsim.chain.origin import read_origin
 from chainsim.chain.schema import Row
 from chainsim.chain.state import LedgerState, NoState, read_state
 from nodes.ledger.store import kinds
+from nodes.ledger.values.records import UNKNOWN_COUNTRY
 
 FreezeScope = Literal["party", "account", "amount", "unknown", ""]
 
 
 def balances_with_freezes(database: Database) -> Iterator[Row]:
-    """Yields each row of ``balances``, followed by the scope of the widest freeze on it."""
+    """Yields each row of ``balances``, followed by the scope of the widest freeze on it, and by its
+    owner's country, which is empty if it is unknown."""
     try:
         state = read_state(database, read_origin(database))
     except (NoState, ValueError):  # It is for verification to report any damage.
@@ -26,7 +28,13 @@ def balances_with_freezes(database: Database) -> Iterator[Row]:
         scope = _full_freeze(state, account) if state else "unknown"
         if scope in ("", "unknown") and partition == "frozen" and amount:
             scope = "amount"
-        yield *row, scope
+        yield *row, scope, _country(state, account) if state else ""
+
+
+def _country(state: LedgerState, id_: str) -> str:
+    account = state.get(kinds.ACCOUNT, id_)
+    owner = state.get(kinds.PARTY, account.owner) if account else None
+    return owner.country if owner and owner.country != UNKNOWN_COUNTRY else ""
 
 
 def _full_freeze(state: LedgerState, id_: str) -> FreezeScope:

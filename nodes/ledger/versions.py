@@ -27,6 +27,6 @@ RULES_V8: Final = 8
 RULES_V9: Final = 9
 """The rules of release 0.13.0."""
 RULES_V10: Final = 10
-"""Not released yet."""
+"""The rules of release 0.16.0."""
 LATEST_RULES: Final = RULES_V10
 """The highest version that this release executes."""

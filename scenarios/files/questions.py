@@ -34,7 +34,7 @@ _CHOICES: Final = {
     "units.amount": 'a currency, a scale or both, like "EUR", "ones" or "EUR million"',
     "units.latency": '"ms", "us" or "s"',
     "defaults.asset": "a currency's code, or the id of a series",
-    "defaults.custodian": 'the id of a dealer; or, in its place, role = "dealer"',
+    "defaults.custodian": 'the id of a dealer, for the role "investor"; or else role = "dealer"',
     "decimal": '"." or ","',
     "dates": '"day-first", "month-first" or "year-first"',
     "rounding": '"half-even", "half-up" or "down"',

@@ -16,6 +16,7 @@ from scenarios.workload.commodity import Commodity
 from scenarios.workload.coupons import Coupons
 from scenarios.workload.days import Days
 from scenarios.workload.offer import Offer
+from scenarios.workload.onboarding import Onboarding
 from scenarios.workload.script import Script
 from scenarios.workload.verbs import Verbs
 
@@ -102,5 +103,8 @@ def _steps(workload: Workload, context: Context, types: tuple[str, ...]) -> Iter
     elif isinstance(workload, Script):
         followed = tuple(it for it in workload.steps if it.tx.startswith(types))
         yield from replace(workload, steps=followed).submissions(context)
+    elif isinstance(workload, Onboarding):
+        if "PARTY_REGISTER" in types:
+            yield from workload.submissions(context)
     elif isinstance(workload, Days | Auction | Commodity | Coupons | Verbs):
         yield from workload.submissions(context)

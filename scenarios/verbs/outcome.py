@@ -20,6 +20,8 @@ from scenarios.verbs.spec import Leftover, Purchase, Seat, Verb
 
 MAY_LAPSE: Final = types_of("auction", "offer", effect="settles")
 """The transactions that are accepted even if they deliver nothing."""
+_OF_SALES: Final = types_of("trade", "auction", "bid", "offer", "order")
+_DEAL_ENDED: Final = (E_DEADLINE, E_LATE, E_STATE)
 
 
 class Remainder(Enum):
@@ -70,6 +72,8 @@ class VerbOutcome(msgspec.Struct, frozen=True):
     leftovers: tuple[Leftover, ...] = ()
     changes: tuple[Body, ...] = ()
     """The changes of parties and licences that a failed verb has made. Nothing can undo them."""
+    is_given_up: bool = False
+    """Whether a refused sale then waited until its deadline. Scenarios may expect either code."""
 
     @property
     def ok(self) -> bool:
@@ -111,6 +115,11 @@ def judge(
     # The transaction that was given up may still have got a result afterwards. Only in a move can
     # another one have been refused before it.
     if stop and not (code and position < stop.position):
+        refused = receipts[stop.position]
+        if stop.code == E_DEADLINE and refused and refuses_sale(refused.type, refused.code):
+            return VerbOutcome(
+                refused.code, stop.position, refused, remainder, is_paused, is_given_up=True
+            )
         return VerbOutcome(stop.code, stop.position, None, remainder, is_paused)
     decisive = receipts[position]
     outcome = VerbOutcome(code, position, decisive, remainder, is_paused)
@@ -156,6 +165,11 @@ def is_harmless(type_: str, code: str) -> bool:
     """Whether a verb goes on after a refusal: the day of its price has one already, or is over.
     The ledger then values the mint at its latest price, or refuses it if a cap needs one."""
     return type_ == "PRICE_FIX" and code in (E_DUP, E_LATE)
+
+
+def refuses_sale(type_: str, code: str) -> bool:
+    """Whether a code refuses a step of a sale for a reason other than the end of its deal."""
+    return type_ in _OF_SALES and code.startswith("E_") and code not in _DEAL_ENDED
 
 
 def shows_trade_ended(type_: str, code: str) -> bool:

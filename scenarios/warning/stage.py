@@ -28,6 +28,7 @@ from scenarios.warning.closed_days import closed_day_warnings
 from scenarios.warning.collateral import collateral_warnings
 from scenarios.warning.country_codes import code_warnings
 from scenarios.warning.even_load import lock_warnings
+from scenarios.warning.idle_limits import idle_limit_warnings
 from scenarios.warning.issue_rates import rate_warnings, verb_warnings
 from scenarios.warning.market_warnings import market_warnings
 from scenarios.warning.old_rules import upgrade_warnings
@@ -136,6 +137,7 @@ def _opening_holdings(valid: Valid) -> Iterator[str]:
     if is_changed or not valid.read.source.is_shipped:
         yield from holding_warnings(valid.scenario)
         yield from unknown_country_warnings(valid.scenario)
+        yield from idle_limit_warnings(valid.scenario)
 
 
 def _short_days(valid: Valid) -> Iterable[str]:

@@ -118,15 +118,20 @@ def check_amounts(summary, words):
 
 
 def check_claims(run, words):
-    """Only rows with a due time count as on time, and a verdict that isn't good has a reason."""
-    summary, rows = (
-        run.summary,
-        zip(run.settlements["outcome"], run.settlements["due_us"], strict=True),
-    )
-    due = [due_us for outcome, due_us in rows if outcome == "on-time" and due_us is not None]
-    said = re.search(r" settled ([\d,]+) of [\d,]+ on time \(by ", words)
-    assert (int(said[1].replace(",", "")) if said else 0) == len(due)
-    if len(due) < summary.money.count("on_time"):
+    """Only rows with a due time can be late, and a verdict that isn't good has a reason."""
+    summary, table = run.summary, run.settlements
+    rows = zip(table["kind"], table["outcome"], table["due_us"], strict=True)
+    settled = [
+        (outcome, due_us)
+        for kind, outcome, due_us in rows
+        if outcome in ("on-time", "late") and kind != "refund"
+    ]
+    said = re.search(r" settled ([\d,]+) of [\d,]+ settled(?:, ([\d,]+|none) late)?", words)
+    assert (int(said[1].replace(",", "")) if said else 0) == len(settled)
+    dated = [outcome for outcome, due_us in settled if due_us is not None]
+    late = f"{dated.count('late'):,}" if "late" in dated else "none"
+    assert (said and said[2]) == (late if dated else None)
+    if len(dated) < len(settled):
         assert re.search("no deadline, (their )?longest delay", words)
         assert "were on time" not in words
     if untested_faults(summary):

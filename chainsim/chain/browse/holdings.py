@@ -95,6 +95,7 @@ class Holdings:
             custody=custody,
             customer_holdings=tuple(self._customer_holdings(name)) if custody else (),
             sellable=tuple(sellable),
+            country=source.countries.get(owner or ""),
         )
 
     def _custody(self, id_: str) -> Custody[Amount] | None:
@@ -186,5 +187,7 @@ class Holdings:
         for (account, asset), parts in grouped.items():
             owner = self._source.subjects.owners.get(account)
             total = self._source.amount(parts.total(), asset)
-            holdings.append(Holding(account, owner, total, self._source.amounts(parts, asset)))
+            country = self._source.countries.get(owner or "")
+            partitions = self._source.amounts(parts, asset)
+            holdings.append(Holding(account, owner, total, partitions, country))
         return holdings

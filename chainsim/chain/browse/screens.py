@@ -35,7 +35,6 @@ from chainsim.support.text.quantities import plural, seconds
 from nodes.ledger.conventions.currencies import OUNCES, commodity_unit
 from nodes.ledger.store import kinds
 from nodes.ledger.values.codes import OK
-from nodes.ledger.values.records import UNKNOWN_COUNTRY
 
 
 def screen_of(
@@ -178,6 +177,8 @@ def _transactions(value: values.Transactions, limit: int | None) -> Screen:
 def _account(value: values.Account, source: Source, limit: int | None) -> Screen:
     owner = party(source, value.owner)
     title = f"Party {owner}" if value.id == value.owner else f"Account {value.id} of {owner}"
+    if value.country:
+        title += f", country {value.country}"
     if limit and value.transactions:  # a party's screen has several tables
         limit = max(1, limit // 2)
     sections = statement_sections(value.statements, source, limit)
@@ -211,16 +212,11 @@ def _asset(asset: values.Asset, source: Source, limit: int | None) -> Screen:
     for holding in shown:
         share = f"{100 * holding.balance.minor / max(1, asset.supply.minor):.1f} %"
         remarks = [party(source, holding.owner), restricted(holding.partitions)]
-        if any(each.name == "max_abroad" for each in asset.limits) and source.state:
-            owner = source.state.get(kinds.PARTY, holding.owner or "")
-            if owner and owner.country == UNKNOWN_COUNTRY:
-                remarks.append("unknown country")
-        amount = f"{holding.balance.major:,f}"
-        rows.append(
-            (link(holding.account, "account"), amount, share, "; ".join(filter(None, remarks)))
-        )
+        amount, owner = f"{holding.balance.major:,f}", "; ".join(filter(None, remarks))
+        country = holding.country or "unknown"
+        rows.append((link(holding.account, "account"), amount, share, country, owner))
     title = f"Holders after block {source.height}, in {unit(source, asset.id)}"
-    holders = Section(title, rows, ("account", ">balance", ">share", "owner"), omitted)
+    holders = Section(title, rows, ("account", ">balance", ">share", "country", "owner"), omitted)
     supply = f"{money(source, asset.supply)} in {plural(len(asset.holders), 'account')}"
     terms = facts([("supply", supply), *_terms(asset, source)])
     limits = limit_sections(asset.limits, source.subjects.units.series, None)

@@ -304,7 +304,9 @@ class Search:
 
     def _party(self, id_: str) -> Match:
         facts = self._source.roles.get(id_), self._source.parties[id_]
-        return Match(id_, ": ".join(filter(None, facts)))
+        text = ": ".join(filter(None, facts))
+        country = self._source.countries.get(id_)
+        return Match(id_, f"{text} ({country})" if country else text)
 
     def _some(self, name: str, entries: list[ShownEntry]) -> Found | None:
         if len(entries) > 1:

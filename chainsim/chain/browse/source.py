@@ -36,7 +36,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.issuance.series import from_body
 from nodes.ledger.store import kinds
-from nodes.ledger.values.records import Party, Series
+from nodes.ledger.values.records import UNKNOWN_COUNTRY, Party, Series
 from scenarios.syntax.party_names import name_key
 from scenarios.tables.genesis_spec import plain_role
 from scenarios.values.units import CLOCK_DAY_US
@@ -243,6 +243,11 @@ class Source:
     def roles(self) -> dict[str, str]:
         """The role of every party, as a scenario names it."""
         return {party.id: plain_role(party.role) for party in self._registered}
+
+    @cached_property
+    def countries(self) -> dict[str, str]:
+        """The country of every party that has one."""
+        return {it.id: it.country for it in self._registered if it.country != UNKNOWN_COUNTRY}
 
     def is_shadowed(self, account: str) -> bool:
         """Whether an account has the id of a party that doesn't own it."""

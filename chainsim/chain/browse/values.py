@@ -207,9 +207,11 @@ class Holding(msgspec.Struct, frozen=True):
     owner: str | None
     balance: Amount
     partitions: dict[str, Amount]
+    country: str | None = None
+    """The owner's country, if it is known."""
 
 
-class CustomerHolding(Holding, frozen=True):
+class CustomerHolding(Holding, frozen=True, kw_only=True):
     """An investor's holding at a custodian."""
 
     is_frozen: bool
@@ -242,6 +244,8 @@ class Account(Shown, frozen=True, kw_only=True):
     """The holdings that ``custody`` adds up."""
     sellable: tuple[Sellable, ...] = ()
     """For an investor: the holdings of all its accounts in series with a holding period."""
+    country: str | None = None
+    """The owner's country, if it is known."""
 
 
 class Asset(Shown, frozen=True, kw_only=True):

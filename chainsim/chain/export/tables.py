@@ -37,7 +37,7 @@ def tables(database: Database) -> Iterator[tuple[str, tuple[str, ...], Iterator[
     for name in TABLES:
         header = database.columns(name)
         if name == "balances":
-            yield name, (*header, "freeze"), balances_with_freezes(database)
+            yield name, (*header, "freeze", "country"), balances_with_freezes(database)
         elif header or name not in ("obligations", *RUN_TABLES):  # not every run has those
             yield name, header, database.rows(name)
 

@@ -122,7 +122,7 @@ def _notes(summary: RunSummary) -> Iterator[str]:
     if found.exchanges:
         yield "an exchange of two currencies counts in both"
     if any(it.kind == "refund" for it in found.details.totals):
-        yield "a refund of reserved cash counts as a payment of the issuer"
+        yield "the totals have only the refunds that were late or failed, as payments of the issuer"
     if found.count("delayed"):
         yield "“Delayed” is later than planned, but not after any deadline"
     if found.count("late"):

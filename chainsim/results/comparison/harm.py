@@ -21,7 +21,7 @@ _BUSINESSES: Final = {
     **dict.fromkeys(SALES, "sale"),
     **{kind: kind for kind in ("coupon", "redemption", "refund")},
 }
-_EXPECTED: Final = ("planned-refusal", "never-agreed")
+_EXPECTED: Final = ("planned-refusal", "beyond-limits", "never-agreed")
 """The endings that an expected refusal gives to a row that has failed."""
 
 

@@ -241,7 +241,10 @@ class _Holders:
             near = directory.misspelt(name)
             text = f'unknown party "{name}"' + (f' (did you mean "{near}"?)' if near else "")
             firms = directory.with_role("dealer") or directory.with_role("vasp")
-            text += "; a new holder needs a custodian or a role; to add such holders as "
+            text += "; a new holder needs a custodian or a role"
+            if not firms:
+                text += ' (a custodian gives it the role "investor", which limits on holders bind)'
+            text += "; to add such holders as "
             text += f"clients of {firms[0]}" if firms else "dealers"
             remedy = {"custodian": firms[0]} if firms else {"role": "dealer"}
             raise OptionNeeded(text, record.line, cell.column, defaults=remedy)

@@ -103,7 +103,7 @@ def test_the_terminal_and_the_report_show_tax_and_both_legs(summary: RunSummary)
         assert [words for words in WORDS if words not in text] == []
     print_summary(console, summary, brief=True)
     words = " ".join(console.export_text().split())
-    assert "2 of 4 on time (by the day's end), for 6,300.00 USD" in words
+    assert "3 of 4 settled, 1 late; together 900.00 EUR, 6,300.00 USD" in words
     assert "late 900.00 EUR and 1,000.000001 USDC (1 settlement)" in words
 
 

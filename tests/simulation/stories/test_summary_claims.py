@@ -60,26 +60,23 @@ def run(*faults, **parts):
 
 def test_payment_without_a_deadline_has_its_delay_and_is_never_on_time():
     summary, words = run(OVERNIGHT, steps=[pay("23:50")])
-    assert "1 of 1, for 10.00 USD; no deadline, longest delay 35 min" in words
+    assert "1 of 1 settled, for 10.00 USD; no deadline, longest delay 35 min" in words
     assert "on time" not in words + full_verdict(summary)
     assert summary.money.count("on_time") == 1  # the figures stay
 
 
-@pytest.mark.parametrize(
-    ("settings", "deadline"), [(DAYS, "the day's end"), (HOURS, "the 17:00 close")]
-)
-def test_payment_that_is_on_time_names_its_deadline_once(settings, deadline):
+@pytest.mark.parametrize("settings", [DAYS, HOURS])
+def test_payment_that_meets_a_deadline_is_called_not_late(settings):
     _, words = run(settings=settings)
     assert "All settlements were on time" in words
-    assert f"1 of 1 on time (by {deadline})" in words
-    assert words.count(deadline) == 1
+    assert "1 of 1 settled, none late, for 10.00 USD" in words
 
 
-def test_only_the_payments_with_a_deadline_count_as_on_time():
+def test_payments_with_and_without_a_deadline_both_count_as_settled():
     # No day is opened for the second payment.
     day = 'workload = [{ kind = "days", count = 1 }]'
     _, words = run(steps=[pay("10:00"), pay("25h")], settings=day)
-    assert "1 of 2 on time (by the day's end) and 1 more" in words
+    assert "2 of 2 settled, none late" in words
     assert "1 had no deadline, their longest delay" in words
     assert "were on time" not in words
 
@@ -88,7 +85,7 @@ def test_run_that_recorded_no_deadlines_is_not_called_on_time():
     summary, _ = run(settings=DAYS)
     money = replace(summary.money, details=replace(summary.money.details, timing=UNSET))
     words = brief_words(replace(summary, settlements=money))
-    assert "settled 1 of 1, for 10.00 USD" in words
+    assert "settled 1 of 1 settled, for 10.00 USD" in words
     assert "on time" not in words
 
 

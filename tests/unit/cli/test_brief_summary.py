@@ -68,7 +68,7 @@ def test_short_summary_shows_an_unpaid_coupon_although_all_checks_hold() -> None
     paid = replace(unpaid, outcome="on-time", amount=100_000, late_minutes=0)
     owed = Obligations(counts={"unpaid": 5, "on-time": 4}, totals=(unpaid, paid, paid))
     text = brief(replace(GOOD, settlement=replace(GOOD.settlement, obligations=owed)))
-    assert "4 of 9, for 2,000.00 PKR" in text
+    assert "4 of 9 settled, for 2,000.00 PKR" in text
     assert "failed at least 1,234.56 PKR (5 settlements)" in " ".join(text.split())
     assert text.splitlines()[2].startswith("At least 1,234.56 PKR failed to settle")
     assert "! no violation found" in text

@@ -38,7 +38,7 @@ def run(tmp_path):
 
 
 def frozen(rows):
-    return {tuple(row[:3]): row[-1] for row in rows if row[-1] and int(row[3])}
+    return {tuple(row[:3]): row[-2] for row in rows if row[-2] and int(row[3])}
 
 
 def test_all_formats_show_freezes_of_parties_accounts_and_amounts(run, chainsim):
@@ -47,7 +47,7 @@ def test_all_formats_show_freezes_of_parties_accounts_and_amounts(run, chainsim)
     [table], [book], [journal] = map(run.folder.rglob, ("balances.csv", "*.xlsx", "*.beancount"))
     sheet = calamine.CalamineWorkbook.from_path(book).get_sheet_by_name("balances")
     for header, *rows in (csv.reader(table.read_text().splitlines()), sheet.to_python()):
-        assert header == ["account", "asset", "partition", "amount", "freeze"]
+        assert header == ["account", "asset", "partition", "amount", "freeze", "country"]
         assert frozen(rows) == FROZEN
     assert frozen(zip(*run.balances.values(), strict=True)) == FROZEN
     marked = re.findall(r'balance Assets:(\S+)  [1-9].*\n  freeze: "(.*)"', journal.read_text())

@@ -42,7 +42,7 @@ class Days:
     def add(self, items: Iterable[Item], sign: int = 1) -> None:
         """Counts items that are due or have ended; a ``sign`` of -1 takes them out again."""
         for item in items:
-            if item.asset != self._currency:
+            if item.asset != self._currency or item.rows[0].kind == "refund":
                 continue
             row, value = item.rows[0], sign * item.value.value
             times_us = (item.planned_us, item.ended_us, row.due.at_us)

@@ -7,12 +7,10 @@ from functools import partial
 from typing import Final
 
 from chainsim.results.values.money.obligations import (
-    Deadline,
     Delayed,
     Limit,
     Obligation,
     Obligations,
-    Timing,
     Total,
 )
 from chainsim.results.wording.changes import cause
@@ -22,7 +20,6 @@ from chainsim.support.text.moments import Clock
 from chainsim.support.text.quantities import long_duration, plural, seconds
 from chainsim.support.text.scales import spoken
 from nodes.ledger.conventions.currencies import COMMODITY_UNITS
-from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.values.units import CLOCK_DAY_US
 
 MAX_NAMED: Final = 3
@@ -33,24 +30,12 @@ _ISSUERS: Final = ("coupon", "redemption")
 """The kinds of obligation that an issuer owes; they are listed from their payment day on."""
 _REQUESTED: Final = ("transfer", "mint", "burn", "seizure")
 
-DEADLINES: Final[dict[Deadline, str]] = {
-    "close": "the {close} close",
-    "extension": "the extended close",
-    "day": "the day's end",
-    "stated": "a stated deadline",
-}
 LIMITS: Final[dict[Limit, str]] = {
     "programme": "the programme's cap",
     "series": "the supply limit of the series",
     "minter": "the minter's limit",
     "queue": "the limit of the ledger's queue",
 }
-
-
-def deadline(timing: Timing, hours: OpeningHours | None) -> str:
-    """Name what the rows that had a deadline were due by: ``by the 17:00 close``."""
-    close = hours.close if hours else "day's"
-    return "by " + " or ".join(DEADLINES[kind].format(close=close) for kind in timing.deadlines)
 
 
 def money(

@@ -20,7 +20,6 @@ from chainsim.report.wording.outcome.steps import failed_steps
 from chainsim.report.wording.outcome.verdict import still_waiting
 from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
-from chainsim.report.wording.settlements import obligations as row_wording
 from chainsim.report.wording.story.cost import MIN_DELAY_US
 from chainsim.report.wording.story.opening import warnings
 from chainsim.report.wording.summary import validator_rows
@@ -363,18 +362,22 @@ def _settled(summary: RunSummary) -> str:
     money = summary.money
     if not money.totals:
         return ""
-    timing, settled = money.details.timing, money.count("on_time")
-    undated = money.details.without_deadline
-    words = f"{settled:,} of {money.count('due'):,}"
-    if timing and timing.deadlines:
-        deadline = row_wording.deadline(timing, summary.service.hours or None)
-        words = f"{settled - undated:,} of {money.count('due'):,} on time ({deadline})"
-        words += f" and {undated:,} more" if undated else ""
-    elif money.count("late"):  # Up to release 0.15.0, a run didn't record its deadlines.
-        words += " not late"
-    cash = {line.asset: line.on_time for line in money.totals if line.asset not in money.units}
+    timing, undated = money.details.timing, money.details.without_deadline
+    refunds = money.count("late_refunds")
+    late = money.count("late") - refunds
+    settled = money.count("on_time") + late
+    words = f"{settled:,} of {money.count('due') - refunds:,} settled"
+    if late:
+        words += f", {late:,} late"
+    elif timing and settled > undated:  # Up to release 0.15.0, a run didn't record its deadlines.
+        words += ", none late"
+    cash = {line.asset: line.settled for line in money.totals if line.asset not in money.units}
     if worth := wording.in_assets(money, cash):
-        words += f", for {worth}" + (" in cash" if len(cash) < len(money.totals) else "")
+        # After a number of late ones, "for" would seem to give their value.
+        words += f"; together {worth}" if late else f", for {worth}"
+        words += " in cash" if len(cash) < len(money.totals) else ""
+    if refunds:
+        words += f"; {plural(refunds, 'refund')} came late"
     if timing and undated:
         # What has not settled may have had a deadline, or waited for longer.
         is_all = undated == money.count("due")

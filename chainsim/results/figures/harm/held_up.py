@@ -98,7 +98,7 @@ class DayValues:
         self._values: Final = defaultdict[tuple[int, str], Counter[str]](Counter)
         for row in table.rows:
             day = table.day_of(row)
-            if day is None or row.is_void:
+            if day is None or row.is_void or row.is_routine_refund:
                 continue
             for account in row.amounts:
                 for asset, minor in row.by_asset(account, row.value(account), valuation):
@@ -179,6 +179,8 @@ def _flows(
     actual = defaultdict[tuple[Hashable, str], _Flow](list)
     positions = count()
     for row in table.rows:
+        if row.is_routine_refund:
+            continue
         for account, twin in row.comparisons.items():
             business = business_of(row, next(positions))
             intended_us = table.intended_us(row)

@@ -50,7 +50,6 @@ class _Tally:
             # An amount is unknown if it depends on a rate that the ledger never got.
             self.at_least = True
             minor = 0
-        self.values["due"][asset] += minor
         self.values[column][asset] += minor
         if delay_us is None:
             return
@@ -129,9 +128,9 @@ def _harms(
                     tally.urgent = tally.urgent or _Tally()
                     counting.append(tally.urgent)
                 for sums in counting:
-                    if is_forbidden:
+                    if not row.is_routine_refund:
                         sums.values["due"][asset] += minor or 0
-                    else:
+                    if not is_forbidden:
                         sums.add(column, asset, minor, delay_us, waits)
     return tuple(tallies[unit].harm(unit, valuation) for unit in valuation.ordered(tallies))
 

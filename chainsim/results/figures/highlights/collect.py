@@ -306,7 +306,8 @@ def _completion(result: RunResult) -> tuple[Completion, bool]:
         return "unknown", False
     table = result.measures.tables.settlements
     stopped = result.service.spans(*OUTAGE_STATES)
-    days = Spans.merged(_whole_days(table.clock, *outage) for outage in stopped)
+    outages = (*stopped, *_absences_of_opener(result.measures.tables.requests, stopped))
+    days = Spans.merged(_whole_days(table.clock, *outage) for outage in outages)
     verdicts: set[Completion] = {"complete"}
     omits_blocked = False
     for row in table.rows:
@@ -327,6 +328,15 @@ def _completion(result: RunResult) -> tuple[Completion, bool]:
                 else:
                     verdicts.add(_judged(part, table, stopped))
     return min(verdicts, key=get_args(Completion).index), omits_blocked
+
+
+def _absences_of_opener(requests: Requests, stopped: Spans) -> Iterator[tuple[int, int]]:
+    """Yield the absences of the party that opens the days, if service stopped in them. Service
+    stops only at the next opening, but that party's other work is missing from the start."""
+    for client in {step.client for step in requests.planned if step.type == "DAY_OPEN"}:
+        for absence in requests.away.get(client, ()):
+            if stopped.within(*absence):
+                yield absence
 
 
 def _whole_days(clock: BusinessClock, from_us: int, until_us: int) -> tuple[int, int]:

@@ -27,7 +27,7 @@ class _Settled:
         self._valuation: Final = valuation
         amounts = defaultdict[str, Counter[int]](Counter)
         for row in table.rows:
-            if (settled_us := row.settled_us) is None:
+            if (settled_us := row.settled_us) is None or row.kind == "refund":
                 continue
             for account in row.amounts:
                 for asset, minor in row.by_asset(account, row.value(account), valuation):

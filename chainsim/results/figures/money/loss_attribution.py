@@ -54,7 +54,7 @@ def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
     """The setbacks of a run: the worst result first, and then the largest value."""
     groups = defaultdict[object, list[Portion]](list)
     for row in table.rows:
-        if row.outcome not in BREACHES and not row.is_delayed:
+        if row.is_routine_refund or (row.outcome not in BREACHES and not row.is_delayed):
             continue
         for account in row.amounts:
             for part in portions(row, account, table):
@@ -68,7 +68,7 @@ def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
         return ()
     day_values = Counter[tuple[int | None, str]]()
     for row in table.rows:
-        if row.outcome in COLUMN_OF:
+        if row.outcome in COLUMN_OF and not row.is_routine_refund:
             value = sum(row.value(account) or 0 for account in row.amounts)
             day_values[table.day_of(row), row.asset] += value
     setbacks = [_setback(group, table, day_values) for group in groups.values()]

@@ -50,8 +50,12 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
     entries: dict[str, list[_Entry]] = defaultdict(list)
     exchanges = Counter[Part]()
     for row in due:
+        if row.is_routine_refund:
+            continue
         own: tuple[Part, ...] = ("due", COLUMN_OF[row.outcome])
         own += ("delayed",) if row.is_delayed else ()
+        if row.kind == "refund" and row.outcome == "late":
+            own += ("late_refunds",)
         for account in row.amounts:
             parts = (*own, *_attribution(row, account)) if is_compared else own
             harm = (other.harm or 0) if (other := row.comparisons.get(account)) else 0

@@ -31,7 +31,6 @@ from chainsim.support.text.verbs import (
 from nodes.ledger.compliance.limits import limit_lapses
 from nodes.ledger.conventions.currencies import Units
 from nodes.ledger.values.codes import E_DEADLINE, OK
-from scenarios.plan.remedies import UNFUNDED
 from scenarios.schema import Scenario, is_cut
 from scenarios.verbs.outcome import VerbOutcome
 from scenarios.verbs.spec import ANY_CODE, Leftover, PlannedVerb
@@ -54,6 +53,8 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         wanted = verb.spec.expect_code or OK
         if wanted == ANY_CODE:
             wanted = OK if outcome.ok else IGNORED
+        elif wanted == E_DEADLINE and outcome.is_given_up:
+            wanted = outcome.code
         step = plans_of(verbs.steps[judged])[outcome.position]
         row = verbs.steps[judged][outcome.position]
         code, why = _result(outcome, judged, row, details, units)
@@ -163,8 +164,6 @@ def _result(
         return OK, ""
     if outcome.receipt is None and code:
         reason = stop_reason(outcome, verb, step)
-        if code == E_DEADLINE and row.code in UNFUNDED:  # It waited for the funds.
-            reason = f"{refusal(row.code, details.readable(row.detail, step))}, and {reason}"
     elif outcome.receipt is None and step.type == "VALIDATOR_UPDATE":
         code = "no result"
         reason = f"it still waited for an earlier step, its proposer {step.party}, or a quorum"

@@ -171,6 +171,12 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         return self.ending is not None and self.ending.is_void
 
     @property
+    def is_routine_refund(self) -> bool:
+        """Whether the rows are refunds that are neither late nor failed. These only free the
+        buyers' own cash, so totals of value leave them out."""
+        return self.kind == "refund" and self.outcome not in BREACHES
+
+    @property
     def delay_us(self) -> int | None:
         """The time from the planned settlement to the actual one."""
         settled_us, planned_us = self.settled_us, self.plan.start_us

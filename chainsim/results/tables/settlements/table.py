@@ -25,6 +25,7 @@ from chainsim.results.tables.settlements.rows.attempts import (
 )
 from chainsim.results.tables.settlements.rows.intentions import Intentions, refusal_of
 from chainsim.results.tables.settlements.rows.planned import Trades, linked, missing_rows
+from chainsim.results.tables.settlements.rows.random_trades import without_limited_trades
 from chainsim.results.tables.settlements.rows.register import Register
 from chainsim.results.tables.settlements.rows.requested import Requested
 from chainsim.results.tables.settlements.rows.sales import Sales
@@ -248,6 +249,7 @@ class SettlementLog:
             if digest not in known and (origin.plan is None if origin else not clock.timed):
                 rows.append(linked(row, origin))
         rows = list(CleanedDeals(requests).explained(rows))
+        rows = list(without_limited_trades(rows, steps, self._scenario))
         trades, attempts = Trades(rows, steps, intentions), Attempts(steps, requests.rows)
         blocking = self.register.blocking
         return SettlementTable(

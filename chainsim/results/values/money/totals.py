@@ -26,7 +26,9 @@ COLUMN_OF: Final[dict[Outcome, Column]] = {
 """The column in which each outcome counts. Rows with other outcomes were not due."""
 
 Breach = Literal["failed", "late"]
-Part = Literal[Column, "delayed", "late_anyway", "failed_anyway", "delayed_anyway", "extra"]
+Part = Literal[
+    Column, "delayed", "late_anyway", "failed_anyway", "delayed_anyway", "extra", "late_refunds"
+]
 
 
 class Sum(msgspec.Struct, frozen=True, gc=False):
@@ -77,9 +79,17 @@ class Line(msgspec.Struct, frozen=True, kw_only=True):
     """The part of ``on_time`` and ``late`` that settles only with the faults."""
     is_unsold: bool | msgspec.UnsetType = msgspec.UNSET
     """Set in the line of the payers that has unsold securities, for which no party was to pay."""
+    late_refunds: Sum | msgspec.UnsetType = msgspec.UNSET
+    """The refunds in ``late``; set if there are any."""
+
+    @property
+    def settled(self) -> Sum:
+        """The rows that settled, on time or late. A refund is no settled value."""
+        return self.on_time + self.late - self.part("late_refunds")
 
     def part(self, name: Part) -> Sum:
-        return cast(Sum, getattr(self, name))
+        part = getattr(self, name)
+        return Sum() if part is msgspec.UNSET else cast(Sum, part)
 
     def caused(self, name: Literal[Breach, "delayed"]) -> Sum:
         """A part, less what the run without faults is known to have too."""

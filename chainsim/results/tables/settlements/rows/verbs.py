@@ -17,6 +17,7 @@ from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.values.money.ending import Ending, refusal
 from chainsim.results.values.money.obligations import FAILURES
 from nodes.ledger.values.codes import OK
+from scenarios.verbs.outcome import refuses_sale
 
 _DEALS: Final = ("trade", "auction", "allotment")
 _CLEANED: Final = ("cancelled", "no-bid-accepted")
@@ -33,13 +34,17 @@ class CleanedDeals:
             if step.type == "OFFER_OPEN" and step.succeeded and step.plan and step.plan.verb
         }
         """The offers of verbs. Each has one order, so it refunds only if that fails."""
+        self._expected: Final = {
+            step.plan.verb.id: Ending("planned-refusal", step.plan.expect_code)
+            for step in requests.planned
+            if step.plan and step.plan.verb and step.plan.expect_code not in ("", OK)
+        }
+        """The verbs that are meant to fail. An allotment that lapses leaves nothing to clean up."""
         positions = {row.cleans_up for row in requests.rows if row.cleans_up is not None}
         for step in requests.planned if positions else ():
             if step.step not in positions or step.plan is None or step.plan.verb is None:
                 continue
-            if step.plan.expect_code not in ("", OK):
-                ending = Ending("planned-refusal", step.plan.expect_code)
-            elif step.step in requests.stops:
+            if step.step in requests.stops and not refuses_sale(step.type, step.code):
                 ending = Ending("expired")
             else:
                 ending = refusal(step.code or step.reason)
@@ -51,10 +56,13 @@ class CleanedDeals:
             failure, ending = self._endings.get(row.reference), row.ending
             if row.kind == "refund" and row.reference in self._offers:
                 continue  # It only releases a failed order's cash, and is no business of its own.
-            if failure and ending and row.kind in _DEALS and ending.kind in _CLEANED:
+            if ending is None or row.kind not in _DEALS:
+                yield row
+            elif failure and ending.kind in _CLEANED:
+                failure = self._expected.get(row.reference, failure)
                 yield replace(row, ending=replace(ending, kind=failure.kind, code=failure.code))
             else:
-                yield row
+                yield row.excused(self._expected.get(row.reference))
 
 
 def completed(

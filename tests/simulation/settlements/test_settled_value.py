@@ -1,0 +1,147 @@
+"""What counts as settled or failed in a market with offers and limits on holders."""
+
+import warnings
+from datetime import date
+
+import pytest
+
+import chainsim
+from chainsim.results.values.money.totals import Sum
+
+DAYS = {"kind": "days"}
+OFFER = {
+    "kind": "offer",
+    "series": "BOND",
+    "amount": "100 USD",
+    "accounts": ["ann/cash", "bob/cash"],
+    "min_order": "100 USD",
+    "start": "10h",
+    "close": "15h",
+}
+HOURS = {"start": date(2027, 3, 1), "hours": "09:00-17:00"}
+
+
+def market(rules=None, investors=("ann", "bob"), **tables):
+    funds = ["1000 USD", "100 USD BOND"]
+    parties = [
+        {"id": "ministry", "role": "ministry", "balance": ["1000 USD"]},
+        {"id": "central-bank", "role": "central-bank"},
+        *({"id": id_, "role": "bank", "balance": funds} for id_ in ("north", "south")),
+        {"id": "west", "role": "bank", "balance": ["1 USD"]},
+    ]
+    for id_ in investors:
+        abroad = {"custodian": "north", "country": "AE", "balance": ["1000 USD"]}
+        parties.append({"id": id_, "role": "investor"} | abroad)
+    bond = {"id": "BOND", "instrument": "bond", "coupon": "0%", "denomination": "1 USD"}
+    bond |= {"maturity_date": date(2030, 3, 1), "rules": rules or {}}
+    genesis = {"include": "none", "currencies": ["USD"], "country": "GH"}
+    return {
+        "schema": 6,
+        "name": "settled",
+        "duration": "71h",
+        "validators": 4,
+        "calendar": {"start": date(2027, 3, 1)},
+        "consensus": {"signatures": "fast"},
+        "genesis": genesis | {"parties": parties, "series": [bond]},
+    } | tables
+
+
+def run(rules=None, **tables):
+    return chainsim.run(chainsim.load(market(rules, **tables)))
+
+
+def test_refunds_keep_their_rows_but_are_neither_due_nor_settled():
+    done = run(workload=[DAYS, OFFER])
+    money = done.summary.money
+    assert done.settlements["kind"].count("refund") == 2
+    assert money.totals[0].due == money.totals[0].settled == Sum(2, 100_00)
+    assert money.total_harm[0].value_due == 100_00
+    assert {line.party for line in money.payers} == {"ann", "bob"}
+
+
+@pytest.fixture(scope="module")
+def late_offer():
+    """The central bank misses Tuesday's settlement, and service stops only on Wednesday."""
+    crash = {"kind": "crash", "node": "central-bank", "at": "32h", "until": "59h"}
+    expect = {"beside": "undisturbed", "obligations": "on-time"}
+    return run(workload=[DAYS, OFFER], calendar=HOURS, faults=[crash], expect=expect)
+
+
+def test_late_refunds_count_as_late_but_not_as_settled_value(late_offer):
+    money = late_offer.summary.money
+    assert money.totals[0].late == Sum(4, 200_00)
+    assert money.totals[0].settled == Sum(2, 100_00)
+    assert money.impacts[0].value_late == 200_00
+    assert late_offer.failures
+
+
+def test_outage_misses_the_objective_on_the_day_before_service_stops(late_offer):
+    assert late_offer.summary.highlights.completion == "missed"
+
+
+@pytest.mark.parametrize(
+    "verb", [{"issue": "90 USD BOND"}, {"sell": "90 USD BOND", "from": "north"}]
+)
+def test_step_that_a_limit_refuses_as_expected_is_void(verb):
+    step = verb | {"at": "1h", "to": "ann", "expect_code": "E_ABROAD"}
+    expect = {"obligations": "on-time"}
+    done = run({"max_abroad": "10%"}, steps=[step], workload=[DAYS], expect=expect)
+    assert (done.settlements["outcome"], done.failures) == (["void"], ())
+
+
+@pytest.mark.parametrize("expected", [None, "E_FUNDS", "E_DEADLINE"])
+def test_sale_that_a_move_overtakes_reports_the_refusal_and_meets_either_code(expected):
+    sale = {"at": "10h", "sell": "10 USD BOND", "from": "south", "to": "ann", "for": "10 USD"}
+    if expected:
+        sale["expect_code"] = expected
+    steps = [sale, {"at": "11h", "move": "ann", "to": "west"}]
+    done = run(steps=steps, faults=[{"kind": "crash", "node": "south", "at": "9h", "for": "3h"}])
+    line = next(it for it in done.summary.expectations if it.subject == "verb")
+    assert (line.got.split()[0], line.ok) == ("E_FUNDS", bool(expected))
+
+
+def test_random_trades_that_limits_stop_are_void_with_those_that_needed_their_proceeds():
+    workload = [DAYS, {"kind": "trades", "rate": "5/s"}]
+    expect = {"obligations": "on-time"}
+    done = run({"max_abroad": "3%"}, duration="30s", workload=workload, expect=expect)
+    codes = {reason.rpartition(" ")[2] for reason in done.settlements["reason"]}
+    assert codes == {"", "E_ABROAD", "E_FREE_BAL", "E_FUNDS"}
+    assert (set(done.settlements["outcome"]), done.failures) == ({"on-time", "void"}, ())
+
+
+def test_max_balance_refuses_an_oversize_order_on_entry():
+    done = run(
+        {"max_balance": "100 USD"},
+        workload=[DAYS, OFFER | {"min_order": "101 USD", "amount": "300 USD"}],
+    )
+    rows = done.transactions
+    assert {
+        code for type_, code in zip(rows["type"], rows["code"], strict=True) if type_ == "SUBSCRIBE"
+    } == {"E_MAXBAL"}
+
+
+def test_pages_and_tables_give_the_country_of_each_holder():
+    done = run(steps=[{"at": "1h", "pay": "5 USD BOND", "from": "north", "to": "ann"}])
+    holders = done.chain.holders("BOND").holders
+    assert {it.owner: it.country for it in holders} == {"north": "GH", "south": "GH", "ann": "AE"}
+    countries = dict(zip(done.balances["account"], done.balances["country"], strict=True))
+    assert (countries["ann/cash"], countries["north/cash"]) == ("AE", "GH")
+
+
+def idle_limits(rules, **tables):
+    """The fields of the limits of which loading says that they bind no party."""
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        chainsim.load(market(rules, investors=(), **tables))
+    texts = [str(it.message) for it in caught if "binds no party" in str(it.message)]
+    return [name for name in ("max_abroad", "max_share") if any(name in it for it in texts)]
+
+
+def test_limits_warn_until_a_party_that_they_bind_is_onboarded():
+    rules = {"max_share": "10%"}
+    restrict = {"at": "1h", "restrict": "BOND", "max_abroad": "30%"}
+    onboard = {"at": "2h", "onboard": "eve", "by": "north"}
+    assert idle_limits(rules, steps=[restrict]) == ["max_abroad", "max_share"]
+    assert idle_limits(rules, steps=[restrict, onboard]) == ["max_abroad"]
+    assert idle_limits(rules, steps=[restrict, onboard | {"country": "AE"}]) == []
+    assert idle_limits(None, steps=[restrict | {"max_abroad": "none"}]) == []
