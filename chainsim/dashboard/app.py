@@ -158,13 +158,14 @@ class App(Controls):
 
     def _command(self, line: str) -> None:
         first, *rest = map(str.strip, command_syntax.split_commands(line.lstrip(":; ")) or [""])
+        typed = split_line(first, is_complete=False) or [""]
         if first.lower() in WORDS_FOR_KEYS:
             self._prompt = None
             self._handle(WORDS_FOR_KEYS[first.lower()])
             if self._overlay == "help":
                 self._page = -1  # the commands
-        elif command_syntax.command_named(first.partition(" ")[0]) == "show":
-            self.show(split_line(first, is_complete=False)[1:])
+        elif command_syntax.command_named(typed[0]) == "show":
+            self.show(typed[1:])
             self._commands.append(first)
         elif first:
             was_over = self.run.over

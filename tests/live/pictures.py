@@ -72,7 +72,7 @@ SHOTS = (
         (
             (" g33\r", ("PAUSED", ":33.000000")),
             (":byzantine exchange-b conflicting-votes\r", ("conflicting-votes from", "q quit")),
-            ("g38\r", (":38.000000", "‼ cheats")),
+            ("g38\r", (":38.000000", "‼ Byzantine")),
             ("\x1b", ("q quit",)),
         ),
         "chainsim run programme --live: the leader has crashed, and now Exchange B cheats",

@@ -18,9 +18,9 @@ from chainsim.support.exit_codes import Refused
 from scenarios.syntax.typed_line import unquoted
 
 
-def page_of(run: LiveRun, fork: Fork | None, words: list[str]) -> Screen:
+def page_of(run: LiveRun, fork: Fork | None, typed: list[str]) -> Screen:
     """The page that the words after ``show`` name. Raises ``Refused`` with the nearest names."""
-    name = " ".join(unquoted(word) for word in words if word != "--all")
+    name = " ".join(unquoted(word) for word in typed if word != "--all")
     present = Present(run.now_us, run.model.info.clock, fork)
     try:
         # The pages read a database. It is written only now, so that a frame costs nothing more.
@@ -28,7 +28,7 @@ def page_of(run: LiveRun, fork: Fork | None, words: list[str]) -> Screen:
             path = Path(scratch, run_folder.CHAIN)
             write_present(path, run.simulation)
             source = Source(path, "this run", lambda: run.simulation.genesis, present=present)
-            return Chain(source).find(name).screen(None if "--all" in words else ROWS)
+            return Chain(source).find(name).screen(None if "--all" in typed else ROWS)
     except NotFound as error:  # the prompt cuts a long message, but not its further lines
         raise Refused(str(error).replace(". ", ".\n")) from None
     except OSError as error:

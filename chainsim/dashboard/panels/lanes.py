@@ -26,7 +26,7 @@ from scenarios.values.units import HOUR_US
 LOOKS: Final = {
     LaneState.DOWN: ("╳", "bad", "down"),  # noqa: RUF001
     LaneState.FROZEN: ("‖", "bad", "frozen"),
-    LaneState.CHEATS: ("‼", "live", "cheats"),
+    LaneState.CHEATS: ("‼", "live", "Byzantine"),
     LaneState.BRANCH: ("A B", "bad", "fork's branch"),
     LaneState.CUT_OFF: ("░", "bad", "cut off"),
     LaneState.SIDE: ("1 2", "fault", "side of a split"),

@@ -11,17 +11,20 @@ from chainsim.report.wording.names import FaultNames
 from chainsim.report.wording.network.faults import as_done, deed_of
 from chainsim.results.figures.highlights.fault_lines import sides_of
 from chainsim.results.values.nodes import FaultLine
-from scenarios.faults.network import Partition
+from chainsim.support.text.prose import single_spaced
+from scenarios.faults.network import Clog, Link, Mangle, Partition
 
 
 class _LabelNames(FaultNames):
     """Saves room, and leaves the tense to the label's times: ``Ministry down``."""
 
+    VERBS = ("", "")
+
     def fault(self, fault: FaultLine, template: str = "", *, with_leader: bool = False) -> str:
         sides = sorted(fault.groups, key=len)
         if sides[2:] or (sides[1:] and len(sides[0]) == len(sides[1])):  # no side is "the others"
             return f"network split: {' | '.join(map(self.of, sides))}"
-        return super().fault(fault, template).replace(" was ", " ").replace(" were ", " ")
+        return single_spaced(super().fault(fault, template))
 
 
 def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine]) -> str:
@@ -38,10 +41,10 @@ def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine]) -> str:
         if any(period.until_us is None for period in periods):  # the trace has them only later
             deeds += scene.probe.deeds.get(index, ())
         if not any(each.counts for each in deeds):
-            return names.fault(line, "{who} set to cheat") + f" ({behaviour})"
+            return names.fault(line, "{who} Byzantine") + f" ({behaviour})"
         line = replace(line, behaviour=behaviour, deeds=tuple(deeds))
     phrase = "; ".join(deed_of(done, names, scene.scenario) for done in as_done(line))
-    # A phrase such as "some connections kept failing" names nobody.
-    if "{who}" not in fault.PHRASE and targets and names.of(hit[:1]) not in phrase:
+    # A phrase such as "some connections kept failing" names nobody, unlike those on messages.
+    if "{who}" not in fault.PHRASE and targets and not isinstance(fault, Mangle | Link | Clog):
         return f"{names.fault(line, '{who}')}: {phrase}"
     return phrase

@@ -57,6 +57,8 @@ def party_names(summary: RunSummary, scenario: Scenario) -> dict[str, str]:
 class FaultNames:
     """Names the institutions in the phrase for a fault. It needs no finished run."""
 
+    VERBS = ("was", "were")
+
     def __init__(self, members: Iterable[str], names: Mapping[str, str]) -> None:
         self._members: Final = set(members)
         self._names: Final = names
@@ -98,7 +100,7 @@ class FaultNames:
 
         hit = fault.places or [*dict.fromkeys(map(party_of, fault.nodes))]
         who = listed(first_few(map(city_name if fault.places else target, hit))) or "a participant"
-        return template.format(who=who, was="were" if hit[1:] else "was", kind=fault.kind)
+        return template.format(who=who, was=self.VERBS[bool(hit[1:])], kind=fault.kind)
 
 
 class Names(FaultNames):

@@ -139,4 +139,4 @@ def test_ordinary_waits_are_drawn_low() -> None:
 def test_label_of_a_proposed_change_does_not_deny_its_effect_during_the_run() -> None:
     app = App(live(load("key-rotation")), 1_000)
     until(app.run, 2_100_000)
-    assert "┌a new key for v0 proposed at 2 s" in screen(app, 200, 60)
+    assert "┌a new key for v0 was proposed at 2 s" in screen(app, 200, 60)
