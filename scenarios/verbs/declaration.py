@@ -55,7 +55,10 @@ class Sent(NamedTuple):
 
 
 class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
-    """Declares a verb. The planner, the prompt, the summary and the reference read only this."""
+    """Declares a verb for the planner, the prompt, the summary and the reference.
+
+    Its key and any fields of its own are declared in ``Verb``, in ``scenarios/verbs/spec.py``.
+    """
 
     name: str
     """Its key in a step, which is also a field of ``Verb``."""
