@@ -3,6 +3,9 @@
 Releases up to 0.4.0 refuse an upgrade that they don't know as malformed, and go on under the old
 rules. The order of their batches is still right, because votes cover batches and not results. So
 the validator executes its stored batches again, replaces the blocks, and corrects its vote log.
+
+A node that missed an upgrade logs ``blocks-repaired``. If it had stopped voting at a checkpoint, it
+votes again (``voting-resumed``); this needs its ``trace/``.
 """
 
 from __future__ import annotations

@@ -3,6 +3,10 @@
 Two nodes share one connection. If it breaks, the side that opened it reconnects with exponential
 backoff, and outgoing messages queue up to a limit. Messages may be lost with a connection; the
 protocols retransmit.
+
+A peer has one connection; a newer one closes the older. Messages that overflow a send queue are
+dropped and counted as ``overflow``, and those that wait too long for a connection as ``down``. A
+full receive queue pauses reading, and then drops messages.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 An event waits until the CPU is free. Then the handler runs, and its cost (``Compute``) keeps the
 CPU busy. After that its effects are released, in order (see ``outbox``).
+
+Senders take turns at a busy CPU, as in PBFT's rule 32. A full queue drops messages.
 """
 
 from __future__ import annotations

@@ -5,6 +5,9 @@
 - Requests that a validator forwards wait until its other messages have left.
 
 Everything else leaves in order, so its departure time is known when it is sent.
+
+These rules apply once the sender's queue is longer than 10 ms. A dropped copy counts as
+``coalesced``.
 """
 
 from __future__ import annotations

@@ -3,6 +3,11 @@
 A client's machine may be down when its user submits something, or crash before signing it. Then the
 user submits it again when the machine is back, in the original order. Once signed and stored, a
 request is kept by the client (``nodes.client_log``).
+
+A client stores its request numbers and pending requests before sending, at no simulated cost.
+
+A client that lost its disk (amnesia, bit rot, lost fsyncs) takes its next request number from its
+clock in microseconds, which exceeds all earlier numbers.
 """
 
 from __future__ import annotations

@@ -2,6 +2,21 @@
 
 The directory works on the unvalidated document, and adds the parties and accounts that files
 introduce to its ``genesis`` table. A resolved scenario thus has them without the files.
+
+A register, bid book or log may also name a party by its node's ``name``. Two names are equal if
+they differ only in letter case, in the amount of space between words, or in their Unicode form.
+
+If a name in a file equals no declared one, its form decides:
+
+- Differs from that of one declared party only in accents, spaces or punctuation: that party; the
+  summary lists each such match.
+- Fits several parties: refused; in a log, a question.
+- Has other vowel signs or other groups of digits, as ``123-45`` and ``12-345``: another party.
+- Is a firm's, and begins with a declared name: a new party, with a warning.
+
+A number that a workbook shows as ``000123`` has that id, unless the scenario or an earlier file
+uses only ``123``. If a new party's ASCII id doesn't spell its name, tables show both: ``করিম
+(party-18)``.
 """
 
 from __future__ import annotations

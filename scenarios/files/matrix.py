@@ -2,6 +2,9 @@
 
 Published tables mark a pair that was not measured with a blank, a dash, "n/a", 0 or -1. Such a pair
 is left out; validation reports it only if the scenario has nodes in both cities.
+
+A city's latency to itself applies between its nodes and clients. Names of cities match in any
+letter case. A client whose city isn't in the matrix is placed in the city of the first validator.
 """
 
 from __future__ import annotations

@@ -1,9 +1,10 @@
 """Separates totals and averages from the records of a table.
 
-A label such as "Total" only makes a row a candidate. A candidate that fills the columns of a record
-is a record. Any other must equal the sum of its rows, or the file is refused. A first or last row
-that equals the sum of all others is a question, whatever its label. Only a row that the option
-``where`` selects can refuse a file, so the questions are collected in ``Doubts``.
+A label such as "Total" only makes a row a candidate, because a firm may have that name. A candidate
+that fills the columns of a record is a record. Any other must equal the sum of its rows, or the
+file is refused. A first or last row that equals the sum of all others is a question, whatever its
+label. Only a row that the option ``where`` selects can refuse a file, so the questions are
+collected in ``Doubts``.
 """
 
 from __future__ import annotations

@@ -1,4 +1,22 @@
-"""Loads the sheets of a workbook: xls with xlrd, and the zipped formats with python-calamine."""
+"""Loads the sheets of a workbook: xls with xlrd, and the zipped formats with python-calamine.
+
+Unless ``sheet`` names it, a hidden sheet is read only if no visible one can be, and with a warning.
+
+Special cells are read as follows:
+
+- An error such as ``#N/A``, or a formula that was never calculated: refused with its place, if its
+  column is read.
+- Merged with cells below: repeated in each row; a merged amount is refused.
+- A number: its 15 displayed digits, or all digits if rounding would change an amount.
+- Formatted with a division, as ``#,##0.0,,`` shows millions: the stored number, if the file states
+  no scale or that of the division; otherwise ``units`` must give the stored number's scale.
+- Formatted with a sign, as ``0.00" Dr"`` or ``(0)``: a number with the sign that is shown. In ods
+  files, a cell of the type currency keeps its stored sign.
+- Formatted as a fraction: the stored number.
+- Formatted with other text: a question, which ``units = { amount = "SEK units" }`` answers.
+- Formatted with a currency: an amount in that currency. Formats are not read from xlsb files, nor
+  if they only mean "the local currency".
+"""
 
 from __future__ import annotations
 

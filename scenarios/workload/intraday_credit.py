@@ -1,7 +1,13 @@
 """``intraday-credit``: banks borrow against their bonds and bills for the length of each day.
 
 The plan states no amounts: the ledger pledges and repays as much as it can when a step executes.
-The dispatcher adds the overdue deliveries to those that a step leaves free.
+The plan only names the securities that must stay free, which ``outlook`` reads from the other
+workloads. The dispatcher adds the overdue deliveries to those that a step leaves free.
+
+- Draws follow each ``DAY_OPEN``, before other steps. A bank pledges the free bonds and bills in
+  those of its accounts that the genesis lists, except those that it must deliver by that day.
+- Repayments come at the close, or after the day's last step. They wait for all earlier steps, even
+  an absent party's, until one minute before the day ends.
 """
 
 from __future__ import annotations

@@ -3,6 +3,10 @@
 A seed doesn't identify a failure: another release draws other faults for it, and some strategies
 aim their faults at what the protocol does. So a recorded failure is dropped only if its own
 scenario passes. If that scenario can't be rebuilt, the failure stands, and ``recorded_by`` says so.
+
+The journal therefore has the scenario of every failure. A failing seed that runs again makes its
+present draw, so that a resumed sweep equals an uninterrupted one. Unless the same version thus
+repeats the failure, the recorded scenario runs too, and decides whether the failure remains.
 """
 
 from __future__ import annotations

@@ -3,6 +3,17 @@
 It keeps the worst attack of each combination of methods, so that one strong method doesn't crowd
 out the others (after Mouret and Clune's MAP-Elites, 2015). A seed's attack depends only on the
 results of seeds at least ``LAG`` before it, so a search is the same with any number of jobs.
+
+``--worst`` runs the scenario once as it is, and then once for each seed with an attack. An attack
+has up to four faults, and touches only the attackers' own machines and links. Seeds choose only the
+attacks; every run has the scenario's own ``seed``.
+
+A *method* is a Byzantine behaviour or a kind of fault. A run that violates a property is reported
+as a failure, and is not ranked. Shrinking simplifies an attack while it keeps 99 % of its harm.
+
+In a scenario of over an hour, attacks rest between the planned steps
+(``generate/strategies/business.py``), and each run has a budget of events
+(``sweep/attack_run.py``). So the search misses harm that builds up over idle hours.
 """
 
 from __future__ import annotations

@@ -3,6 +3,12 @@
 Intents are synced before the client connects, and a request's number before the request is sent. So
 an intent without a number was never sent. The file also maps each reference (an idempotency key) to
 its first transaction, which the ledger doesn't do under version 1 of its rules.
+
+Each result is recorded before its request is forgotten. So a power cut can only make a request
+pending again.
+
+The ledger answers a repeated reference with ``E_DUP``, and ``submit`` takes the first result from
+that receipt's detail.
 """
 
 from __future__ import annotations

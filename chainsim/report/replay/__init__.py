@@ -1,1 +1,6 @@
-"""Replays a recorded run, and collects from its trace what the summary lacks."""
+"""Replays a recorded run, and collects from its trace what the summary lacks.
+
+A browser can't redraw all messages of a large run smoothly. So the diagram then shows a sample, and
+names the incomplete types. Sampling changes no other figure. A very large run is not replayed to
+its end, but drawn from its trace, so its report lacks bytes, losses and CPU work.
+"""

@@ -2,6 +2,9 @@
 
 A formula is a pure function of a run's ``Tables``. It returns None if the figure is unknown, and
 ``AtLeast`` if a wait was not over at the end. Arithmetic is exact, and only its result is rounded.
+
+Every wait and delay counts from ``RequestRow.start_us``.
+``tests/properties/test_exported_figures.py`` recomputes the figures from the exported tables.
 """
 
 from __future__ import annotations

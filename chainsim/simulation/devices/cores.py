@@ -4,6 +4,8 @@ The node still handles one event at a time. But idle cores verify the messages t
 queue, and the signatures of one event are spread over all cores. Execution is serial, and the other
 cores wait for it. A saturated node therefore needs ``execute + (verify + sign) / cores`` for a
 transaction, and a single signature is no faster than on one core.
+
+Utilisation is the share of all cores, with execution counted as using them all.
 """
 
 from __future__ import annotations

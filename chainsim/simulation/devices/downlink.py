@@ -3,6 +3,8 @@
 Messages queue in order of arrival, and none is dropped. A message begins to enter the downlink when
 its first bit arrives, so a lone message is delayed only if the downlink is slower than the
 sender's uplink.
+
+Senders get no fair share of a downlink, on any transport.
 """
 
 from __future__ import annotations

@@ -3,6 +3,29 @@
 Each message joins the stream of its connection and is transmitted until a transmission gets
 through. It is delivered once all messages before it are. ``_transmit`` decides when a message
 arrives; ``tcp`` replaces it with a finer model.
+
+What each cause does to a message:
+
+- Jitter, ``reorder``, a delay: the message holds up those behind it.
+- Loss, damage, a short cut or clog: the message is retransmitted after a round trip plus 200 ms,
+  doubling up to 1 s, and holds up those behind it. A fault's count of lost messages counts
+  transmissions.
+- ``duplicate``, ``replay``: no effect.
+- A busy or paused receiver: messages wait without a limit. All messages from a validator have
+  consensus priority.
+- A cut or clog of 5 s, or a message lost for 5 s: the connection is reset. Each end notices within
+  0.5 s.
+- A one-way cut: as a cut, but messages flow in the open direction until the reset.
+- A crash: the connection is reset. The peer notices after one latency, or after 5 s if the reset
+  packet is lost.
+
+A reset drops the undelivered rest of both directions (``reset``). Messages sent without a
+connection are dropped too (``disconnected``). A new connection takes a handshake of three
+latencies. These timers are *estimates*. There is no congestion window, and retransmissions don't
+occupy the network card; ``tcp`` has both.
+
+Validators of a protocol that declares ordered links connect at boot, and get ``LinkChanged(peer,
+up)`` about each other. Other nodes connect when they have something to send.
 """
 
 from __future__ import annotations

@@ -5,6 +5,10 @@ messages wait in their flow, which has an event for each acknowledgement or time
 
 Unless nodes are told about connections, a message is handed to its receiver like a datagram as soon
 as its arrival time and those of all earlier messages are known. So CPUs can still work ahead.
+
+TCP also applies to the links of clients. Its constants come from the RFCs and Linux's defaults;
+none is fitted. The exception is the reset after 5 s, an *estimate* for a service that detects dead
+peers itself. Linux alone retries for about 15 minutes.
 """
 
 from __future__ import annotations

@@ -4,6 +4,15 @@ The search first finds a candidate. For a rate under a limit on latency, that is
 served under overload; otherwise it bisects with short runs. Then it confirms the candidate, and
 lowers it until that run passes. A run is lengthened while it is too short to tell. The search
 yields each run that it needs, so that its caller can run it anywhere and see the bounds so far.
+
+A bisected result at the edge of saturation is lowered by a margin of 2 %, and a rate by up to 10 %
+more. This is a precaution, and the result is no measured maximum.
+
+A predicted rate begins with a probe of the range's high end, which has no checks and only chooses
+the first ordinary run.
+
+``chainsim/runs/bottleneck.py`` examines the second half of the load, at the lowest value that
+fails.
 """
 
 from __future__ import annotations

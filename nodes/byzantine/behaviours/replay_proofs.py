@@ -1,4 +1,7 @@
-"""Builds certificates and justifications from valid messages of other heights, rounds or epochs."""
+"""Builds certificates and justifications from valid messages of other heights, rounds or epochs.
+
+The forgeries of ``replay-proofs`` replace a real message, so no valid copy hides their acceptance.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""As the leader, repeats one message just inside the time-out, and withholds its next step."""
+"""As the leader, repeats one message just inside the time-out, and withholds its next step.
+
+``stall-view`` tests that a repeated message restarts no timer. The leader repeats it every
+``delay``, by default three quarters of the shorter time-out; ``StallView`` defines which message.
+An external protocol needs the feature ``leader``.
+"""
 
 from __future__ import annotations
 

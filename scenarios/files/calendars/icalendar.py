@@ -2,6 +2,17 @@
 
 Public calendars also list observances, half days and regional holidays. The first two leave the
 market open; for the last, the scenario must say which apply.
+
+What each kind of event does to the market:
+
+- Whole days: closed.
+- With times: closed on each day of which it covers 09:00 to 16:00.
+- Cancelled, or labelled as an observance, an optional holiday or a half day: open.
+- Labelled as regional, as Google's calendars do: refused until ``open`` or ``closed`` decides.
+- Recurring, with exceptions and moved dates; ``DTSTART`` is always the first: closed in the years
+  of the events that don't recur; if there are none, until 2060.
+- Yearly, with ``BYMONTHDAY`` but no month, or ``BYWEEKNO`` but no day: closed every month, or all
+  week; a warning offers the other reading.
 """
 
 from __future__ import annotations

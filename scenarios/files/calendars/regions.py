@@ -2,6 +2,12 @@
 
 A cell lists the regions in which its holiday applies. An empty cell, or a word such as "national",
 means all of them.
+
+In iCalendar, a region may be named by ``LOCATION``, a property such as ``X-REGION``, or the codes
+in ``CATEGORIES`` or ``SUMMARY``, as in "Epiphany (BW, BY)".
+
+The words "all" and "NAT" also mean all regions, and "all except Hesse" is understood. In ``where``,
+``"Germany|Hesse"`` selects both names, and ``"national"`` only the holidays of all regions.
 """
 
 from __future__ import annotations

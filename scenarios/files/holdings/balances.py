@@ -2,6 +2,10 @@
 
 If trades had reserved some of the exported balances, the file needs the option ``names = { reserved
 = "free" }``.
+
+The balances that ``chainsim export`` writes are recognised by their header, and read in minor
+units. Frozen amounts stay frozen, under the order ``opening`` of the licensor (or else the central
+bank), which can ``UNFREEZE`` them. Pending trades aren't imported.
 """
 
 from __future__ import annotations

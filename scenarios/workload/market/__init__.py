@@ -3,6 +3,14 @@
 ``features`` lists the generators. Each writes its steps through a ``cycle.Cycle`` into the rounds
 of a ``plan.Plan``, and ``near_misses`` varies them. Planning executes no transaction and predicts
 no receipt: the checks of the run judge what the ledger does.
+
+A *trader* is a verified dealer, licensed exchange or investor with an account, and a *custodian* is
+a dealer or an exchange with one. Series, accounts, clients and cash are created as needed.
+
+The workload also sends *near misses*, which the ledger must refuse: a valid transaction with one
+thing wrong, such as its sender, its amount or its time. Their refusals are not reported.
+``validators`` and ``accusations`` send only invalid updates and evidence; valid ones come from
+membership faults and the ``evidence`` workload.
 """
 
 from __future__ import annotations

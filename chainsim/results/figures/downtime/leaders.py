@@ -3,6 +3,9 @@
 Leaders are assumed to follow each other in the order of the validator set. A shared failure can
 take down several in a row, and each of them costs a time-out, so failures are grouped by that
 number. Failures are taken one at a time.
+
+Only the most frequent failure of each group is simulated (``chainsim/runs/failover.py``). A gap
+that is still open at the limit of messages is shown as ``over …``, and can be far longer.
 """
 
 from __future__ import annotations

@@ -1,4 +1,18 @@
-"""The downtime report of a validator set: hours without a quorum, their causes, and failovers."""
+"""The downtime report of a validator set: hours without a quorum, their causes, and failovers.
+
+The failure model holds for any distribution of times, unless there are standby sites. The result is
+exact unless so many cities and owners cross that the work exceeds its limit, ``MAX_STEPS``. It is
+then an estimate, printed with its 95 % confidence interval.
+
+A *contributor* is the time without a quorum in which exactly the named cities and owners are down,
+so contributors don't overlap. With more than nine cities and owners, a bounded search finds them
+and may miss one.
+
+For the recovery under Besu's rules, the factor 1.44 applies without
+``consensus.qbft.early_round_change``. It is 1 / ln 2, the mean for outages of widely spread
+lengths. It assumes that operators don't restart all validators, and that the proposer of the round
+in which they meet is up.
+"""
 
 from __future__ import annotations
 

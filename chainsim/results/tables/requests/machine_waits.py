@@ -3,6 +3,9 @@
 A request waits for its own client whenever that is down. While it is held, it also waits for the
 machines that the step before it waits for, and for the absent client because of which it was
 deferred. The trace names only one such step and client, so a wait for any other is not found.
+
+Finality leaves out the downtime of the client of a preceding step too, but not the time in which a
+client is cut off.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Finds when the scenario planned to meet each obligation, and whether an attempt failed."""
+"""Finds when the scenario planned to meet each obligation, and whether an attempt failed.
+
+An obligation's ``planned_us`` is the planned time of the transaction that paid it, or of an earlier
+attempt that lacked funds or was never executed.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Tells a failure from a step that the scenario never meant to settle."""
+"""Tells a failure from a step that the scenario never meant to settle.
+
+Only the plan says which rows are void; nothing in ``[expect]`` does. An ``expect_code`` hides no
+harm: a row that settles only without the faults has failed.
+"""
 
 from __future__ import annotations
 
