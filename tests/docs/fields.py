@@ -23,6 +23,8 @@ PLAIN = {
     inspect.StructType: "table",
 }
 """The page's word for each type without a unit or bounds. A new kind of type needs an entry."""
+UNIT_WORDS = {"share-limit": "percent or `none`", "signed-duration": "signed duration"}
+"""The page's words for the units whose names are internal."""
 LATEST_DEFAULT = re.compile(r" From schema 6, the default is `(.+)`\.$")
 """Matches the end of the description of a field whose struct keeps the default of older schemas."""
 
@@ -97,7 +99,8 @@ def _kind(type_: inspect.Type) -> str:
     match type_:
         case inspect.Metadata():
             is_file = "x-file" in (type_.extra_json_schema or {})
-            return (_unit(type_) or _kind(type_.type)) + (" or file" if is_file else "")
+            kind = _unit(type_) or _kind(type_.type)
+            return UNIT_WORDS.get(kind, kind) + (" or file" if is_file else "")
         case inspect.UnionType():
             return " or ".join(_kind(it) for it in type_.types if type(it) is not inspect.NoneType)
         case inspect.VarTupleType():
