@@ -111,7 +111,9 @@ def _reasons(scene: Scene) -> Iterator[str]:
     if cause := str(reason):
         yield f"the ledger is saturated ({cause})" if period.state == "saturated" else cause
     elif period.state == "changing-leader" or scene.view_change:
-        yield "a new leader is needed"
+        # If all validators are well again, nothing else would name the one that failed.
+        is_unnamed = names and not by_state
+        yield f"{listed(list(names))} failed as leader" if is_unnamed else "a new leader is needed"
     elif not by_state and _has_cut_links(scene):
         yield "some links between validators are cut"
     if any(check.is_unsafe for check in scene.properties):

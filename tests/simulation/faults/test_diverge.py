@@ -143,7 +143,8 @@ def test_summary_tells_a_divergence_and_its_outage_apart_from_a_later_crash():
     crash = {"kind": "crash", "node": "v0", "at": "12s", "for": "1s"}
     summary = chainsim.run(market("pbft", ["v0"], crash)).summary
     text, (outage,) = told(summary), summary.service.outages()
-    assert "hit by a software bug, at 1 s | v0 validator down, 12 s to 13 s |" in text
+    assert "hit by a software bug, at 1 s; then stopped voting |" in text
+    assert "| v0 validator down, 12 s to 13 s |" in text
     assert f"At {summary.clock.time(outage.from_us)}, service stopped" in text
 
 
@@ -204,8 +205,9 @@ def test_shipped_scenario_stops_after_the_50_payments_that_the_guide_quotes(prot
 def test_dashboard_does_not_count_validators_whose_window_has_ended_towards_the_quorum():
     app = App(live(load(market("pbft", ["v1", "v2"]))), 1_000)
     until(app.run, 2_000_000)
-    assert not app.scene().margin.halted
+    assert app.scene().margin.needs_byzantine  # they still vote, but can't be relied on
     until(app.run, 4_500_000)
+    assert not app.scene().margin.needs_byzantine
     assert app.scene().margin.missing == ("v1", "v2")
     assert "at odds with the others'" in screen(app, 100, 30)
 

@@ -141,7 +141,7 @@ def _after_effects(summary: RunSummary, periods: Sequence[FaultLine]) -> list[Ex
     voters, effects = voters_of(summary), []
     for period in periods:
         for effect in voters.after_effects(period.nodes, period.from_us):
-            # In every change of the leader, the first validator to ask is alone for a moment.
+            # A validator needs a moment to return after any fault.
             since_us = max(effect.from_us, _span(summary, period)[1])
             if (effect.until_us or _end_us(summary)) - since_us >= BRIEF_US:
                 effects.append(effect)

@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 
 AFTER_EFFECTS: Final = (Inability.ALONE, Inability.MUTED, Inability.DISPUTING, Inability.HALTED)
 """The states in which a running validator stays when the fault that led to them is over."""
+MIN_EFFECT_US: Final = 1_000_000
+"""In every change of the leader, the first validator to ask is alone for less than this time."""
 
 
 class ValidatorSet(msgspec.Struct, frozen=True):
@@ -68,9 +70,12 @@ class Voters(msgspec.Struct, frozen=True):
         return {node: absent[node] for node in self.set_at(at_us).members if node in absent}
 
     def after_effects(self, nodes: Collection[NodeId], from_us: int) -> list[Exclusion]:
-        """The periods of ``AFTER_EFFECTS`` that began for any of ``nodes`` from a time on."""
-        own = (each for each in self.absences if each.node in nodes)
-        return [each for each in own if each.why in AFTER_EFFECTS and each.from_us >= from_us]
+        """The lasting periods of ``AFTER_EFFECTS`` that ``nodes`` fell into from a time on."""
+        own = [it for it in self.absences if it.node in nodes and it.why in AFTER_EFFECTS]
+        # A state that a crash merely interrupts is no effect of the crash.
+        already = {it.node for it in own if it.covers(from_us - 1)}
+        later = (it for it in own if it.from_us >= from_us and it.node not in already)
+        return [it for it in later if it.covers(it.from_us + MIN_EFFECT_US)]
 
     def set_at(self, at_us: int) -> ValidatorSet:
         return next(each for each in reversed(self.sets) if each.from_us <= at_us)
