@@ -120,7 +120,7 @@ def status(scene: Scene, width: int, height: int) -> list[Row]:
     }
     # The lists of business need the rows more, and without a quorum no other leader would help.
     is_business = scene.tab in ("programme", "market") and height < LARGE_SCREEN_ROWS
-    if is_business and (scene.is_serving or scene.margin.short):
+    if is_business and (scene.is_serving or (scene.margin.short and not scene.fork)):
         del by_importance["leader"], by_importance["progress"]
     if is_brief and health is Health.HEALTHY:  # the first line has the margin
         del by_importance["quorum"]

@@ -84,9 +84,10 @@ def _takeover(scene: Scene) -> str:
 
 
 def progress(scene: Scene) -> str:
-    """Says what the next block waits for, unless the lack of a quorum says it all."""
+    """Says what the next block waits for, unless the first line does."""
     if scene.margin.halted and not scene.margin.needs_byzantine:
-        return ""
+        # The first line names the missing validators, unless it tells of a fork.
+        return f"There is no quorum without {'; '.join(blockers(scene))}." if scene.fork else ""
     period = scene.service.periods[-1] if scene.service.periods else None
     if period and period.state == "changing-leader":
         # The period goes on after a new leader took over, until a client gets a result.
