@@ -104,12 +104,12 @@ def status(scene: Scene, width: int, height: int) -> list[Row]:
     quorum = situation.quorum(scene, with_roles=not is_brief)
     by_importance = {
         "health": _paragraph(health.name, health_style, reasons, width, ink),
-        "guilt": _paragraph("", "", culprits, width, "bad"),
         "leader": _paragraph(
             "NOW", "alarm" if is_failing else "calm", situation.leader(scene), width
         ),
         "progress": _paragraph("", "", situation.progress(scene), width),
         "verdict": _verdict(scene.verdict[:1], width),
+        "guilt": _paragraph("", "", culprits, width, "bad"),
         "censorship": _paragraph("CENSORED", "alarm", situation.censorship(scene), width),
         "remarks": _verdict(scene.verdict[1:], width),
         "money": _money(scene, width),
