@@ -55,8 +55,10 @@ def trace_records() -> str:
         remarks = (f"`{name}`: {text}" for name, text in descriptions(kind).items())
         text = " ".join([as_text(kind.__doc__), *remarks])
         is_hashed = "yes" if kind in records.MILESTONES else "no"
-        rows.append((f"`{kind.__struct_config__.tag}`", is_hashed, text))
-    return table(("record", "in the digest", "meaning"), rows)
+        own = kind.__struct_fields__[len(records.Record.__struct_fields__) :]
+        fields = ", ".join(f"`{name}`" for name in own)
+        rows.append((f"`{kind.__struct_config__.tag}`", fields, is_hashed, text))
+    return table(("record", "own fields", "in the digest", "meaning"), rows)
 
 
 def log() -> str:

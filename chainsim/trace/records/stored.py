@@ -101,7 +101,8 @@ class Submitted(Record, frozen=True, tag="submitted"):
 
 
 class Final(Record, frozen=True, tag="final"):
-    """A request became final: its client (``node``) has f+1 equal replies."""
+    """A request became final: its client (``node``) has f+1 equal replies, and the receipt's
+    ``code``."""
 
     number: int
     code: str
