@@ -36,7 +36,7 @@ def run(command: str, session: Session) -> tuple[int, str]:
             terminal.press(f"++{cheat}\r")
             terminal.sees("Exchange B signed conflicting votes")
             terminal.press(f"{expel}\r")
-            screen = terminal.sees("exchange-b no longer votes", "4 of 4 validators take part")
+            screen = terminal.sees("exchange-b no longer votes", "all 4 validators take part")
             terminal.press("q")
             return terminal.ends(), screen
     if words[0] == "make":

@@ -123,7 +123,7 @@ def test_a_second_stop_blames_the_timeout_that_the_first_one_doubled(printed):
     crash = '{kind="crash", node="primary", at=2027-06-08T09:04:20, for="30m"}'
     settings = ("consensus.protocol=pbft", "validators=5", f"faults=[{lost}, {crash}]")
     text = printed("run", *(f"--set={setting}" for setting in settings))
-    assert "stalled in the longest stop, no commit message reaches a quorum" in text
+    assert "stalled in the longest stop, no commit message reached a quorum" in text
     assert (
         "time-out doubled to 240 s, which prolonged a stop by 126 s; "
         "consensus.max_view_timeout would cap it"

@@ -301,5 +301,5 @@ def test_the_dashboard_names_a_default_once_the_payment_day_is_over() -> None:
     until(run, 15_000_000)
     assert "overdue" not in screen(app, 80, 24)
     until(run, 16_000_000)
-    assert "MONEY    ✗ 1.17 billion PKR overdue" in screen(app, 80, 24)
+    assert "MONEY    ✓ safe, but 1.17 billion PKR overdue" in screen(app, 80, 24)
     assert "✗ redemption of MTB-84D-05MAR2021, due 2021-03-05" in screen(app, 200, 70)
