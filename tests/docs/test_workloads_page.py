@@ -1,4 +1,4 @@
-"""Compares the pages of workloads and verbs with the JSON Schema, which is derived separately."""
+"""Compares the page of verbs and workloads with the JSON Schema, which is derived separately."""
 
 from __future__ import annotations
 
@@ -16,8 +16,7 @@ from tests.docs.pages import ROOT, rows
 
 pytestmark = pytest.mark.slow
 
-PAGE = "docs/reference/workloads.md"
-VERBS_PAGE = "docs/reference/verbs.md"
+PAGE = "docs/reference/verbs-and-workloads.md"
 
 
 def paths(schema: dict[str, Any], path: str, definitions: dict[str, Any]) -> Iterator[str]:
@@ -48,8 +47,8 @@ def test_workloads_page_lists_every_field_of_every_workload_including_nested_one
 
 
 def test_verbs_page_has_an_example_of_every_verb_and_lists_every_other_field() -> None:
-    examples = " ".join(rows(VERBS_PAGE, "## Business") + rows(VERBS_PAGE, "## Governance"))
+    examples = " ".join(rows(PAGE, "## Business") + rows(PAGE, "## Governance"))
     verbs = set(re.findall(r"\{ (\w+) =", examples))
-    assert verbs == set(VERBS), f"{VERBS_PAGE} needs a row for each verb, with an example"
-    shown = verbs | (set(rows(VERBS_PAGE, "## Fields")) - set(VERBS) - {"field"})
+    assert verbs == set(VERBS), f"{PAGE} needs a row for each verb, with an example"
+    shown = verbs | (set(rows(PAGE, "## Fields")) - set(VERBS) - {"field"})
     assert shown == set(json_schema()["$defs"]["Verb"]["properties"])

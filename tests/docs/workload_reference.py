@@ -18,7 +18,7 @@ def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
     """
     shared = list(field_rows(Steady, ""))
     for kind, workload in WORKLOADS.items():
-        if kind == "verbs":  # They have a page of their own.
+        if kind == "verbs":  # They have a section of their own.
             continue
         description = as_text(workload.__doc__ or "")
         rows = list(field_rows(workload, ""))
