@@ -196,8 +196,8 @@ def test_complete_scenarios_in_pages_load(tmp_path: Path, monkeypatch: pytest.Mo
 
 
 @pytest.mark.slow
-def test_the_assertions_in_the_guide_to_the_ledger_hold() -> None:
-    page = (ROOT / "docs/guides/ledger.md").read_text("utf-8")
+def test_the_assertions_of_the_example_of_browsing_hold() -> None:
+    page = (ROOT / "docs/reference/outputs.md").read_text("utf-8")
     [example] = (block.text for block in blocks(page) if block.language == "python")
     exec(example, {})
     with pytest.raises(AssertionError):
