@@ -51,7 +51,7 @@ class ExpectReceipts(Table, frozen=True, kw_only=True):
     tx: str
     """The transaction type, for instance TRANSFER."""
     code: str = "OK"
-    """The receipt code: OK, or an E_ code of docs/reference/ledger.md."""
+    """The receipt code: OK, or an E_ code of docs/fields/transactions.md."""
     sender: str | None = None
     """Only transactions of this party."""
     count: Count | None = None

@@ -233,43 +233,60 @@ class TermsSpec(Table, frozen=True, kw_only=True):
     """Conventions of a series; an omitted field keeps the value of its instrument."""
 
     coupon_type: terms.CouponType | None = None
-    """A floating coupon is set by RATE_FIX; ``coupon`` is its rate before the first fixing."""
+    """A floating coupon is set by RATE_FIX; ``coupon`` is its rate before the first fixing. A
+    ``bond`` is ``fixed``; without a ``coupon`` it is ``zero``, as is a genesis sukuk with ``coupon
+    = 0``."""
     frequency: terms.Frequency | None = None
-    """The number of coupons, and of the yield's compounding periods, in a year."""
+    """The number of coupons, and of the yield's compounding periods, in a year. A ``bond`` has
+    2."""
     day_count: terms.DayCount | None = None
-    """The day count of coupons and accrued interest."""
+    """The day count of coupons and accrued interest. A ``bond`` has ``ACT/ACT-ICMA``; ``30/360`` is
+    the bond basis."""
     stub: terms.Stub | None = None
-    """The place and length of an irregular period. Setting it allows any tenor."""
+    """The place and length of an irregular coupon period; a ``bond`` has ``short-first``. Coupon
+    dates count back from maturity (``-first``) or forward from issue (``-last``). Setting it allows
+    any tenor."""
     month_end: bool | None = None
-    """Whether a schedule that is counted from a month's last day stays on last days."""
+    """Whether a schedule that is counted from a month's last day stays on last days: 30 June, then
+    31 December. A ``bond`` has false."""
     business_day: terms.BusinessDay | None = None
-    """The rule that moves a payment from a holiday; the amount doesn't change."""
+    """The rule that moves a payment from a closed day; the amount doesn't change. A ``bond`` has
+    ``following``."""
     record_days: terms.RecordDays | None = None
-    """The business days from a coupon's record date to its payment."""
+    """The business days from a coupon's record date to its payment; a ``bond`` has 1. Bonds that
+    are issued in between miss that coupon, and have negative accrued interest."""
     rounding: terms.Rounding | None = None
-    """The rounding of coupons and purchase prices to minor units."""
+    """The rounding of coupons and purchase prices to minor units. A ``bond`` has ``half-up``."""
     round_per_unit: bool | None = None
-    """Whether a coupon is rounded for one denomination, not for a whole holding."""
+    """Whether a coupon is rounded for one denomination, not for a whole holding. A ``bond`` has
+    false."""
     spread: Percent | None = None
     """The percentage points that a floating coupon adds to each fixing."""
     fixings: tuple[FixingSpec, ...] | None = None
-    """The fixings so far, in order of coupon number."""
+    """The past reference rates of a floating coupon, in order of coupon number, such as ``{ number
+    = 3, rate = 4.1 }``."""
     yield_basis: terms.YieldBasis | None = None
-    """The conversion between price and yield; simple and discount are for zero coupons."""
+    """The conversion between price and yield; a ``bond`` has ``compound``. ``simple`` and
+    ``discount`` are only for series without coupons."""
     yield_day_count: terms.DayCount | None = None
     """The day count for discounting, if it isn't ``day_count``."""
     bids: terms.Bids | None = None
-    """The quote in an auction bid; coupon: a rate that sets the coupon at par, later a price."""
+    """The quote in an auction bid; coupon: a rate that sets the coupon at par, later a price. A
+    ``bond`` has ``price``."""
     pricing: terms.Pricing | None = None
-    """Whether each winning bid pays its own price, or all pay that of the cut-off."""
+    """Whether each winning bid pays its own price (``multiple``, as for a ``bond``), or all pay
+    that of the cut-off."""
     price_decimals: terms.PriceDecimals | None = None
-    """The decimals of a price per 100 that follows from a yield bid."""
+    """The decimals of a price per 100 that follows from a yield bid. A ``bond`` has 6; by default,
+    prices from ``simple`` yields are not rounded."""
     tax: TaxSpec | None = None
     """The tax that is withheld from the series' income."""
     equal_coupons: bool | None = None
-    """Whether each regular coupon is the rate divided by the frequency, whatever the day count."""
+    """Whether each regular coupon is the rate divided by the frequency, whatever the day count.
+    Accrued interest still follows ``day_count``. A ``bond`` has false."""
     last_period_yield: terms.LastPeriodYield | None = None
-    """The basis of the yield for settlement in the last period; simple is the street convention."""
+    """The basis of the yield for settlement in the last coupon period, in place of ``yield_basis``;
+    ``simple`` is the street convention. A ``bond`` has ``compound``."""
     first_coupon_date: datetime.date | None = None
     """The unadjusted date of the first coupon. The first and last period may both be irregular."""
 
@@ -370,34 +387,45 @@ class PolicySpec(Table, frozen=True, kw_only=True):
     """Market rules that public sources leave open. Omitted fields keep their defaults."""
 
     programme_cap: Money | None = None
-    """The maximum outstanding value of all securities, in USD at their issue-day rates. Left out:
-    2 billion, but no cap from schema 3 on with ``include = "none"``."""
+    """The maximum outstanding value of all debt and commodities, in USD at their issue-day rates.
+    Left out: ``"2000000000.00 USD"``, but no cap from schema 3 on with ``include = "none"``."""
     request_window: Annotated[int, msgspec.Meta(ge=1, le=10_000)] | None = None
-    """The maximum number of a party's request numbers that may be open at once."""
+    """The maximum number of a party's request numbers that may be open at once. Left out:
+    ``64``."""
     fx_max_age_business_days: Annotated[int, msgspec.Meta(ge=0, le=366)] | None = None
-    """The maximum age of the exchange rate or metal price used for an issue."""
+    """The maximum age of the exchange rate or metal price used for an issue. Left out: ``1``."""
     attestation_max_age_business_days: Annotated[int, msgspec.Meta(ge=0, le=366)] | None = None
-    """The maximum age of the vault attestation used to mint metal."""
+    """The maximum age of the vault attestation used to mint metal. Left out: ``1``."""
     custody_states: tuple[Licence, ...] | None = None
-    """The licence states in which an exchange may take in client assets."""
+    """The licence states in which an exchange may receive customers' assets; ``NOC_GRANTED`` also
+    needs the goAML registration. Left out: ``["LICENSED"]``."""
     suspended_settlement: Literal["settle", "cancel"] | None = None
-    """Whether a suspended exchange may settle, or only cancel, a trade that is already reserved."""
+    """Whether a suspended exchange may settle, or only cancel, the trades and orders whose funds
+    were already reserved. Left out: ``"settle"``."""
     travel_rule_threshold: Money | None = None
-    """The smallest cash transfer between two exchanges that needs a travel-rule hash."""
+    """The smallest cash transfer between two exchanges that needs a travel-rule hash of the payer's
+    and payee's details. Foreign currencies are converted at the latest exchange rate; if there is
+    none, every transfer in that currency needs the hash. Left out: no transfer needs one."""
     pro_rata_step: Money | None = None
-    """The rounding unit of pro-rata allotments at the cut-off price."""
+    """Bids at an auction's cut-off are scaled down to multiples of this amount. Left out:
+    ``"50000000.00 PKR"``, but one denomination in an empty genesis."""
     ncb_share: Percent | None = None
-    """The ceiling of a non-competitive bid, in percent of the target."""
+    """The ceiling of a non-competitive bid, in percent of the auction's target. For sukuk it is
+    always 0.25, and at most PKR 250 million. Left out: ``0.5``, but the whole target in an empty
+    genesis."""
     ncb_floor: Money | None = None
-    """The lower bound of the non-competitive bid ceiling."""
+    """The lowest ceiling that ``ncb_share`` can give. Left out: ``"25000000.00 PKR"``."""
     ncb_limit: Money | None = None
-    """The upper bound of the non-competitive bid ceiling."""
+    """The highest ceiling that ``ncb_share`` can give. Left out: ``"500000000.00 PKR"``."""
     claim_topics: dict[str, tuple[str, ...]] | None = None
-    """The trusted issuers of each claim topic, by ledger role or party id; replaces the default."""
+    """The kinds of claim (a statement about a party), and the trusted issuers of each, by ledger
+    role or party id. It replaces the default. Left out: ``identity, accredited, approval``."""
     forced_transfer_exceeds: tuple[Literal["limits", "pause"], ...] | None = None
-    """Restrictions that a forced transfer overrides: a series' holder limits, a pause."""
+    """What a ``FORCED_TRANSFER`` ignores: a series' restrictions on holders (``limits``), or a
+    pause of the ledger (``pause``). Left out: ``["limits"]``."""
     deadlines_while_paused: Literal["run", "stop"] | None = None
-    """Whether trade and auction deadlines keep running during a pause."""
+    """Whether the deadlines of trades and auctions keep running during a pause; ``stop`` extends
+    them by its length. Left out: ``"run"``."""
 
 
 class GenesisSpec(Table, frozen=True, kw_only=True):

@@ -49,7 +49,7 @@ class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
     from_: PartyId
     """The sending party: one of genesis, or one that a script or a verb registers."""
     tx: str
-    """The transaction type, such as TRANSFER; docs/reference/transactions.md lists all."""
+    """The transaction type, such as TRANSFER; docs/fields/transactions.md lists all."""
     body: dict[str, Any] = {}  # noqa: RUF012 - msgspec copies it
     """The fields of the transaction."""
     cosigners: tuple[PartyId, ...] = ()

@@ -1,4 +1,4 @@
-"""Executable examples for the receipt codes of docs/reference/ledger.md, one function per code.
+"""Executable examples for the receipt codes of docs/fields/transactions.md, one function per code.
 
 Each docstring is the text shown on the page; each function returns its last receipt's code.
 """

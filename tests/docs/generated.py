@@ -28,6 +28,7 @@ from scenarios.workload.market.features import FEATURES
 from tests.docs import (
     api_reference,
     byzantine,
+    code_examples,
     consensus,
     data_file_reference,
     faults,
@@ -260,6 +261,10 @@ GENERATED: dict[str, Callable[[], str]] = {
     "trace-records": run_folder_reference.trace_records,
     "log-table": run_folder_reference.log,
     "goaml-settings": run_folder_reference.goaml,
+    "codes": lambda: table(
+        ("code", "for example"),
+        [(f"`{code}`", example.__doc__ or "") for code, example in code_examples.EXAMPLES.items()],
+    ),
     "exit-codes": lambda: members("code", ExitCode),
     "protocols": lambda: table(*consensus.compared()),
     "faults": fault_kinds,

@@ -1,4 +1,4 @@
-"""Compares the ledger page's codes, policies, measures and invariants with the code."""
+"""Compares the documented codes, policies, measures and invariants with the code."""
 
 from __future__ import annotations
 
@@ -16,45 +16,31 @@ from scenarios.market.genesis import _POLICY_NAMES, cheap_keys, make_genesis
 from scenarios.tables.genesis_spec import PolicySpec
 from scenarios.tables.metrics import METRICS
 from tests.docs.code_examples import EXAMPLES
+from tests.docs.fields import meaning
 from tests.docs.pages import ROOT
 
 PAGE = (ROOT / "docs/reference/ledger.md").read_text(encoding="utf-8")
 
 
-def table(heading: str) -> list[str]:
-    """The names in the first column of the table under a heading."""
-    section = PAGE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return re.findall(r"^\| `([^`]+)` \|", section, flags=re.MULTILINE)
-
-
-def test_ledger_page_lists_every_receipt_code() -> None:
-    assert sorted(table("Codes")) == sorted(n for n in vars(codes) if n.startswith("E_"))
-
-
-def cells(heading: str) -> dict[str, list[str]]:
-    """Returns the rows of the table under a heading, keyed by their first cell."""
-    section = PAGE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    rows = re.findall(r"^\| `([^`]+)` \|(.*)\|$", section, flags=re.MULTILINE)
-    return {name: [cell.strip() for cell in rest.split("|")] for name, rest in rows}
-
-
 @pytest.mark.parametrize("code", sorted(EXAMPLES))
 def test_each_documented_example_produces_its_receipt_code(code: str) -> None:
-    assert cells("Codes")[code] == [EXAMPLES[code].__doc__]
+    assert EXAMPLES[code].__doc__
     assert EXAMPLES[code]() == code
 
 
 def test_every_receipt_code_has_an_example() -> None:
-    assert sorted(EXAMPLES) == sorted(table("Codes"))
+    assert sorted(EXAMPLES) == sorted(name for name in vars(codes) if name.startswith("E_"))
 
 
 @pytest.mark.parametrize("name", PolicySpec.__struct_fields__)
 def test_documented_policy_defaults_match_the_code(name: str) -> None:
-    written = cells("Policies")[name][0].strip("`")
+    default = re.search(r"Left out: (?:`([^`]+)`|no )", meaning(PolicySpec, name))
+    assert default, f"the docstring of {name} must give its default"
+    written = default[1]
     if name == "claim_topics":
         assert written.split(", ") == [entry.topic for entry in Policies().claim_topics]
         return
-    if written == "none":
+    if written is None:
         assert getattr(Policies(), name) is None
         return
     scenario = load("quick", [f"genesis.policies.{name}={written}"])
@@ -79,10 +65,10 @@ OTHERS = {
 }
 
 
-def test_ledger_page_lists_every_policy() -> None:
+def test_every_policy_of_the_ledger_is_a_documented_setting() -> None:
     written = {ours: theirs for theirs, ours in _POLICY_NAMES.items()}
     names = [written.get(field.name, field.name) for field in fields(Policies)]
-    assert sorted(table("Policies")) == sorted(names)
+    assert sorted(PolicySpec.__struct_fields__) == sorted(names)
 
 
 @pytest.mark.slow

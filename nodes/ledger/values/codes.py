@@ -1,4 +1,4 @@
-"""Result codes of receipts (docs/reference/ledger.md), and the refusal that carries one."""
+"""Result codes of receipts (docs/fields/transactions.md), and the refusal that carries one."""
 
 from __future__ import annotations
 

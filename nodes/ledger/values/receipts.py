@@ -58,7 +58,7 @@ class Posting(msgspec.Struct, frozen=True, gc=False):
 
 
 class Receipt(msgspec.Struct, frozen=True, dict=True):
-    """Outcome of an ordered request; ``code`` is "OK" or listed in docs/reference/ledger.md."""
+    """Outcome of an ordered request; ``code`` is "OK" or listed in docs/fields/transactions.md."""
 
     height: int
     index: int
