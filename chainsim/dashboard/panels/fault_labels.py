@@ -84,7 +84,7 @@ def _labels(scene: Scene, from_us: int) -> list[Label]:
         elif scene.mode != "OVER":
             text = f"planned: {fault_phrase(scene, index, ())}"
             if fault.from_us is not None:
-                text += f" at {_time(scene, fault.from_us)}"
+                text += f" at {time_words(scene, fault.from_us)}"
             planned.append((NEVER_US if fault.from_us is None else fault.from_us, text, "dim"))
     return [*active, *sorted(ended, reverse=True), *sorted(planned)]
 
@@ -99,9 +99,9 @@ def _begun(scene: Scene, fault: PlannedFault, periods: list[FaultLine]) -> str:
     if is_known and all(line.no_effect for line in periods):
         return f"{text}: no effect"
     if fault.kind in EVENTS or first_us == last_us:
-        return f"{text} at {_time(scene, first_us)}"
+        return f"{text} at {time_words(scene, first_us)}"
     if last_us == NEVER_US:
-        return f"{text} since {_time(scene, first_us)}"
+        return f"{text} since {time_words(scene, first_us)}"
     repeats = " repeatedly" if fault.repeats else ""
     return f"{text}{repeats}, {period_words(scene, first_us, last_us)}"
 
@@ -110,11 +110,12 @@ def period_words(scene: Scene, from_us: int, until_us: int) -> str:
     """A period, such as ``5 s to 13 s`` or ``Thu 15:00 to 16:30``."""
     clock = scene.info.clock
     is_one_day = clock.date(from_us) == clock.date(until_us)
-    end = clock.time(until_us) if is_one_day else _time(scene, until_us)
-    return f"{_time(scene, from_us)} to {end}"
+    end = clock.time(until_us) if is_one_day else time_words(scene, until_us)
+    return f"{time_words(scene, from_us)} to {end}"
 
 
-def _time(scene: Scene, at_us: int) -> str:
+def time_words(scene: Scene, at_us: int) -> str:
+    """A time, with its day unless that is today."""
     clock = scene.info.clock
     if clock.is_real and clock.date(at_us) != scene.today:
         return f"{clock.date(at_us):%a} {clock.time(at_us)}"

@@ -11,7 +11,7 @@ from rich.cells import cell_len
 
 from chainsim.dashboard.model.lanes import LaneState, Mark, Stretch, absent_stretches
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.panels.fault_labels import fault_rows, period_words
+from chainsim.dashboard.panels.fault_labels import fault_rows, period_words, time_words
 from chainsim.dashboard.panels.rows import Row, Span, cells, heading, row, span
 from chainsim.dashboard.panels.time_axis import TimeAxis, ticks, time_axis
 from chainsim.dashboard.sentences.health import troubles
@@ -111,7 +111,7 @@ def _title(scene: Scene) -> str:
     longest = max(outages, key=lambda outage: outage.length_us)
     when = period_words(scene, longest.from_us, longest.until_us)
     if not longest.is_over:
-        when = f"{when} so far"
+        when = f"{time_words(scene, longest.from_us)} until now"
     count = f" {times(len(outages))}, longest" if outages[1:] else ""
     return f"Service stopped{count} from {when} ({longest.length})"
 

@@ -105,7 +105,7 @@ def test_money_line_reports_payments_made_later_than_planned() -> None:
     finish(app.run)
     assert label(screen(app, 80, 24), "MONEY").startswith("✓ safe: ")
     assert label(screen(app, 80, 24), "EARLIER") == (
-        "31,250.00 PKR settled on time, but 9 min later than planned"
+        "31,250.00 PKR was delayed by 9 min, but met its deadline"
     )
 
 

@@ -278,7 +278,9 @@ def delayed(summary: Settlements) -> str:
     longest = long_duration(max(it.longest_delay_us for it in summary.totals))
     delay = f"up to {longest}" if count > 1 else longest
     sums = values(summary, "delayed", MAX_ASSETS)
-    return f"{sums} {_settled_but(summary)} {delay} later than planned"
+    if summary.details.had_deadlines:
+        return f"{sums} was delayed by {delay}, but met its deadline"
+    return f"{sums} settled {delay} later than planned"
 
 
 def _settled_but(summary: Settlements) -> str:
