@@ -99,7 +99,7 @@ def check_amounts(summary, words):
             parts = [(it.part(column), it.asset) for it in totals]
             named = [wording.value(money, *part, is_exact=False) for part in parts]
             amounts.append(rf" {column} ({'|'.join(map(re.escape, named))})")
-            if money.is_compared and summary.effective_faults:
+            if money.is_compared and summary.effective_faults and not money.has_offsets(column):
                 is_caused = any(it.caused(column) for it in totals)
                 share = (
                     "due to the faults|of it (because|only)" if is_caused else "but not|and later"

@@ -55,12 +55,12 @@ def money_table(summary: RunSummary, names: Names) -> MoneyTable:
 
     def cells(line: Line) -> dict[Column, Cell]:
         exact = partial(wording.value, found, asset=line.asset)
-        return {column: _cell(line, column, exact) for column in columns}
+        return {column: _cell(found, line, column, exact) for column in columns}
 
     def rounded(line: Line) -> DueRow:
         scale = shared_scale(found, line)
         number = partial(wording.scaled, unit=scale)
-        return DueRow(f"in {scale.label}", {it: _cell(line, it, number) for it in columns})
+        return DueRow(f"in {scale.label}", {it: _cell(found, line, it, number) for it in columns})
 
     def parties(lines: Iterable[Line]) -> list[DueRow]:
         return [
@@ -93,7 +93,7 @@ def _is_hit(line: Line) -> bool:
     return bool(line.failed or line.late)
 
 
-def _cell(line: Line, column: Column, value: Callable[[Sum], str]) -> Cell:
+def _cell(found: Settlements, line: Line, column: Column, value: Callable[[Sum], str]) -> Cell:
     whole, up_to = line.part(column), "up to " if line.delayed.count > 1 else ""
     delay = f"delayed by {up_to}{long_duration(line.longest_delay_us)}"
     if line.delayed_anyway == line.delayed:
@@ -105,6 +105,8 @@ def _cell(line: Line, column: Column, value: Callable[[Sum], str]) -> Cell:
         "late": (line.late_anyway, ANYWAY),
         "failed": (line.failed_anyway, ANYWAY),
     }.get(column, (Sum(), ""))
+    if column in ("late", "failed") and found.has_offsets(column):
+        words = "no net loss from the faults"
     if part != whole:
         words = f"of which {value(part)} ({part.count:,}) {words}"
     return Cell(whole.count, value(whole), words if part else "")

@@ -30,7 +30,8 @@ def settlements_view(found: Settlements, dot: str, is_cut_short: bool) -> Iterat
                 label if column == "due" else f"  {label}", *cells, style=STYLES.get(column)
             )
     yield totals
-    yield from (Text(f"because of the faults: {it}") for it in wording.impact(found))
+    net = ", net" if found.has_offsets("failed") or found.has_offsets("late") else ""
+    yield from (Text(f"because of the faults{net}: {it}") for it in wording.impact(found))
     yield from (Text(f"urgent payments: {words}") for words in wording.urgent(found))
     if limit := wording.SOURCES[found.source]:
         yield Text(limit, "dim")

@@ -46,7 +46,7 @@ def test_calm_run_has_no_timeline_and_no_row_without_news(calm):
 def test_summary_keeps_the_height_when_all_validators_are_down():
     crash = 'faults = [{ kind = "crash", nodes = ["v0", "v1", "v2", "v3"], at = "10s" }]'
     text = brief(chainsim.run(NETWORK + crash).summary, encoding="ascii")
-    assert re.search(r"blocks +3, with 3 transactions", text)
+    assert re.search(r"blocks +3, with 3 user transactions", text)
     assert re.search(r"validators +all 4 down", text)
     assert text.isascii()
     (service, uptime), (nodes, remark) = lanes(text).values()

@@ -30,7 +30,7 @@ JARGON = re.compile(
 
 def test_summary_of_a_passing_run_has_only_its_blocks_and_finality() -> None:
     assert told(QUIET) == (
-        "No faults were injected. blocks 9, with 40 transactions | "
+        "No faults were injected. blocks 9, with 40 user transactions | "
         "finality p50 120 ms · p99 180 ms · slowest 240 ms |"
     )
     assert overview_of(QUIET).setting.startswith("4 validators")
@@ -55,7 +55,7 @@ def test_summary_mentions_message_loss_without_injected_faults() -> None:
 def test_summary_of_a_stall_names_the_cause_and_the_waiting_users() -> None:
     assert "mof, sbp 2 validators down, 5 s to the end |" in told(STUCK)
     assert "stood still, as too few validators could work together" in told(STUCK)
-    assert "with 12 of 40 transactions final |" in told(STUCK)
+    assert "with 12 of 40 user transactions final |" in told(STUCK)
 
 
 def test_summary_of_a_fork_does_not_say_that_money_vanished() -> None:
@@ -136,7 +136,7 @@ def test_summary_claims_nothing_if_no_check_was_judged() -> None:
     story = told(idle)
     assert "Liveness is not judged" in story
     assert "Nothing could be judged, so the run proves nothing." in story
-    assert "with 0 transactions |" in story
+    assert "with 0 user transactions |" in story
     assert holdings(idle) == "whether holdings are correct could not be judged"
 
 
@@ -170,7 +170,7 @@ def test_summary_of_an_interrupted_run_covers_only_the_observed_part() -> None:
         expectations=(ExpectationLine(name="min_height", ok=False, wanted="9", got="1"),),
     )
     assert told(cut).startswith("The run was interrupted")
-    assert "with 39 of 40 transactions final |" in told(cut)
+    assert "with 39 of 40 user transactions final |" in told(cut)
     assert "min_height" not in told(cut)
 
 
@@ -183,7 +183,7 @@ def test_summary_of_an_older_summary_omits_unrecorded_figures() -> None:
         figures={},
     )
     story = told(bare)
-    assert "with 12 of 40 transactions final |" in story
+    assert "with 12 of 40 user transactions final |" in story
     assert "The network did not serve all users in time" in story
     assert longest_wait(bare) == "the longest time to a final answer was 240 ms"
     assert "transactions_offered" not in bare.measured

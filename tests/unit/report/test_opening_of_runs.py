@@ -36,7 +36,7 @@ def test_summary_mentions_answers_after_the_end() -> None:
 
 def test_summary_does_not_count_never_sent_transactions_as_answered_later() -> None:
     unsent = replace(STUCK, checks=PASSED, settling_us=1, figures={"transactions_never_sent": 28})
-    assert "with 12 of 40 transactions final |" in told(unsent)
+    assert "with 12 of 40 user transactions final |" in told(unsent)
     assert "note 28 transactions could never be sent |" in told(unsent)
 
 

@@ -234,6 +234,8 @@ def _harm(summary: Settlements, part: Breach, verb: str) -> str:
 
 def attributed(summary: Settlements, words: str, part: Breach, if_all: str = "") -> str:
     """Complete a phrase on ``part`` with the faults' share in it, or with ``if_all``."""
+    if summary.has_offsets(part):  # The share is a net amount, which describes no set of rows.
+        return words
     caused = {line.asset: line.caused(part) for line in summary.totals}
     if part == "late" and _is_later_still(summary):
         if any(caused.values()):

@@ -126,7 +126,7 @@ def result(item: Obligation | Total, day_us: int = 0) -> str:
 def attribution(row: Obligation) -> str:
     """The part of the faults in a row's outcome; empty unless the runs were compared."""
     other = row.baseline
-    if other and other.shares(row.outcome):
+    if other and other.shares(row.outcome) and not other.is_offset(row.outcome):
         is_larger = (row.amount or 0) > (other.value or 0) > 0  # all that older summaries show
         is_larger = bool(other.harm) if other.is_shared else is_larger
         return f"{'in part ' * is_larger}also without the faults"

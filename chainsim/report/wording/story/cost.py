@@ -146,6 +146,8 @@ def _is_default(group: Sequence[Setback]) -> bool:
 
 def _own(story: Story, group: Sequence[Setback], payer: str = "") -> str:
     words = _what(story, group, payer)
+    if group[0].is_offset:
+        return f"{words}, {_because(story, group)}, but that is no net loss"
     if group[0].is_extra:
         words += ", and does not settle at all without the faults"
     elif group[0].origin == "anyway" and not group[0].order:
@@ -246,7 +248,8 @@ def _grouped(setbacks: Iterable[Setback]) -> list[list[Setback]]:
             why = setback.cause and setback.cause.family
         elif setback.ground == "queued" or setback.code in (E_FREE_BAL, E_FUNDS):
             why = why, setback.asset  # the reason names the payers, who differ by asset
-        key = setback.result, setback.order, setback.is_extra, setback.is_foreseen, why
+        marks = setback.is_extra, setback.is_offset, setback.is_foreseen
+        key = setback.result, setback.order, marks, why
         groups.setdefault(key, []).append(setback)
     return list(groups.values())
 

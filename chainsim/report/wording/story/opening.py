@@ -47,7 +47,9 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
         phrases = [phrase for phrase in phrases if phrase.topic in _FAILURES] + [stranded]
     absent_us = max((line.absent_us for line in summary.unserved), default=0)
     down_us = sum(outage.length_us for outage in interruptions(summary))
-    if not story.money.is_compared and absent_us > down_us:
+    told = phrases[0].setbacks if phrases else ()
+    has_cause = bool(told) and all(setback.cause for setback in told)
+    if not (story.money.is_compared or has_cause) and absent_us > down_us:
         # No cause of a loss is known, but readers take the next sentence for it.
         phrases += (phrase for phrase in found[1:] if phrase.topic == "unserved")
     if any(fault.began for fault in summary.effective_faults) or story.recovery.outages:

@@ -343,9 +343,10 @@ def _finality(summary: RunSummary) -> str:
 
 def _blocks(summary: RunSummary) -> str:
     work = summary.transactions
-    final = plural(work.final, "transaction")
+    # The blocks may also hold probes, which are no user's transactions.
+    final = plural(work.final, "user transaction")
     if (due := max(work.offered, work.submitted)) > work.final:
-        final = f"{work.final:,} of {plural(due, 'transaction')} final"
+        final = f"{work.final:,} of {plural(due, 'user transaction')} final"
     # A rate means little for business that follows a calendar or a list of steps.
     is_planned = summary.clock.is_real or any(it.subject == "verb" for it in summary.expectations)
     figures = summary.measured

@@ -48,6 +48,7 @@ class Portion(NamedTuple):
     cause: Cause | None = None
     baseline_us: int = 0
     is_extra: bool = False
+    is_offset: bool = False
 
 
 def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
@@ -61,9 +62,8 @@ def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
                 order = row.blocked_by.get(account)
                 reason = _ground_of_portion(part, table), limit_of(row), order and order.family
                 cause = part.cause and part.cause.family
-                groups[part.result, part.origin, reason, cause, row.asset, part.is_extra].append(
-                    part
-                )
+                marks = part.is_extra, part.is_offset
+                groups[part.result, part.origin, reason, cause, row.asset, marks].append(part)
     if not groups:
         return ()
     day_values = Counter[tuple[int | None, str]]()
@@ -109,6 +109,8 @@ def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Po
 
     "Later" means by more than ``table.tolerance_us``, the longest wait that is normal. The faults'
     portion has the cause that the comparison found. Any other has its row's own, if unsettled.
+    In cases 6 and 8, the twin may have done better while the business as a whole did not. That
+    portion is marked as offset, and has the comparison's cause too.
     """
     value = row.value(account)
     if row.outcome in BREACHES:
@@ -131,6 +133,8 @@ def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Po
     if twin.cause and twin.prolonged_by:  # both an outage and an absence may have held it up
         cause = replace(twin.prolonged_by, outage=twin.cause.outage or twin.prolonged_by.outage)
     caused = whole._replace(origin="faults", cause=cause)
+    if twin.is_offset(row.outcome):
+        whole = whole._replace(cause=cause, is_offset=True)
     added_us = 0
     if row.settled_us is not None and twin.settled_us is not None:
         added_us = row.settled_us - twin.settled_us
@@ -268,6 +272,7 @@ def _setback(
         day=day if day is not None and any(other != day for other, _ in day_values) else UNSET,
         is_foreseen=(first.result == "unpaid" and is_due_later) or UNSET,
         is_extra=first.is_extra or UNSET,
+        is_offset=first.is_offset or UNSET,
     )
 
 

@@ -90,9 +90,15 @@ class Comparison(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """For a row that settled: the order that stops it without the faults."""
 
     def shares(self, outcome: Outcome) -> bool:
-        """Whether a row with this outcome is also late, or also fails, without faults."""
+        """Whether a row with this outcome, or its business, is also late or fails without
+        faults."""
         has_failed = self.outcome in FAILURES and outcome in FAILURES
         return self.is_shared or has_failed or self.outcome == outcome == "late"
+
+    def is_offset(self, outcome: Outcome) -> bool:
+        """Whether a row fails or is late only with faults, yet its business loses less than the
+        row's value, for example because another order took its place."""
+        return self.is_shared and self.settled_us is not None and self.outcome != outcome
 
 
 class Obligation(msgspec.Struct, frozen=True, kw_only=True):

@@ -82,6 +82,9 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
     """Set if the rows are unpaid for good, but fall due only after the scenario's end."""
     is_extra: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if the rows are late, but don't settle at all without the faults."""
+    is_offset: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if the rows fail or are late only with the faults, but this value is no net loss to
+    their business. Their origin is ``anyway``."""
 
     @property
     def defaults(self) -> tuple[Business, ...]:

@@ -341,6 +341,12 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
         """The failures that are no harm, because an authority meant them."""
         return [setback for setback in self.setbacks or () if setback.is_rightly_blocked]
 
+    def has_offsets(self, column: Breach) -> bool:
+        """Whether the faults hit rows of this column that are no net loss. The part that counts as
+        ``anyway`` then describes their business, and not those rows."""
+        offset = (setback for setback in self.setbacks or () if setback.is_offset)
+        return any((setback.result in FAILURES) == (column == "failed") for setback in offset)
+
     def has_failures(self, *outcomes: Outcome) -> bool:
         """Whether rows other than the ``blocked`` ones have one of these outcomes."""
         blocked = sum(setback.count for setback in self.blocked if setback.result in outcomes)
