@@ -12,7 +12,10 @@ from chainsim.chain.export import goaml_settings
 from chainsim.checks.base import Stall
 from chainsim.results.tables.log_table import LogLine
 from chainsim.results.values import checks, fork, nodes, work
-from chainsim.results.values.money.market import Queues
+from chainsim.results.values.changes import Cause, Changes
+from chainsim.results.values.money.market import Queues, Settlement
+from chainsim.results.values.money.obligations import Obligations, ValueDate
+from chainsim.results.values.money.totals import Settlements
 from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.service.periods import Service
 from chainsim.results.values.steady_load import ServedLoad
@@ -38,7 +41,13 @@ SUMMARY = {
     "load": work.Load,
     "load.steady": ServedLoad,
     "service": Service,
+    "settlement": Settlement,
+    "settlement.obligations": Obligations,
+    "settlement.value_date": ValueDate,
     "settlement.queues": Queues,
+    "settlements": Settlements,
+    "beside.changes": Changes,
+    "A cause": Cause,
     "fork": fork.Fork,
     "fork.branches": fork.Branch,
     "fork.differences": fork.Differences,

@@ -1,6 +1,6 @@
 """Recounts the settled value from a run's exported transactions, receipts and postings.
 
-It follows the kinds of docs/reference/settlements.md, and imports nothing from chainsim. The
+It follows the kinds of docs/reference/figures.md, and imports nothing from chainsim. The
 markets have one currency and no tax, and the id of an account begins with that of its owner.
 """
 

@@ -2,7 +2,7 @@
 
 The table's amounts come from signed transactions and the securities' terms, whereas the balances
 come from the postings. So the check shows that the figures about money omit no movement and count
-none twice (docs/reference/settlements.md). Draws and repayments of credit have no rows, so the
+none twice (docs/reference/figures.md). Draws and repayments of credit have no rows, so the
 check adds them to the sum. The check has no verdict if the ledger itself moved other amounts than
 were owed.
 """

@@ -65,15 +65,19 @@ class Cause(msgspec.Struct, frozen=True):
     """The root cause of a failure, or of a difference from the run without faults."""
 
     kind: Kind
+    """The kind of cause."""
     party: str = ""
     """The absent party, the leader that reordered or had the wrong clock, or else the sender of
     the step with which the differences began."""
     type: str = ""
     """The transaction type of that party's step."""
     outage: Period | msgspec.UnsetType = msgspec.UNSET
-    """The outage that delayed that step: its whole length, with its worst state and that cause."""
+    """The outage that led to a cause of the kind ``deadline``, ``race``, ``unfinished`` or
+    ``outage``, or that followed an absence: its whole length (``from_us``, ``until_us``), with its
+    worst ``state`` and that ``cause``."""
     censor: str | msgspec.UnsetType = msgspec.UNSET
-    """The leader whose censorship made the party absent."""
+    """The leader whose censorship made the party absent, if it caused at least half of the
+    delay."""
     others: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The further absent parties whose steps were needed."""
     entry_nodes: Troubles | msgspec.UnsetType = msgspec.UNSET
@@ -83,6 +87,8 @@ class Cause(msgspec.Struct, frozen=True):
     is_faked: bool | msgspec.UnsetType = msgspec.UNSET
     """True if the step is unfinished because its sender accepted a false confirmation."""
     move: Overtake | msgspec.UnsetType = msgspec.UNSET
+    """For the kind ``move``: its ``subject``, ``to``, ``source`` and ``at_us``, the old
+    ``account``, and the step's ``deal``, ``step`` and ``is_credit``."""
     delay: Cause | msgspec.UnsetType = msgspec.UNSET
     """With ``move``: why the step came so late, if the run without faults shows that."""
 
@@ -180,24 +186,35 @@ class Race(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Changes(msgspec.Struct, frozen=True, kw_only=True):
-    """The differences from the run without faults. Each list has at most ``MAX_ROWS`` rows."""
+    """The differences from the run without faults. Each list has its first 200 rows.
+
+    Amounts are in minor units. ``disturbed`` is the value with the faults, and ``undisturbed`` the
+    value without them.
+    """
 
     receipts: tuple[ChangedReceipt, ...] = ()
-    """The receipts that differ, in the order of the plan."""
+    """The receipts that differ, in the order of the plan. Each has ``party``, ``type``, ``source``,
+    ``planned_us``, ``undisturbed``, ``disturbed`` and ``cause``."""
     balances: tuple[ChangedBalance, ...] = ()
-    """The balances that differ, the largest of each asset first."""
+    """The balances that differ, the largest of each asset first. Each has ``party``, ``account``,
+    ``asset``, ``partition``, ``undisturbed``, ``disturbed`` and ``causes``."""
     costs: tuple[Cost, ...] = ()
-    """The effects on parties, the largest of each asset first."""
+    """The effects on parties, the largest of each asset first. Each has ``party``, ``asset``,
+    ``difference``, ``delayed`` and ``longest_delay_us``."""
     by_cause: dict[Kind, int] = {}
     """The number of differing receipts for each kind of cause, including unlisted ones."""
     balance_count: int = 0
+    """The number of differing balances, including unlisted ones."""
     cost_count: int = 0
+    """The number of costs, including unlisted ones."""
     units: dict[str, str] = {}
     """For each series in the lists: the currency of its face value, or a commodity's unit."""
     decimals: dict[str, int] = {}
     """The decimal places of the chain's tokens."""
     races: tuple[Race, ...] | msgspec.UnsetType = msgspec.UNSET
-    """The races for headroom that had another winner; set if there are any."""
+    """The races for headroom that had another winner; set if there are any. Each has ``series``,
+    ``winner``, ``loser`` and ``cause``, where two purchases changed places, and in each run
+    ``max_abroad`` or ``max_investors`` stopped the second."""
 
     @property
     def receipt_count(self) -> int:

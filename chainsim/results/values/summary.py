@@ -148,8 +148,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     state_root: str
     """The hash of the ledger's state after the last agreed block."""
     settlement: Settlement
-    """``dvp`` (counts of the steps of trades), the measures of the ``market``, ``auctions``,
-    ``obligations``, ``value_date``, and any ``queues`` and delays of a replayed ``log``."""
+    """Trades, auctions, obligations and queues, and the measures of the market."""
     run_dir: str
     """The run folder; if its path is absolute, the file stores only the folder's name."""
     version: str
@@ -222,7 +221,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     ``checks`` include none of the kind ``money``."""
     # Outputs read ``money``, which handles older runs.
     settlements: Settlements | None = None
-    """The totals of the table of settlements."""
+    """The totals of the table of settlements. Fields that end in ``at_least`` mark lower bounds,
+    and a field that would be empty may be absent."""
     party_names: dict[str, str] = {}
     """By id, the names that a party's derived id doesn't spell, such as those in other scripts."""
     highlights: Highlights | None = None

@@ -221,11 +221,24 @@ class Settlement(msgspec.Struct, frozen=True, kw_only=True):
     """Settlement results: DvP instructions by state, auctions, measures and obligations."""
 
     dvp: dict[str, int] = {}
+    """The number of trades in each state."""
     auctions: tuple[Auction, ...] = ()
+    """Each bid's result, and any result that the bid log publishes for it. ``extended_us`` is how
+    long an extended auction stayed open after its planned close. ``close_delay_us`` is how late the
+    auction was closed, if its deadline ``closes_at`` had already ended the bidding. ``late_bids``
+    has any bids that came too late to count: ``bid``, ``bidder``, and whether the ledger still
+    ``accepted`` the bid."""
     market: dict[str, int] = {}
+    """The measures of the market."""
     obligations: Obligations = Obligations()
-    """Empty in a summary of release 0.2.0 or earlier, as is ``value_date``."""
+    """What was owed, in minor units. Empty in a summary of release 0.2.0 or earlier, as is
+    ``value_date``."""
     value_date: ValueDate = ValueDate()
+    """What settled by its value date."""
     queues: Queues | msgspec.UnsetType = msgspec.UNSET
+    """The figures of the ledger's queues, if there were any."""
     log: LogDelays | msgspec.UnsetType = msgspec.UNSET
+    """The delays of a replayed log, if there was one."""
     extended_offers: tuple[ExtendedOffer, ...] | msgspec.UnsetType = msgspec.UNSET
+    """Any offers that stayed open after their planned close: ``id``, ``series`` and
+    ``extended_us``."""

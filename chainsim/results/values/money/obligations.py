@@ -201,21 +201,28 @@ class Obligations(msgspec.Struct, frozen=True, kw_only=True):
     counts: dict[Outcome, int] = {}
     """The number of obligations by outcome, worst first; zeros are left out."""
     totals: tuple[Total, ...] = ()
-    """The totals by subject and outcome, worst first."""
+    """Up to 50 totals by subject and outcome, worst first. A total has ``met_deadlines`` if all its
+    rows did."""
     totals_left_out: int = 0
+    """The number of further totals."""
     worst: tuple[Obligation, ...] = ()
-    """The worst unpaid, failed and late obligations."""
+    """The 60 worst unpaid, failed and late obligations. ``late_minutes`` counts each simulated day
+    as 24 hours. After an ``E_CAP``, ``limit`` names the limit that was reached: ``programme``,
+    ``series``, ``minter`` or ``queue``."""
     day_us: int = 0
     """The length of a business day."""
     delayed: int = 0
     """The number of on-time obligations that were paid later than planned."""
     longest_delays: tuple[Obligation, ...] = ()
+    """The 20 longest of those delays."""
     decimals: dict[str, int] = {}
     """The decimal places of the chain's tokens, from ``genesis.decimals``."""
     never_binding: int = 0
-    """The number of unpaid and failed obligations that only the plan has, such as lost trades."""
+    """The number of unpaid and failed obligations that were planned, but never became binding on
+    the ledger, such as lost trades."""
     timing: Timing | msgspec.UnsetType = msgspec.UNSET
-    """Unset if nothing settled, and up to release 0.15.0."""
+    """The kinds of ``deadlines`` of what settled, the number ``without_deadline``, and their
+    ``longest_delay_us``. Unset if nothing settled, and up to release 0.15.0."""
 
     @property
     def without_deadline(self) -> int:
@@ -265,6 +272,7 @@ class ValueDate(msgspec.Struct, frozen=True, kw_only=True):
     """The payments and obligations behind ``final_by_value_date_ppm``, by result."""
 
     on_time: int = 0
+    """The number that settled by the value date."""
     late: int = 0
     """The number that settled after the value date."""
     refused: int = 0
@@ -272,10 +280,14 @@ class ValueDate(msgspec.Struct, frozen=True, kw_only=True):
     unsettled: int = 0
     """The number that still wait after the value date, or when the run has no work left."""
     day_us: int = 0
+    """The length of a business day."""
     waiting: int = 0
     """Payments that are neither settled nor overdue at the end; ``total`` omits them."""
     missed_close: MissedClose | msgspec.UnsetType = msgspec.UNSET
-    """The payments that missed the close; set only with ``calendar.hours``."""
+    """Set only with opening hours: ``count`` of the ``requested`` payments missed the close, and
+    ``amounts`` has their value by currency. ``unsettled`` and ``unsettled_amounts`` cover those
+    that expired or still wait. ``payers`` has up to 20 entries with ``party``, ``count`` and
+    ``amounts``."""
 
     @property
     def total(self) -> int:

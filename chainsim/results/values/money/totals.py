@@ -123,7 +123,7 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
     value_failed_or_late: int = 0
     """The value that failed or settled late, and would not have without the faults."""
     value_on_others: int = 0
-    """The part of that value that is "harm on others" in docs/reference/settlements.md."""
+    """The part of that value that is "harm on others" in docs/reference/figures.md."""
     extra_liquidity: int = 0
     """The sum of the rises in the parties' largest net debits, on the day when it is highest."""
     still_open: int = 0
@@ -251,24 +251,32 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """The summary of a run's settlements; its size doesn't grow with their number."""
 
     source: Literal["plan", "chain", "obligations"] = "plan"
-    """Where the rows begin. A deployment has only its ``chain``, and a run up to release 0.5.0
+    """Where the rows begin: ``plan``, or ``chain`` for a deployment. A run up to release 0.5.0
     recorded only ``obligations``."""
     is_compared: bool = False
     """Whether the run without faults is known. If not, no money is attributed to a fault."""
     totals: tuple[Line, ...] = ()
-    """A line for each asset, currencies first."""
+    """Currencies come first. For each ``asset``: ``due``, ``on_time``, ``late``, ``failed`` and
+    ``open``; ``delayed``, a part of ``on_time``, with ``longest_delay_us``; ``late_anyway``,
+    ``failed_anyway`` and ``delayed_anyway``, which also occur without the faults or are no net
+    loss; ``extra``; and any ``late_refunds``, a part of ``late``. Each total has a ``count``, a
+    ``value``, and the number of rows whose value is ``unknown``."""
     payers: tuple[Line, ...] = ()
-    """The totals by the party that was to pay, the worst hit first."""
+    """The same totals by the party that was to pay, for the 30 worst-hit parties of each asset. An
+    entry with an empty ``party`` sums the others, and one marked ``is_unsold`` the unsold
+    securities."""
     payees: tuple[Line, ...] = ()
-    """The totals by the party that was to be paid, the worst hit first."""
+    """Like ``payers``, by the party that was to be paid."""
     details: Obligations = Obligations()
-    """The totals by subject, and the largest rows that failed, were late or were delayed."""
+    """The totals for each subject, such as one coupon, and the largest rows that failed, were late
+    or were delayed, in the form of ``settlement.obligations``."""
     missed_close: bool = False
     """Whether there are late rows, and all of them settled after the market's close."""
     causes: tuple[Cause, ...] = ()
     """The main causes of what the faults did to rows, the largest by value first."""
     liquidity: tuple[Usage, ...] = ()
-    """The largest extra needs of liquidity, and then the largest needs."""
+    """For each currency, the 30 needs of liquidity that the faults raised most, and then the
+    largest needs."""
     units: dict[str, str] = {}
     """For each series in the lines: the currency of its face value, or a commodity's unit."""
     exchanges: dict[Part, int] = {}
@@ -278,29 +286,56 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     missed_orders: int | msgspec.UnsetType = msgspec.UNSET
     """The number of orders that did not get into an offer which other orders filled."""
     impacts: tuple[Impact, ...] = ()
-    """What the faults cost, the home currency first; empty without ``expect.beside``."""
+    """What the faults cost in each ``asset``, with the ``count`` of rows and the value
+    ``still_open``. ``is_unsettled`` makes ``extra_liquidity`` a lower bound. ``per_usd_e4`` has the
+    units per US dollar, times 10,000. The home currency comes first; the list is empty without
+    ``expect.beside``."""
     extension: Extension | msgspec.UnsetType = msgspec.UNSET
-    """The extension of the day that was used or needed; set if rows were outstanding at a close."""
+    """The extension of the day that was used or needed; set if rows were outstanding at a close. It
+    has the ``kind``, and the longest ``allowed_us``, ``used_us`` and ``needed_us`` of any day,
+    scaled to 24 hours. On so many ``days``, rows were ``outstanding`` at the close, of which some
+    ``settled`` within ``settled_within_us``; ``date`` is the worst day."""
     queue_overflow: int | msgspec.UnsetType = msgspec.UNSET
     """The number of payments and trades that the ledger refused because its queue was full."""
     total_harm: tuple[TotalHarm, ...] = ()
-    """The run's harm from any cause, the home currency first; unknown up to release 0.7.0."""
+    """The run's harm from any cause, the home currency first; unknown up to release 0.7.0. Each
+    ``asset`` has ``value_due``, ``value_unsettled``, ``value_settled_late``, ``overnight_credit``,
+    ``has_credit``, ``mean_delay_us`` and ``value_escaped``. ``urgent`` has the same for urgent
+    payments, and ``unblocked`` without blocked and escaped settlements."""
     baseline_harm: tuple[TotalHarm, ...] = ()
     """The same for the run without faults; empty if that is unknown."""
     hold_ups: tuple[HoldUp, ...] = ()
-    """The hold-up in each asset, the home currency first; empty if that is unknown."""
+    """For each ``asset``: ``value_held_up`` at ``peak_us``, its longest wait ``duration_us`` and
+    ``mean_wait_us``, its parts ``never_settled``, ``carried_over`` from earlier days and
+    ``converted_from`` other currencies, and that day's ``day_value``. ``longer`` is other value
+    that waited far longer, and ``is_brief`` means that every wait was under a minute. The home
+    currency comes first; the list is empty if the hold-ups are unknown."""
     setbacks: tuple[Setback, ...] | msgspec.UnsetType = msgspec.UNSET
-    """The failed, late and delayed rows, by origin and reason; unset up to release 0.7.0."""
+    """Groups of failed, late and delayed rows, with ``result``, ``origin`` (``faults``, ``anyway``
+    or ``unknown``), the reason ``ground``, ``code``, any blocking ``order``, ``value``, ``payers``
+    and ``payees``. ``is_foreseen`` marks unpaid rows that are due after the run, and ``is_extra``
+    late ones that settle only with the faults. ``is_offset`` marks rows that only the faults hit,
+    but that are no net loss. Without a comparison, rows that came too late have ``window_us``, from
+    their first planned time to their last deadline. Unset up to release 0.7.0."""
     curves: tuple[Curve, ...] | msgspec.UnsetType = msgspec.UNSET
-    """The curves of ``hold_ups``; set if days are real and anything settles without faults."""
+    """With real days: up to 80 ``points`` of the value settled with and without faults, on the day
+    of the largest hold-up. ``close_us`` is the close, and ``has_backlog`` says whether the day
+    began with a backlog. Set only if anything settles without faults."""
     credit: tuple[Credit, ...] | msgspec.UnsetType = msgspec.UNSET
-    """The intraday credit in each currency; set if a bank had any."""
+    """Set if a bank had intraday credit. For each ``currency``: the highest daily sums of ``line``,
+    ``peak_use`` and ``overnight``; the numbers of ``days`` with credit and ``nights`` with debt;
+    whether a bank in debt overnight ``lacked_cash`` or ``had_cash``; the banks with
+    ``missed_draws``; and whether the last day ``is_open``. ``banks`` has up to 200 rows of the
+    table ``credit``, with ``missed_draw`` and the ``shortfall`` of cash for the debt."""
     short_borrowers: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The banks whose payments lacked cash on a day when they had credit; set if there are any."""
     escapes: tuple[Escape, ...] | msgspec.UnsetType = msgspec.UNSET
-    """The rows of ``value_escaped`` by order and asset, the largest first; set if there are any."""
+    """The rows of ``value_escaped`` by order and asset, the largest first; set if there are any.
+    Each has the ``order`` (``type``, ``authority``, ``reference``), ``asset``, ``count`` and
+    ``value``, and for a ``restrict`` its ``buyers``."""
     unconverted: Valued | msgspec.UnsetType = msgspec.UNSET
-    """Set if all business is in one currency other than the home currency: the figures in that."""
+    """Set if all business is in one currency other than the home currency: ``total_harm``,
+    ``baseline_harm``, ``impacts``, ``hold_ups`` and ``curves`` in that currency."""
 
     @property
     def shown(self) -> Settlements:
