@@ -24,7 +24,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.comparison.harm import business_of
-from chainsim.results.figures.harm.turns import Turns
+from chainsim.results.figures.harm.turns import Senders, Turns, senders_of
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.money.obligations import FAILURES
 from chainsim.results.values.money.totals import HoldUp, LongerWaits
@@ -39,8 +39,8 @@ BRIEF_US: Final = 60_000_000
 FAR_LONGER: Final = 3
 """A wait outside the peak is reported if it is this many times the longest wait at the peak."""
 
-_Flow = list[tuple[int, int, int]]
-"""(time, amount, ``Wait.intended_us``) of each settlement of one business in one asset."""
+_Flow = list[tuple[int, int, int, Senders]]
+"""(time, amount, ``Wait.intended_us``, senders) of each settlement of one business in one asset."""
 
 
 class Wait(NamedTuple):
@@ -52,6 +52,8 @@ class Wait(NamedTuple):
     minor: int
     intended_us: int = NEVER_US
     """A time on the day for which it was meant. Even without the faults, it may settle later."""
+    senders: Senders = ()
+    """The senders of the settlement that ended the wait. In a sale, that may be another bid."""
 
     @property
     def length_us(self) -> int:
@@ -124,7 +126,7 @@ def hold_ups(
     waits = defaultdict[str, list[Wait]](list, {valuation.home: []})
     for wait in chain(more, _waits_in(table, valuation)):
         period = wait.from_us, wait.until_us
-        if rule.counts(*period) and not turns.explain(*period):
+        if rule.counts(*period) and not turns.explain(*period, wait.senders):
             waits[valuation.unit_of(wait.asset)].append(wait)
     return tuple(
         _hold_up(unit, waits[unit], days, valuation, rule) for unit in valuation.ordered(waits)
@@ -164,8 +166,8 @@ def _debts(table: SettlementTable) -> dict[Hashable, int]:
 def _capped(flow: _Flow, limit: int) -> _Flow:
     """The earliest settlements of a flow, up to a total of ``limit``."""
     capped = []
-    for at_us, minor, intended_us in sorted(flow):
-        capped.append((at_us, min(minor, limit), intended_us))
+    for at_us, minor, intended_us, senders in sorted(flow):
+        capped.append((at_us, min(minor, limit), intended_us, senders))
         limit = max(0, limit - minor)
     return capped
 
@@ -183,13 +185,13 @@ def _flows(
             continue
         for account, twin in row.comparisons.items():
             business = business_of(row, next(positions))
-            intended_us = table.intended_us(row)
+            plan = table.intended_us(row), senders_of(table, row, account)
             if twin.settled_us is not None:
                 for asset, minor in row.by_asset(account, twin.value, valuation):
-                    expected[business, asset].append((twin.settled_us, minor or 0, intended_us))
+                    expected[business, asset].append((twin.settled_us, minor or 0, *plan))
             if row.settled_us is not None:
                 for asset, minor in row.by_asset(account, row.value(account), valuation):
-                    actual[business, asset].append((row.settled_us, minor or 0, intended_us))
+                    actual[business, asset].append((row.settled_us, minor or 0, *plan))
     return expected, actual
 
 
@@ -197,14 +199,17 @@ def _waits(asset: str, expected: _Flow, actual: _Flow) -> Iterator[Wait]:
     """Pair what a business was to settle with what it did settle, first with first."""
     arrivals = iter(sorted(actual))
     arrived_us = available = 0
-    for expected_us, amount, intended_us in sorted(expected):
+    senders: Senders = ()
+    for expected_us, amount, intended_us, _ in sorted(expected):
         missing = amount
         while missing > 0:
             if not available:
-                arrived_us, available, _ = next(arrivals, (NEVER_US, missing, NEVER_US))
+                arrived_us, available, _, senders = next(
+                    arrivals, (NEVER_US, missing, NEVER_US, ())
+                )
             part = min(missing, available)
             if part:
-                yield Wait(expected_us, arrived_us, asset, part, intended_us)
+                yield Wait(expected_us, arrived_us, asset, part, intended_us, senders)
             missing -= part
             available -= part
 

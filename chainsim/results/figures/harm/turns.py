@@ -3,6 +3,7 @@
 The dispatcher keeps the planned order, so a step waits behind that of an absent party until
 ``clients.patience`` has passed. A real bank would not notice the absence, and would pay at once.
 Such a wait is therefore no hold-up, and neither is that of a payment which the step funds.
+But what an absent party could not send is held up, even if other steps wait their turn meanwhile.
 """
 
 from __future__ import annotations
@@ -13,9 +14,16 @@ from itertools import accumulate
 from typing import Final, NamedTuple
 
 from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.spans import Spans
 from consensus.types import NodeId
+from scenarios.values.client_ids import party_of
+
+Senders = tuple[tuple[str, int], ...]
+"""(party, time) for each party that must send a request, at that time or later, for a row to
+settle."""
 
 
 class Hold(NamedTuple):
@@ -39,6 +47,8 @@ class Turns:
     ) -> None:
         """``away`` has the absences of the clients, and ``halts`` those of the whole service."""
         away = away or {}
+        self._away: Final = {party_of(client): spans for client, spans in away.items()}
+        self._tolerance_us: Final = tolerance_us
         periods = []
         for client, from_us, until_us in holds:
             real_causes = filter(None, (halts, away.get(client)))
@@ -56,10 +66,25 @@ class Turns:
         self._ends_us: Final = list(accumulate((until_us for _, until_us in periods), max))
         """For each period, the latest end of all that begin no later."""
 
-    def explain(self, from_us: int, until_us: int) -> bool:
-        """Whether a wait begins and ends within one of the periods."""
+    def explain(self, from_us: int, until_us: int, senders: Senders = ()) -> bool:
+        """Whether a wait lies within one of the periods, and no sender's absence delayed it."""
+        delayed_us = from_us + self._tolerance_us
+        for party, due_us in senders:
+            # A party that left after the due time may have sent its request, and not be needed.
+            away_us = self._away.get(party, Spans()).within(due_us, delayed_us)
+            if away_us > 0 and away_us == delayed_us - due_us:
+                return False
         begun = bisect_right(self._starts_us, from_us)
         return begun > 0 and until_us <= self._ends_us[begun - 1]
+
+
+def senders_of(table: SettlementTable, row: Movement, account: str) -> Senders:
+    """The parties that had to ask for a row. In a trade, both sides must."""
+    request = row.plan.origin or row.plan.order
+    if request is None or request.plan is None:
+        return ()
+    parties = map(table.owner, row.sides(account)) if row.kind == "trade" else [request.plan.party]
+    return tuple((party, request.due_us) for party in parties)
 
 
 def turns_of(requests: Requests, patience_us: int, tolerance_us: int) -> Turns:

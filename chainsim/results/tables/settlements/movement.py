@@ -99,6 +99,8 @@ class Plan(msgspec.Struct, frozen=True, gc=False):
     """For a verb without ``at``: the start of the wait of ``step``."""
     source: str = ""
     """For the sale of an ``issue``, which may have no ``origin``: the verb's place in the plan."""
+    order: RequestRow | None = None
+    """For the sale of an ``issue``: the buyer's SUBSCRIBE, if the verb has one."""
 
     @property
     def start_us(self) -> int | None:

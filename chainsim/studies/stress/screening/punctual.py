@@ -62,7 +62,7 @@ class Punctual:
             self._delayed[payment.step] = asset, payment.amount, delay_us, not is_held_up
             if is_held_up:
                 wait = Wait(undisturbed_us, settled_us, asset, payment.amount, payment.planned_us)
-                self.waits.append(wait)
+                self.waits.append(wait._replace(senders=((payment.payer, payment.planned_us),)))
         elif payment.step in self._delayed:
             del self._delayed[payment.step]
 

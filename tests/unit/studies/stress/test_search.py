@@ -121,6 +121,27 @@ def test_a_payment_that_waits_only_for_the_clients_patience_is_not_held_up(tmp_p
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("full", [False, True])
+def test_only_what_an_absent_party_could_not_send_is_held_up_during_anothers_turn(full):
+    day = log(
+        ("09:59:00", "birch", "cedar", 3000),  # queued in time, and only waits for Alder's turn
+        ("10:00:01", "birch", "alder", 7),
+        ("10:00:02", "alder", "birch", 4000),  # waits its turn until Birch returns
+        ("10:00:30", "birch", "alder", 20),  # its whole wait lies within Alder's
+    )
+    settings = [
+        *day,
+        "calendar.hours=09:00-16:00",
+        "clients.patience=5m",
+        "faults[0].at=2027-03-11T10:00:00",
+        "faults[0].for=2m",
+    ]
+    varied = {"faults[0].node": ["birch"]}
+    (row,) = chainsim.vary(MARKET, varied, settings, rank="value_held_up", screen=not full).rows
+    assert (row.money if full else row.estimate).amount("EUR", "value_held_up") == 27_00
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("screened_steps", [0, 1000])
 def test_the_sketch_alone_finds_a_knock_on_effect_a_deadline_and_a_late_finish(
     tmp_path, monkeypatch, screened_steps

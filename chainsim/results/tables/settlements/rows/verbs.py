@@ -71,12 +71,18 @@ def completed(
     """Yield the judged rows with what only their verbs know: a planned time, and a cause."""
     roots, steps = Roots(requests), requests.planned
     last_steps = {step.plan.verb.id: step.plan for step in steps if step.plan and step.plan.verb}
+    orders = {
+        step.plan.verb.id: step
+        for step in steps
+        if step.type == "SUBSCRIBE" and step.plan and step.plan.verb
+    }
     for row in rows:
         plan, cause = row.plan, None
         # The ledger may have refused an issue before any step was to pay for it.
         if row.kind in ("auction", "allotment") and (last := last_steps.get(row.reference)):
             at_us = last.at_us if plan.at_us is None else plan.at_us
-            plan = replace(plan, at_us=at_us, source=last.path.rstrip("."))
+            order = orders.get(row.reference)
+            plan = replace(plan, at_us=at_us, source=last.path.rstrip("."), order=order)
         if plan.step is not None and not row.is_void:
             # Whether an absence mattered is better known from the run without faults.
             has_failed = row.outcome in FAILURES and not is_compared
