@@ -41,4 +41,5 @@ def test_recovery_after_losing_two_disks_keeps_each_payment_exactly_once(tmp_pat
         paid = sum(it.paisa for it in payments)
         balance = {"account": "payee/cash", "asset": "PKR", "partition": "free", "freeze": ""}
         tables = (network.export(name) for name in FOUNDERS)
-        assert any(balance | {"amount": str(paid)} in it["balances"] for it in tables)
+        balance |= {"amount": str(paid), "country": "PK"}
+        assert any(balance in it["balances"] for it in tables)

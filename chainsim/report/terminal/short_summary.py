@@ -24,6 +24,8 @@ SCREEN_LINES: Final = 23
 """The lines that a terminal of 80x24 shows above its prompt."""
 SHARED_LINES: Final = 16
 """The lines of the timeline, the steps and the figures together."""
+OPENING_LINES: Final = 3
+"""The lines that these leave to the opening sentences."""
 STEP_LINES: Final = 4
 """The most lines that steps and limits take."""
 MIN_FIGURE_LINES: Final = 5
@@ -54,6 +56,7 @@ class ShortSummary:
         free_lines = SHARED_LINES - len(lanes)
         if not self._may_scroll:  # The tables make room for a reason that needs further lines.
             free_lines -= self._height([self.verdict]) - 1
+            free_lines -= max(0, self._height([Text(overview.opening)]) - OPENING_LINES)
         steps = self._fitted(overview.steps, min(STEP_LINES, free_lines - MIN_FIGURE_LINES))
         figures = self._fitted(overview.figures, free_lines - steps.height)
         self.left_out: Final = [*steps.left_out, *figures.left_out]

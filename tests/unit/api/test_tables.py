@@ -103,5 +103,5 @@ def test_figure_as_a_key_gets_an_error_that_says_how_to_read_it():
         run.figures["height"]
     advice = caught.value.args[0].partition(" use ")[2]
     assert eval(advice, {"table": run.figures})["height"] == run.summary.height
-    documented = chainsim.Run.__doc__.split("``")[-2]
+    documented = next(it for it in chainsim.Run.__doc__.split("``") if it.startswith("dict("))
     assert eval(documented, {"run": run}) == run.summary.finality_us.p50

@@ -62,8 +62,8 @@ def test_exported_balances_round_trip_with_frozen_and_emptied_accounts(
     chainsim: Chainsim, file: str
 ) -> None:
     first = final_balances(chainsim, ONE_DAY + SCRIPT)
-    assert ["bank-a/bonds", BOND, "frozen", "10000000", "amount"] in first
-    assert ["bank-b/cash", "PKR", "free", "0", ""] in first
+    assert ["bank-a/bonds", BOND, "frozen", "10000000", "amount", "PK"] in first
+    assert ["bank-b/cash", "PKR", "free", "0", "", "PK"] in first
     again = final_balances(chainsim, ONE_DAY, f"genesis.balances={file}")
     assert again == [row for row in first if row[3] != "0"]
 
@@ -72,7 +72,7 @@ def test_imported_freeze_blocks_payments_until_its_authority_lifts_it(chainsim: 
     Path("b.csv").write_text("account,asset,partition,amount\nbank-a/cash,PKR,frozen,12345\n")
     rows = final_balances(chainsim, ONE_DAY + THAW, "genesis.balances=b.csv")
     held = [row[2:] for row in rows if row[0] == "bank-a/cash"]
-    assert held == [["free", "10000", ""], ["frozen", "2345", "amount"]]
+    assert held == [["free", "10000", "", "PK"], ["frozen", "2345", "amount", "PK"]]
 
 
 @pytest.mark.parametrize("quote", ["Price\nCrédit,100,98.38", "Yield\nCrédit,100,8.38"])
@@ -81,8 +81,8 @@ def test_auction_settles_for_a_new_dealer_and_a_non_competitive_bid(
 ) -> None:
     Path("b.csv").write_text(f"Dealer,Amount (Rs m),{quote}\nbank-b,10,NC\n", encoding="utf-8")
     rows = final_balances(chainsim, MARKET + AUCTION, "workload[1].bids=b.csv")
-    assert ["credit/bonds", BOND, "free", "10000000000", ""] in rows
-    assert ["client-of-bank-b-bid-2/main", BOND, "free", "1000000000", ""] in rows
+    assert ["credit/bonds", BOND, "free", "10000000000", "", "PK"] in rows
+    assert ["client-of-bank-b-bid-2/main", BOND, "free", "1000000000", "", "PK"] in rows
 
 
 @pytest.mark.parametrize("command", ["validate", "show"])

@@ -130,7 +130,7 @@ NO_AMOUNTS_IN = {
     "series": ("other",),
     "units": ("allowed[0]",),
     # These name their unit or their field in a scenario, or have a ``Problem.readable``.
-    "validation": ("MAX_AMOUNT", "MAX_COUPON_E4", "preset.denomination", "wording"),
+    "validation": ("MAX_AMOUNT", "MAX_COUPON_E4", "highest", "preset.denomination", "wording"),
     "validators": ("wanted",),
 }
 """By module, the expressions whose names could also be those of an amount."""

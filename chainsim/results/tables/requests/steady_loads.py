@@ -56,13 +56,14 @@ def arrivals_of(rows: Sequence[RequestRow], index: int) -> list[RequestRow]:
 def fault_changes_us(scenario: Scenario, lines: Iterable[FaultLine]) -> list[int]:
     """The times at which faults began or ended. A fault that repeats counts as one lasting fault,
     because no load could outlast it otherwise."""
+    # A search may add faults to a run that its scenario doesn't have; those never repeat.
+    repeats_until = {index: it.until for index, it in enumerate(scenario.faults) if it.every}
     starts_us: dict[int, int] = {}
     ends_us: dict[int, int | None] = {}
     for line in lines:
         if line.began:
             starts_us.setdefault(line.index, line.from_us)
-            fault = scenario.faults[line.index]
-            ends_us[line.index] = fault.until if fault.every else line.until_us
+            ends_us[line.index] = repeats_until.get(line.index, line.until_us)
     return [*starts_us.values(), *filter(None, ends_us.values())]
 
 
