@@ -222,13 +222,10 @@ class Capacity(Variation):
 
 
 def _evidence(trial: Trial) -> str:
-    """Describes how long a trial's load was sustained, to qualify the reported capacity."""
+    """Says what a passed trial shows, to qualify the reported capacity."""
     written_us, load_us = trial.written_us, trial.row.load_us
     if load_us is None:
         return "run as written: no workload has a rate to sustain"
     if written_us is None:
         return f"a burst of {long_duration(load_us)}; the network may not sustain it"
-    text = "the network keeps up"
-    if load_us > written_us:
-        text += f" with a load lengthened from {long_duration(written_us)}"
-    return text
+    return "the network keeps up"
