@@ -51,6 +51,7 @@ class Outcome(NamedTuple):
     by_ledger: bool = False
     """Whether the ledger ended the deal by itself."""
     ledger_time: LedgerTime = LedgerTime()
+    detail: str = ""
 
     @property
     def succeeded(self) -> bool:
@@ -99,7 +100,12 @@ class Outcomes:
             for it in receipt.postings:
                 self.moved[it.account, it.asset, it.partition] += it.delta
             outcome = Outcome(
-                receipt.code, receipt.postings, self._position, at_us, ledger_time=self._time
+                receipt.code,
+                receipt.postings,
+                self._position,
+                at_us,
+                ledger_time=self._time,
+                detail=receipt.detail,
             )
             request = None if receipt.index == receipts.SYSTEM_INDEX else requests[receipt.index]
             if receipt.code == OK and receipt.type in FATES:

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 
 from chainsim.results.comparison.pairs import Pair
 from nodes.ledger.transactions import SeriesRestrict
+from nodes.ledger.values import details
 from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
 from nodes.ledger.values.receipts import Posting
 from nodes.ledger.values.records import BalanceKey
@@ -110,8 +111,16 @@ def _holdings_taken(pair: Pair, limited: set[str]) -> list[Key]:
     return funds(undisturbed, disturbed)
 
 
+def _unlicensed(pair: Pair) -> list[Key]:
+    """The keys of the firms for whose licence a step was refused, in either run. Only the refusal
+    names the custodian of an investor."""
+    refusals = (details.parse(it.detail) for it in (pair.undisturbed, pair.disturbed))
+    return [("name", it.fields.name) for it in refusals if it and it.template is details.NO_LICENCE]
+
+
 def circles(pair: Pair, limited: set[str]) -> Iterator[list[Key]]:
     """The keys that a step depends on, apart from funds; the closest relation comes first."""
+    yield _unlicensed(pair)
     yield shares(pair.step, [("account", it.account) for it in pair.undisturbed.postings])
     yield from (sale_of(pair.step), _holdings_taken(pair, limited))
     yield from (named(pair), holders(pair, limited), accounts(pair), _OF_ALL)

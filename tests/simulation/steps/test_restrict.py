@@ -222,3 +222,19 @@ def test_matched_trades_race_for_the_headroom_too():
     changes = ran(document).summary.changes
     assert [(race.winner, race.loser) for race in changes.races] == [("bob", "ann")]
     assert set(changes.by_cause) == {"absent"}
+
+
+def test_a_sale_that_overtakes_its_custodians_suspension_has_that_cause_and_no_earlier_one():
+    steps = [
+        LIMIT | {"at": "3s"},
+        sale("4s", "south", "ann", 30),
+        {"at": "43s", "suspend": "east"},
+        sale("44s", "cem", "south", 2),
+    ]
+    faults = [MINISTRY_AWAY, MINISTRY_AWAY | {"node": "regulator", "at": "42500ms"}]
+    document = market(steps=steps, faults=faults, expect=COMPARED)
+    client = {"id": "cem", "role": "investor", "custodian": "east", "balance": ["5m USD BOND"]}
+    document["genesis"]["parties"] += [{"id": "east", "role": "exchange"}, client]
+    receipts = ran(document).summary.changes.receipts
+    roots = {it.party: it.cause.root for it in receipts if it.party in ("ann", "cem")}
+    assert roots == {"ann": Cause("absent", "ministry"), "cem": Cause("absent", "regulator")}
