@@ -227,7 +227,7 @@ def test_coupon_paid_on_its_due_day_but_after_the_planned_time_is_reported_as_de
     assert (found.ok, found.summary.figures["obligations_delayed"]) == (True, 12)
     assert found.summary.figures["obligation_delay_max"] == about(115 * MINUTE, SECOND)
     assert found.verdict.startswith("no service for 2 h from 2027-03-29 10:15 ")
-    assert "180.00 PHP settled on time, but up to 1 h 55 min later" in full_verdict(found.summary)
+    assert "180.00 PHP was delayed by up to 1 h 55 min, but met" in full_verdict(found.summary)
     assert next(delays(found.summary.money.details, found.summary.clock)).endswith(
         "12 payments (180.00 PHP) planned for 2027-03-29 10:20 to 10:40 settled at "
         "2027-03-29 12:15, up to 1 h 55 min later"
