@@ -41,8 +41,6 @@ def rejudged(job: Job, recorded: Outcome, drawn: Outcome) -> Outcome:
     failure = repeated(job, recorded)
     if failure is None:
         return drawn
-    if failure.recorded_by and fails_alike:  # a run that shows the violation is of more use
-        return drawn
     # An outcome has one scenario, so the recorded failure must not hide a worse one.
     if drawn.found and SEVERITY[drawn.worst.kind] > SEVERITY[failure.worst.kind]:
         return replace(drawn, found=(*drawn.found, *failure.found))

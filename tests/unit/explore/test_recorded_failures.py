@@ -155,10 +155,11 @@ def test_a_standing_stall_does_not_hide_a_new_fork_of_its_seed():
     assert (judged.found, judged.scenario) == ((FORK, STALL), "its own")
 
 
-def test_a_standing_failure_gives_way_to_a_new_run_with_the_same_violation():
+def test_a_failure_stands_as_recorded_even_if_a_new_draw_fails_alike():
     recorded = Outcome(seed=0, found=(FORK,), recorded_by="0.15.0")
     drawn = Outcome(seed=0, found=(FORK,), scenario="its own")
-    assert recorded_failures.rejudged(a_job(), recorded, drawn) == drawn
+    judged = recorded_failures.rejudged(a_job(), recorded, drawn)
+    assert (judged.found, judged.recorded_by) == (recorded.found, recorded.recorded_by)
 
 
 @pytest.mark.parametrize(("version", "found"), [(__version__, ()), ("0.16.0", ("determinism",))])
