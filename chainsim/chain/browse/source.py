@@ -48,7 +48,7 @@ _HORIZON_US: Final = 100 * 365 * CLOCK_DAY_US
 
 
 class Present(NamedTuple):
-    """What an unfinished run knows in place of a summary."""
+    """The facts that pages need from a running simulation, which has no summary yet."""
 
     at_us: int
     clock: Clock

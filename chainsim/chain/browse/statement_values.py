@@ -59,7 +59,7 @@ class DealLine(msgspec.Struct, frozen=True, kw_only=True):
     asset: str
     """The asset of the deal: the security of a trade or a coupon, or the currency of a payment."""
     quantity: Amount | None
-    """How much of the asset changed hands; a coupon has no quantity."""
+    """The amount of the asset that was transferred; absent for a coupon."""
     price: Decimal | None
     """``cash`` for 100 of face value, or else for one unit."""
     cash: Amount | None

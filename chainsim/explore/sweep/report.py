@@ -57,7 +57,7 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     coverage: dict[str, int]
     """For each event, the number of runs in which it happened."""
     never_seen: tuple[str, ...]
-    """What a sweep should contain and no run had, such as ``fault-on:client``, ``attack:censor``,
+    """The coverage targets that no run reached, such as ``fault-on:client``, ``attack:censor``,
     ``option:gossip``, ``tx:REDEEM`` or ``field:BID.rate_e4``. With ``--worst``, the methods of
     attack that were not tried."""
     median_deliveries: int

@@ -29,7 +29,7 @@ class WorstAttack(msgspec.Struct, frozen=True, kw_only=True):
     attackers: tuple[str, ...]
     """The ids of the attacking validators."""
     effect: Effect
-    """What the attack does to the figure."""
+    """The attack's effect on the figure by which attacks are ranked."""
     evidence: bool
     """Whether the run has evidence against an attacker."""
     description: tuple[str, ...]

@@ -1,1 +1,1 @@
-"""What is said of a run, in words that the terminal, pages, dashboard and studies share."""
+"""Turns a run's results into text, for the terminal, HTML pages, dashboard and studies."""

@@ -70,7 +70,8 @@ def losses(summary: RunSummary) -> Iterator[str]:
 
 
 def recorded_losses(summary: RunSummary) -> Iterator[str]:
-    """What a run up to release 0.5.0 recorded beside its obligations; it may overlap with them."""
+    """Phrases on the losses that releases up to 0.5.0 stored apart from a run's obligations.
+    A loss may also be counted among those obligations."""
     if (missed := summary.settlement.value_date.missed_close) and missed.count:
         sums = [spoken(n, code, decimals=missed.decimals) for code, n in missed.amounts.items()]
         cash = f" ({' and '.join(sums)})" if sums else ""

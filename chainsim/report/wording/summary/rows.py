@@ -184,7 +184,7 @@ def _who_and_when(summary: RunSummary, fault: FaultLine) -> str:
 
 
 class _LostTime(NamedTuple):
-    """What a party lost while the network served the others. Equal losses share a row."""
+    """The time that a party lost while others were served. Equal values share a summary row."""
 
     length_us: int
     was_served: bool

@@ -10,7 +10,7 @@ Style = Literal["", "good", "warning", "bad", "dim"]
 
 
 class Topic(Enum):
-    """What a row is about. Outputs select rows by this, and never by their label or text."""
+    """The subject of a summary row. Outputs select rows by it, never by their label or text."""
 
     STEP = auto()
     EXPECTATION = auto()
