@@ -6,7 +6,8 @@ cash then uses the first of these that applies:
 
 1. That account's ``cash_account``, or an account at its custodian that starts with the currency.
 2. The named account, if the plan uses it for cash: an earlier step pays the currency into it, or
-   the deal is a sale and a later step spends the currency from it.
+   the deal is a sale and a later step spends the currency from it. Coupons, random workloads, logs
+   and scripted steps with ``wait = false`` don't count.
 3. The named account, if the usual one is frozen, or its custodian has lost its licence.
 4. The usual account. If it can't pay for a purchase and the named one can, the run uses that
    (``chainsim.simulation.dispatch.purchases``), unless the verb expects a refusal.
