@@ -59,7 +59,8 @@ def possible(*, as_json: bool) -> bool:
 
 
 def player(speed: int | None, *, is_lengthened: bool = False) -> Player:
-    """Returns a ``Player`` that runs a scenario in the dashboard."""
+    """Returns a ``Player`` that runs a scenario in the dashboard. Quitting saves the run; if it
+    was unfinished, it counts as interrupted, which gives exit code 130."""
     from chainsim.dashboard.app import App
     from chainsim.dashboard.model.live_run import LiveRun
     from chainsim.runs.recorded import Played
@@ -130,7 +131,8 @@ def print_events(simulation: Simulation) -> None:
 def replay_live(
     scenario: Scenario, folder: Path, at_us: int | None, speed: int | None
 ) -> tuple[int, str]:
-    """Replays a run in the dashboard; returns the exit code and a text on whether it matched."""
+    """Replays a run in the dashboard; returns the exit code and a text on whether it matched. The
+    code is that of the recorded run, or 5 if the replay differed from it."""
     from chainsim.dashboard.app import App
     from chainsim.dashboard.model.live_run import LiveRun
     from chainsim.dashboard.playback.replay_check import ReplayCheck

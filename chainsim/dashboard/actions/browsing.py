@@ -19,7 +19,8 @@ from scenarios.syntax.typed_line import unquoted
 
 
 def page_of(run: LiveRun, fork: Fork | None, typed: list[str]) -> Screen:
-    """The page that the words after ``show`` name. Raises ``Refused`` with the nearest names."""
+    """The page that the words after ``show`` name. ``--all`` lifts the limit on its lists.
+    Raises ``Refused`` with the nearest names."""
     name = " ".join(unquoted(word) for word in typed if word != "--all")
     present = Present(run.now_us, run.model.info.clock, fork)
     try:

@@ -69,7 +69,8 @@ def _dispatch(run: LiveRun, words: list[str], leader: str | None) -> str:
 
 
 def _verb_of_fault(run: LiveRun, line: str, leader: str | None) -> Verb:
-    # These changes don't heal, so the leader is not their default target.
+    # These changes don't heal, so the leader is not their default target: add-validator,
+    # remove-validator and revoke-licence must name a node.
     fields = NodeNames.of(run.scenario).in_fault(stated_table(line))
     fields = {key: leader if leader and name == "primary" else name for key, name in fields.items()}
     return verb_from(verb_table(fields.pop("kind"), fields))

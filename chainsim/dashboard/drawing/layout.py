@@ -23,6 +23,7 @@ from chainsim.dashboard.panels.votes import table_rows, votes
 SMALLEST: Final = (40, 10)
 """Minimum usable terminal size: (columns, rows)."""
 TWO_COLUMNS: Final = 110
+"""On a narrower screen, the key ``[`` shows the panel of blocks in place of the events."""
 THREE_COLUMNS: Final = 170
 BOTH_VIEWS: Final = 160
 MIN_TABLE_ROWS: Final = 14

@@ -17,6 +17,7 @@ from consensus.messages import Vote
 from consensus.types import Committee, Digest, NodeId, Sequence, View
 
 BLOCKS_KEPT: Final = 64
+"""The number of recent blocks through which the keys ``[`` and ``]`` can step."""
 ACCEPTED: Final = "pre-prepare-accepted"
 """The milestone of a validator that has accepted a proposal, which it doesn't sign."""
 PREPARED: Final = "prepared"

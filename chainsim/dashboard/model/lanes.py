@@ -31,7 +31,8 @@ from scenarios.values.units import HOUR_US
 MAX_LAG: Final = 2
 """The number of blocks by which a validator can trail in normal operation."""
 MIN_IDLE_US: Final = 4 * HOUR_US
-"""A time of this length without a request or a change of a fault counts as idle."""
+"""A time of this length without a request or a change of a fault counts as idle. The axis folds it
+into one cell."""
 
 
 class LaneState(IntEnum):
@@ -50,6 +51,7 @@ class LaneState(IntEnum):
     CUT_OFF = auto()
     BRANCH = auto()
     CHEATS = auto()
+    """Shown as "Byzantine", from a validator's first act to its last."""
     REMOVED = auto()
     FROZEN = auto()
     DOWN = auto()

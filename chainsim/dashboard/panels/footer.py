@@ -158,7 +158,7 @@ def _votes(protocol: Declaration) -> str:
 
 
 LEGEND = (
-    "OUT lists faulty nodes, and ATTACK what Byzantine ones have done.",
+    "ATTACK says what Byzantine validators have done.",
     "QUORUM says how many more failures halt the network.",
     "Injected faults start at once. w saves a scenario that reproduces the run.",
 )

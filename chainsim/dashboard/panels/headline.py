@@ -90,7 +90,14 @@ def header(scene: Scene, width: int) -> list[Row]:
 
 def status(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the top lines for a screen of this size. A statement is shown whole or not at all: if
-    space is short, the least important ones give way."""
+    space is short, the least important ones give way.
+
+    NOW says who leads, and what the next block waits for. CENSORED names the oldest request that
+    Byzantine validators keep out of the ledger, and who they are. ATTACK says what each validator
+    under a Byzantine fault has done so far, and FORGED counts the rejected forgeries. EARLIER gives
+    the value that has settled late, or later than planned. SERVICE, FINALITY, USERS, LOAD and
+    MARKET are the summary's figures so far.
+    """
     is_failing = scene.view_change or scene.margin.halted or not scene.primary
     health, reasons = judge(scene)
     health_style, ink = HEALTH_STYLES[health]
@@ -201,6 +208,8 @@ def _paragraph(label: str, style: str, text: str, width: int, ink: str = "") -> 
 
 
 def _money(scene: Scene, width: int) -> list[Row]:
+    """The status line MONEY: whether all balances add up to the issued amounts, and then the value
+    that is overdue, is waiting or has failed."""
     money = scene.model.money
     unequal = money.unequal()
     broken = [p for p in scene.properties if p.is_unsafe]

@@ -209,7 +209,8 @@ def _joined(glyphs: Iterable[Span]) -> Iterator[Span]:
 
 
 def _charts(scene: Scene, axis: TimeAxis, height: int) -> Iterator[tuple[str, list[Span]]]:
-    """The label and the cells of each row of both charts."""
+    """The label and the cells of each row of both charts. One shows the requests that became final
+    and the outages, and the other the longest wait, including that of open requests."""
     finals, waits_us = scene.lanes.finals(axis.edges_us), scene.lanes.waits_us(axis.edges_us)
     rate = per_second(max(finals) * HOUR_US // axis.step_us) if any(finals) else "0/s"
     throughput = _bars(finals, height, "ok")

@@ -109,7 +109,8 @@ def held_letters(scene: Scene, ballot: Ballot) -> dict[NodeId, str]:
 
 
 def phases(scene: Scene, ballot: Ballot) -> Iterator[Column]:
-    """Yields the column of the proposal, and one for each type of vote."""
+    """Yields the column of the proposal, and one for each type of vote. The leader's cell says
+    "(leads)" if its proposal stands for the vote, as in PBFT."""
     ballots, sequence = scene.model.ballots, ballot.block.sequence
     proposal, *votes = scene.model.ballots.signed_steps
     letters = letters_of(scene, ballot)

@@ -65,6 +65,7 @@ def _main_columns(scene: Scene) -> list[Column]:
         columns.append(vote_table.wishes(scene))
     if scene.info.protocol.opaque:
         columns.append(vote_table.running(scene, scene.info.say("view"), "view"))
+    # A validator's height is the last block that it executed.
     return [*columns, vote_table.running(scene, "height", "executed")]
 
 

@@ -31,7 +31,12 @@ class Labels(NamedTuple):
 
 
 def waterfall(scene: Scene, ballot: Ballot, width: int, height: int) -> list[Row]:
-    """Draws a bar for each validator, or for groups of them if ``height`` requires it."""
+    """Draws a bar for each validator, or for groups of them if ``height`` requires it. A shared
+    row has its slowest validator's bar.
+
+    A bar begins at the proposal. Raft and protocols in other processes show no votes, so their bars
+    begin at the block's first execution.
+    """
     bars = scene.bars(ballot)
     tally, labels = _labels(scene, ballot, bars)
     groups = _groups(scene, bars, labels, height - 2)

@@ -203,7 +203,8 @@ class Player:
         self._say(f"speed {show_speed(self.pace.speed)}: virtual seconds per second")
 
     def go(self, text: str) -> None:
-        """Seeks to a typed time: one that ``parse_time`` accepts, or a step like ``+3``."""
+        """Seeks to a typed time: seconds (``12.5``), a duration (``82h15m``), a time on a business
+        day (``2027-03-29T10:15``), or a step like ``+3``."""
         if not text:
             return
         sign = text[0] if text[0] in "+-" else ""

@@ -48,7 +48,11 @@ def deeds_of(scene: Scene, node: NodeProbe) -> list[Deeds]:
 
 
 def state_of(scene: Scene, node: NodeProbe) -> tuple[str, str]:
-    """The words and the style of a validator's state; no words if there is nothing to say."""
+    """The words and the style of a validator's state; no words if there is nothing to say.
+
+    The words name its faults. It is "Byzantine" once it has attacked, and has "no attack yet"
+    before that. Without a fault, it is "behind" if it lacks more than ``MAX_LAG`` blocks.
+    """
     labels = faults_of(scene, node)
     style = "bad" if scene.has_halted(node) or node.loses_fsyncs or not node.up else "fault"
     if node.up and node.byzantine:

@@ -28,7 +28,8 @@ class _LabelNames(FaultNames):
 
 
 def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine]) -> str:
-    """The phrase for all ``periods`` of a fault; a fault without any is still planned."""
+    """The phrase for all ``periods`` of a fault; a fault without any is still planned. A Byzantine
+    fault is named by its behaviour until its first act."""
     info, fault = scene.info, scene.scenario.faults[index]
     names = _LabelNames(info.ids, {"primary": "the leader", **info.parties})
     targets = tuple(fault.selectors())

@@ -25,10 +25,17 @@ class Health(Enum):
     """The verdict on the present. A degraded network serves, but not all is well with it."""
 
     STARTING = auto()
+    """The validators are booting."""
     HEALTHY = auto()
+    """The ledger serves, and every validator takes part. Observers, removed validators and parties
+    don't count."""
     DEGRADED = auto()
+    """No outage is under way, but a validator is not well, links are cut, the ledger is saturated,
+    or a rule was violated. The line gives the time at which the network was last healthy."""
     STOPPED = auto()
+    """There is no quorum, or another outage is under way."""
     FORKED = auto()
+    """Honest nodes hold different ledgers."""
 
 
 def troubles(scene: Scene) -> dict[NodeId, str]:

@@ -146,7 +146,13 @@ def _lack(scene: Scene, ballot: Ballot) -> str:
 
 
 def quorum(scene: Scene, *, with_roles: bool = True) -> str:
-    """Says how many more failures would halt the ledger, or why it has no quorum."""
+    """Says how many more failures would halt the ledger, or why it has no quorum.
+
+    Byzantine and diverged validators don't count. Under PBFT, a validator that asks for a new
+    leader alone votes again only after the next view change. It doesn't take part, but would return
+    if the others needed it. So fewer failures may pause the network than would halt it. The
+    leader's failure always causes a pause.
+    """
     margin = scene.margin
     if margin.halted:
         return _shortfall(scene)
